@@ -21,7 +21,7 @@ export type Ran = {
   text: string;
   /** Standard error. */
   notes: string;
-  /** Requests that change something: method, path and body, its keys sorted. */
+  /** Requests that change something: method, path and body. A JSON body has its keys sorted. */
   changes: string[];
 };
 
@@ -39,7 +39,8 @@ export async function runWithStub(words: readonly string[], answers: Answers, ty
   const server = http.createServer(async (request, response) => {
     const name = `${request.method} ${request.url}`;
     const sent = await readText(request);
-    const shown = sent === '' ? '' : ` ${canonicalText(parseValue(sent))}`;
+    const isJson = request.headers['content-type'] === 'application/json';
+    const shown = sent === '' ? '' : ` ${isJson ? canonicalText(parseValue(sent)) : sent.trimEnd()}`;
     if (request.method !== 'GET') ran.changes.push(`${name}${shown}`);
     const { status = 200, etag, body } = answers[name] ?? MISSING;
     response.writeHead(status, {
