@@ -13,6 +13,8 @@ const COMMAND_OF: Readonly<Record<string, string>> = {
   'POST /pillars/search': 'pillar search',
   'POST /import': 'import',
   'GET /export': 'export',
+  'GET /minions': 'minion list',
+  'GET /masters/:master/minions': 'minion list',
   'POST /masters': 'master create',
   'PUT /masters/:id': 'master set',
   'GET /tasks/templates/:tpl_id': 'template get',

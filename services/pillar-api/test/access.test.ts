@@ -54,6 +54,7 @@ const ALLOWED: Readonly<Record<string, readonly Role[]>> = {
   'POST /masters/:id/tokens': ['admin'],
   'DELETE /masters/:id/tokens/:jti': ['admin'],
   'PUT /masters/:master/minions/:id': ['editor', 'admin'],
+  'GET /minions': ROLES,
   'GET /masters/:master/minions': ROLES,
   'GET /masters/:master/minions/:id': ROLES,
   'DELETE /masters/:master/minions/:id': ['editor', 'admin'],

@@ -3,7 +3,7 @@ import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { apiCommand, changeAsRead } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { asList, asObject, textOf } from '../terminal/answers.ts';
+import { asList, asObject, LIMIT_OPTION, showList, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
 
@@ -17,6 +17,8 @@ const memberships = {
     help: 'a collection; several times',
   },
 } as const;
+
+const COLUMNS = { MASTER: 'master', ID: 'id', COLLECTIONS: 'collections', 'REGISTERED BY': 'registered_by' };
 
 /** Minions, and what they tell of themselves. */
 export const MINIONS = [
@@ -98,18 +100,26 @@ export const MINIONS = [
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
   }),
-  apiCommand('minion list', {
-    summary: 'list the minions of a master',
-    args: { master: args.master },
+  defineCommand({
+    path: 'minion list',
+    summary: 'list minions',
+    args: { master: { help: 'logical master (default: all masters)', optional: true } },
     options: {
       collection: { value: 'ID', orArgument: true, help: 'only direct members of this collection' },
+      search: { value: 'TEXT', help: 'only minions whose id contains this text' },
+      ...LIMIT_OPTION,
     },
     examples: [
-      ['minion list salt-east', 'all of a master'],
-      ['minion list salt-east --collection shop', 'the members of a collection'],
+      ['minion list', 'the minions of all masters'],
+      ['minion list --search shop', 'by a part of the id'],
+      ['minion list salt-east --collection shop', 'the members of a collection at one master'],
     ],
-    calls: 'GET /masters/:master/minions',
-    columns: { MASTER: 'master', ID: 'id', COLLECTIONS: 'collections', 'REGISTERED BY': 'registered_by' },
+    run(session, { args: { master }, options }) {
+      if (master === undefined || options.search !== undefined)
+        return showList(session, '/minions', { master, ...options }, COLUMNS);
+      // On this path, the audit record names the master.
+      return showList(session, `/masters/${encodeURIComponent(master)}/minions`, options, COLUMNS);
+    },
   }),
   apiCommand('minion move', {
     summary: 'move a minion with its pillars to another master',
