@@ -19,6 +19,7 @@ const programs = {
   test: 'test/run.ts',
   verify: 'scripts/verify.ts',
   generate: 'scripts/generate.ts',
+  release: 'scripts/release.ts',
   bench: 'test/bench/main.ts',
   faults: 'test/faults/main.ts',
 };

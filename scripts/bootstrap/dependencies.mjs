@@ -41,7 +41,7 @@ export async function ensureDependencies(root, cache, node, env) {
  * @param {NodeJS.ProcessEnv} env
  * @returns {Promise<string>} the script to run with Node.js
  */
-async function ensurePnpm(cache, env) {
+export async function ensurePnpm(cache, env) {
   const dir = path.join(cache, `pnpm-${pnpmVersion}-${process.platform}-${process.arch}`);
   const script = path.join(dir, 'node_modules', 'pnpm', 'bin', 'pnpm.mjs');
   if (existsSync(script)) return script;

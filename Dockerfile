@@ -1,0 +1,15 @@
+# One image for all services and the command line: docker build -t colonnade:0.1.0 .
+FROM node:24-bookworm-slim AS release
+COPY . /checkout
+RUN node /checkout/scripts/release.ts --folder /opt/colonnade
+
+FROM debian:bookworm-slim
+# tls-rotator uses OpenSSH for nodes with host certificates, and OpenSSH needs an account.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates openssh-client && rm -rf /var/lib/apt/lists/*
+RUN useradd --uid 10001 --no-create-home --no-log-init --shell /usr/sbin/nologin colonnade
+COPY --from=release /usr/local/bin/node /usr/local/bin/node
+COPY --from=release /opt/colonnade /opt/colonnade
+WORKDIR /opt/colonnade
+USER 10001:10001
+# A service is `node services/NAME/src/main.ts`. No service writes to the image, so run it read-only.
+CMD ["node", "packages/cli/src/main.ts", "--help"]

@@ -1,0 +1,93 @@
+import { execFile } from 'node:child_process';
+import { chmod, cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { tempDir } from './temp.ts';
+
+const run = promisify(execFile);
+const checkout = path.join(import.meta.dirname, '..', '..');
+
+export type Container = {
+  /** Default: CMD of the image. */
+  command?: readonly string[];
+  /** `UID:GID`. Default: USER of the image. */
+  user?: string;
+  env?: Readonly<Record<string, string>>;
+  /** For each path in the container, a folder of this machine. The container's user needs the rights to it. */
+  mounts?: Readonly<Record<string, string>>;
+};
+
+export type Image = AsyncDisposable & {
+  root: string;
+  /** What to give to `startChild` or `execFile`: read-only root, an empty temporary folder, this machine's network. */
+  container(container?: Container): { command: string; args: string[] };
+};
+
+/** Why no container can run here, or false. */
+export function skipWithoutImage(): false | string {
+  return process.platform === 'linux' && process.getuid?.() === 0 ? false : 'containers need Linux and root';
+}
+
+const ENTER = `root=$1 user=$2 workdir=$3; shift 3
+mount --bind "$root" "$root"
+for base in usr/bin usr/sbin usr/lib usr/lib64 usr/share etc/ssl etc/alternatives; do
+  [ ! -d "/$base" ] || { mkdir -p "$root/$base"; mount --bind -o ro "/$base" "$root/$base"; }
+done
+mount --rbind /dev "$root/dev"
+mount --rbind /proc "$root/proc"
+mount -t tmpfs tmpfs "$root/tmp"
+while [ "$1" != -- ]; do mkdir -p "$root$1"; mount --bind "$2" "$root$1"; shift 2; done
+shift
+mount -o remount,bind,ro "$root"
+exec chroot --userspec="$user" --groups= "$root" env -i -C "$workdir" PATH=/usr/local/bin:/usr/bin "$@"`;
+
+/**
+ * Builds the root file system of the image by the steps of the Dockerfile, without a container engine.
+ * This machine's programs and libraries stand in for the Debian base, and its Node.js for that of the first stage.
+ * @throws Error if a step fails, or is of a kind that is not known here
+ */
+export async function buildImage(): Promise<Image> {
+  await using built = new AsyncDisposableStack();
+  const dir = built.use(await tempDir('image')).path;
+  const root = path.join(dir, 'root');
+  await writeBase(root);
+  const settings = new Map<string, string>();
+  const dockerfile = await readFile(path.join(checkout, 'Dockerfile'), 'utf8');
+  for (const [line, name = '', rest = ''] of dockerfile.matchAll(/^([A-Z]+) (.*)$/gmu)) {
+    if (['FROM', 'WORKDIR', 'USER', 'CMD'].includes(name)) settings.set(name, rest);
+    else await runStep(line, path.join(dir, 'stage'), root);
+  }
+  const kept = built.move();
+  return {
+    root,
+    container({ command = JSON.parse(settings.get('CMD') ?? ''), user, env = {}, mounts = {} } = {}) {
+      const place = [root, user ?? settings.get('USER') ?? '0:0', settings.get('WORKDIR') ?? '/'];
+      const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+      const enter = ['--mount', 'sh', '-ec', ENTER, 'sh', ...place, ...Object.entries(mounts).flat()];
+      return { command: 'unshare', args: [...enter, '--', ...variables, ...command] };
+    },
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+async function writeBase(root: string): Promise<void> {
+  for (const name of ['etc', 'dev', 'proc', 'tmp', 'opt'])
+    await mkdir(path.join(root, name), { recursive: true });
+  await chmod(root, 0o755);
+  for (const name of ['bin', 'sbin', 'lib', 'lib64']) await symlink(`usr/${name}`, path.join(root, name));
+  const etc = { passwd: 'root:x:0:0::/:/bin/sh\n', group: 'root:x:0:\n', hosts: '127.0.0.1 localhost\n' };
+  for (const [name, text] of Object.entries(etc)) await writeFile(path.join(root, 'etc', name), text);
+}
+
+async function runStep(line: string, stage: string, root: string): Promise<unknown> {
+  const args = line.split(' ').slice(2);
+  const inStage = (word: string) =>
+    word.startsWith('/checkout') ? word.replace('/checkout', checkout) : word.replace(/^\//u, `${stage}/`);
+  if (line === 'COPY . /checkout' || line.startsWith('RUN apt-get ')) return;
+  if (line.startsWith('RUN node ')) return await run(process.execPath, args.map(inStage));
+  if (line.startsWith('RUN useradd ')) return await run('useradd', ['--prefix', root, ...args]);
+  if (!line.startsWith('COPY --from=')) throw new Error(`the tests cannot run this step: ${line}`);
+  const [from = '', to = ''] = args;
+  if (from === '/usr/local/bin/node') return await cp(process.execPath, root + to);
+  return await run('mv', [inStage(from), root + to]);
+}
