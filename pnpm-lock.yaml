@@ -295,6 +295,18 @@ importers:
         specifier: 'catalog:'
         version: 4.11.0
 
+  packages/policies:
+    dependencies:
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../contracts
+      '@colonnade/value':
+        specifier: workspace:*
+        version: link:../value
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+
   packages/service-kit:
     dependencies:
       '@colonnade/contracts':
@@ -417,6 +429,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/policies':
+        specifier: workspace:*
+        version: link:../../packages/policies
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../../packages/service-kit
@@ -460,6 +475,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/policies':
+        specifier: workspace:*
+        version: link:../../packages/policies
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../../packages/service-kit

@@ -14,6 +14,7 @@ import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 import { type Merged, type PillarenvPolicy, type Plan, planMerge } from './plan.ts';
+import { withPolicies } from './policies.ts';
 import type { VerifyToken } from './verify-token.ts';
 
 export type MergeRequest = {
@@ -59,7 +60,8 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   recorded.catch(() => {});
   const opened = await opening;
   await recorded;
-  return { clock, pillar: buildPillar(plan.merged, opened) };
+  const pillar = buildPillar(plan.merged, opened);
+  return { clock, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
 
 async function planOrRegister(

@@ -5,6 +5,7 @@ import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
 import { type Merged, type PillarenvPolicy, planMerge } from './plan.ts';
+import { hasDefinitions, withPolicies } from './policies.ts';
 
 type Request = z.output<typeof mergerCompile.request>;
 type Answer = z.output<typeof mergerCompile.response>;
@@ -66,8 +67,11 @@ const ERROR_BYTES = 256;
 /** One that fits no message is an error that lasts: until its pillars are fewer or smaller. */
 function weigh(merged: Merged): Weighed {
   let bytes = ERROR_BYTES;
-  for (const { winner } of merged.values()) bytes += recordBytes(winner);
-  if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result: resultOf(merged) }, bytes };
+  const result = resultOf(merged);
+  // Directives that no rule of this minion names do not count.
+  if (hasDefinitions(merged)) bytes += Buffer.byteLength(canonicalText(result));
+  else for (const { winner } of merged.values()) bytes += recordBytes(winner);
+  if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
   const why = `its ${merged.size} pillars are ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
   return { item: failed(new ColonnadeError('too_large', why)), bytes };
 }
@@ -83,7 +87,7 @@ function resultOf(merged: Merged): { pillar: Value; secrets: string[] } {
     pillar[name] = winner.value;
     if (winner.isSecret) secrets.push(name);
   }
-  return { pillar, secrets: secrets.sort() };
+  return { pillar: withPolicies(pillar, merged, true), secrets: secrets.sort() };
 }
 
 /** Stored records do not change, so that each value is measured once. */

@@ -1,6 +1,7 @@
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { policyLines } from '../policies/explain.ts';
 import { asList, asObject, showLines, targetText, textOf } from '../terminal/answers.ts';
 import { formatOfFile, readValue } from '../terminal/input.ts';
 import { given, listIfGiven, momentOf, queryOf } from '../terminal/option-values.ts';
@@ -70,7 +71,8 @@ export function explanationLines(found: ValueObject, only: string | undefined): 
   const lines = wanted.flatMap((key, i) => keyLines(key, i === wanted.length - 1));
   const none = only === undefined ? '(it gets no pillar)' : `(it does not get "${only}")`;
   const byRule = ruled === undefined ? [] : [`a member by rule of ${asList(ruled).map(textOf).join(', ')}`];
-  return [head, ...byRule, ...(lines.length > 0 ? lines : [`└─ ${none}`])];
+  const policies = only === undefined ? policyLines(found) : [];
+  return [head, ...byRule, ...(lines.length > 0 ? lines : [`└─ ${none}`]), ...policies];
 }
 
 function keyLines(key: ValueObject, last: boolean): string[] {

@@ -3,6 +3,7 @@ import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zSupposedCollections } from '../merger.ts';
 import { zMasterId, zMinionId } from '../names.ts';
+import { zExplainedPolicies } from '../policies.ts';
 import { secretField, zTimeAsked } from './common.ts';
 import { zPast, zTickText } from './history.ts';
 import { operation } from './operation.ts';
@@ -31,6 +32,8 @@ const zOriginThen = zOrigin.extend({
 export const zExplained = zExplanation.extend({
   /** With `at`: the clock whose pillars these are. What else decided is of `clock`. */
   at: int().optional(),
+  /** Absent without rules, and with `values=omit`. */
+  policies: zExplainedPolicies.optional(),
   keys: z.array(
     zExplainedKey.extend({
       /** With `at`: the value was purged from the history. */

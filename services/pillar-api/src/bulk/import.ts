@@ -27,7 +27,7 @@ export type ImportAsk = {
 type Parts = {
   store: EstateStorePart;
   kms: Kms;
-  schemas: Pick<Schemas, 'check'>;
+  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
   newCall: () => Call;
 };
 type EstateStorePart = Pick<

@@ -40,7 +40,7 @@ export type Planning = {
   principal: Principal;
   store: Pick<EstateStore, 'findPillar'>;
   lookup: Lookup;
-  schemas: Pick<Schemas, 'check'>;
+  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
   replaceSecrets: boolean;
 };
 export type Of<K extends Kind> = Extract<BulkRecord, { kind: K }>;

@@ -2,6 +2,7 @@ import type { Call } from '@colonnade/contracts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
 import { implement, type Route } from '../http/route.ts';
+import { withPolicies } from '../policies/explain.ts';
 import type { Parts } from './parts.ts';
 
 /** Which scope each key of a minion's pillar comes from; secrets masked. Answered by a merger. */
@@ -11,9 +12,12 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
     // As it is, or as it was.
     implement('GET /explain', async ({ query: { at, ...asked }, call }) => {
       const nothing = async () => [];
-      if (at === undefined) return { body: await explainNow(depsOf(call), askOf(asked), nothing) };
+      if (at === undefined)
+        return { body: withPolicies(await explainNow(depsOf(call), askOf(asked), nothing), askOf(asked)) };
       const when = /^\d+$/u.test(at) ? Number(at) : at;
-      return { body: await explainPast(depsOf(call), askOf(asked), nothing, when) };
+      return {
+        body: withPolicies(await explainPast(depsOf(call), askOf(asked), nothing, when), askOf(asked)),
+      };
     }),
     // The same with changes that are not saved, and memberships the minion does not have.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
@@ -22,8 +26,9 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
       const suppose = (find: Parameters<typeof supposeChanges>[1]) =>
         supposeChanges(estate.store, find, changes, principal.sub);
       const asked = { ...askOf(rest), ...(collections === undefined ? {} : { collections }) };
-      if (at === undefined) return { body: await explainNow(depsOf(call), asked, suppose) };
-      return { body: await explainPast(depsOf(call), asked, suppose, at) };
+      if (at === undefined)
+        return { body: withPolicies(await explainNow(depsOf(call), asked, suppose), asked) };
+      return { body: withPolicies(await explainPast(depsOf(call), asked, suppose, at), asked) };
     }),
   ];
 }
