@@ -173,7 +173,7 @@ async function prepareSalt(
   // Beside Salt's own environment, which the tests use too; Salt itself is there.
   await run(command, ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', lib, ...LIBRARIES]);
   // Salt takes paths outside of its root folder for paths within.
-  await cp(path.join(modules, 'pillar'), path.join(dir, 'extmods', 'pillar'), { recursive: true });
+  await cp(modules, path.join(dir, 'extmods'), { recursive: true });
   const version = await run(command, ['-c', 'import salt.version; print(salt.version.__version__)']);
   report(`Salt ${version.stdout.trim()}`);
   // Salt loads a module anew at each compile; like any master, this one may keep what it has compiled of it.
