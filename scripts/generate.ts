@@ -2,4 +2,5 @@
 await import('./write-openapi.ts');
 await import('./write-asyncapi.ts');
 await import('./write-nats-config.ts');
+await import('./write-dashboards.ts');
 await import('./write-reference.ts');

@@ -1,0 +1,147 @@
+# Alert rules for Prometheus. `runbook` names the page of the manual that says what to do.
+# A counter with labels appears with its first event, which increase() misses: `unless ... offset` finds it.
+groups:
+  - name: colonnade
+    rules:
+      - alert: ServiceDown
+        expr: up{job=~"colonnade.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot reach {{ $labels.instance }}."
+          runbook: docs/troubleshooting.md#a-service-does-not-start
+      - alert: ApiFails
+        expr: sum(rate(colonnade_api_http_requests_total{status=~"5.."}[5m])) > 0.1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "pillar-api answers with errors."
+          runbook: docs/troubleshooting.md#http
+      - alert: EventsWait
+        expr: max(colonnade_api_outbox_oldest_age_seconds) > 60
+        labels: { severity: warning }
+        annotations:
+          summary: "NATS takes no events. Changes go on, but hooks and generations wait."
+          runbook: docs/troubleshooting.md#nats
+      - alert: NoMerger
+        expr: absent(colonnade_merger_redis_usable == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No merger serves the Salt masters."
+          runbook: docs/outages.md
+      - alert: MergesFail
+        expr: sum(rate(colonnade_merger_requests_total{code=~"unavailable|kms_unavailable|overloaded|expired|late|internal|lost"}[5m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Salt masters get errors instead of pillars."
+          runbook: docs/troubleshooting.md#salt-shows-colonnade_
+      - alert: RedisUnusable
+        expr: colonnade_merger_redis_usable == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use Redis. Its log names the setting or the fault."
+          runbook: docs/troubleshooting.md#salt-shows-colonnade_
+      - alert: KeyringFails
+        expr: increase(colonnade_kms_keyring_faults_total[10m]) > 10
+        labels: { severity: critical }
+        annotations:
+          summary: "crypto-kms cannot read or rotate its keyring."
+          runbook: docs/keys.md
+      - alert: RotateKey
+        expr: max(colonnade_kms_key_encryptions) > 1e9
+        labels: { severity: warning }
+        annotations:
+          summary: "A key has encrypted over a billion values."
+          runbook: docs/keys.md#encryptions-of-one-key
+      - alert: HookFails
+        expr: >-
+          increase(colonnade_hooks_total{status=~"error|killed|unknown"}[15m]) > 0
+          or (colonnade_hooks_total{status=~"error|killed|unknown"} > 0
+          unless colonnade_hooks_total{status=~"error|killed|unknown"} offset 15m)
+        labels: { severity: warning }
+        annotations:
+          summary: "A hook of {{ $labels.event }} failed."
+          runbook: docs/troubleshooting.md#hook-runner
+      - alert: NoHookRunner
+        expr: absent(colonnade_hook_runner_leads == 1)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No hook-runner runs hooks and generations."
+          runbook: docs/troubleshooting.md#hook-runner
+      - alert: GenerationFails
+        expr: >-
+          increase(colonnade_generations_total{status="failed"}[15m]) > 0
+          or (colonnade_generations_total{status="failed"} > 0
+          unless colonnade_generations_total{status="failed"} offset 15m)
+        labels: { severity: warning }
+        annotations:
+          summary: "A generation failed."
+          runbook: docs/generations.md#failures
+      - alert: CertificateExpires
+        expr: colonnade_tls_certificate_expiry_seconds - time() < 21 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.ingresstls }} expires within 21 days."
+          runbook: docs/tls-rotation.md
+      - alert: TlsRotationNeedsYou
+        expr: colonnade_tls_condition{type="Degraded"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The rotation of {{ $labels.ingresstls }} waits for a person."
+          runbook: docs/troubleshooting.md#tls-rotation
+  - name: colonnade-audit
+    rules:
+      - alert: AuditRecordLost
+        expr: increase(colonnade_audit_dropped_total[15m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.service }} gave up audit records that NATS did not take."
+          runbook: docs/troubleshooting.md#nats
+      - alert: AuditRefusesRequests
+        expr: increase(colonnade_audit_rejected_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Requests get 503 because they cannot be recorded."
+          runbook: docs/troubleshooting.md#nats
+      - alert: AuditPolicyRefused
+        expr: increase(colonnade_audit_policy_loads_total{outcome="refused"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "An audit policy was refused. The policy before it stays in force."
+          runbook: docs/audit.md#the-policy
+      - alert: AuditBackendFails
+        expr: colonnade_audit_sink_failing == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The audit {{ $labels.backend }} takes no records."
+          runbook: docs/troubleshooting.md#the-audit-log
+      - alert: AuditNoWriter
+        expr: absent(colonnade_audit_sink_file_writer == 1)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No audit-sink writes the audit log."
+          runbook: docs/troubleshooting.md#the-audit-log
+      - alert: AuditBacklog
+        expr: colonnade_audit_sink_backlog_ratio >= 0.7
+        labels: { severity: warning }
+        annotations:
+          summary: "The backlog is near its limit. Then records skip the webhook, or the stream is full."
+          runbook: docs/audit.md#if-the-webhook-is-down
+      - alert: AuditGap
+        expr: increase(colonnade_audit_sink_gaps_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The audit {{ $labels.backend }} will never get some records."
+          runbook: docs/troubleshooting.md#the-audit-log
+      - alert: AuditDeadLetter
+        expr: increase(colonnade_audit_sink_events_total{outcome="dead"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "An audit record became a dead letter."
+          runbook: docs/audit.md#dead-letters

@@ -1,0 +1,35 @@
+import { highest, type Panel, p99, rate } from './grafana.ts';
+
+const OURS = '{job=~"colonnade.*"}';
+
+/** The charts of each dashboard, three in a row. */
+export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
+  overview: [
+    rate('Merges', 'colonnade_merger_requests_total{code="ok"}', 'instance'),
+    rate('Merges refused or failed', 'colonnade_merger_requests_total{code!="ok"}', 'code'),
+    p99('Time of a merge', 'colonnade_merger_request_seconds', 'instance'),
+    rate('HTTP requests', 'colonnade_api_http_requests_total', 'status'),
+    highest('Age of the oldest unpublished event', 'colonnade_api_outbox_oldest_age_seconds', 'service', 's'),
+    rate('Generations', 'colonnade_generations_total', 'status'),
+    highest('Audit backlog, of its limit', 'colonnade_audit_sink_backlog_ratio', 'backend', 'percentunit'),
+    highest('Audit records that wait', 'colonnade_audit_sink_lag', 'backend', 'short'),
+    highest('Certificates expire in', 'colonnade_tls_certificate_expiry_seconds - time()', 'ingresstls', 's'),
+  ],
+  services: [
+    { ...rate('Processor', `process_cpu_seconds_total${OURS}`, 'service'), unit: 'percentunit' },
+    highest('Memory', `process_resident_memory_bytes${OURS}`, 'service', 'bytes'),
+    highest('Event loop lag, p99', `nodejs_eventloop_lag_p99_seconds${OURS}`, 'service', 's'),
+    p99('pillar-api: requests', 'colonnade_api_http_request_seconds', 'route'),
+    p99('pillar-merger: reads of the store', 'colonnade_merger_estate_read_seconds', 'instance'),
+    rate('pillar-merger: cache misses', 'colonnade_merger_estate_pieces_total', 'instance'),
+    rate('crypto-kms: requests', 'colonnade_kms_requests_total', 'code'),
+    p99('crypto-kms: requests', 'colonnade_kms_request_seconds', 'endpoint'),
+    highest('crypto-kms: encryptions of each key', 'colonnade_kms_key_encryptions', 'kid', 'short'),
+    p99('Until NATS has an audit record', 'colonnade_audit_store_seconds', 'service'),
+    p99('audit-sink: from stream to backend', 'colonnade_audit_sink_delay_seconds', 'backend'),
+    rate('audit-sink: records', 'colonnade_audit_sink_events_total', 'outcome'),
+    rate('hook-runner: hooks', 'colonnade_hooks_total', 'status'),
+    p99('hook-runner: steps of a generation', 'colonnade_generation_step_seconds', 'step'),
+    rate('tls-rotator: passes', 'colonnade_tls_passes_total', 'outcome'),
+  ],
+};

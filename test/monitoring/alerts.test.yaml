@@ -1,0 +1,26 @@
+# For `promtool test rules`.
+rule_files: [../../infra/monitoring/alerts.yaml]
+tests:
+  - name: a healthy installation is quiet, and a service whose processes are all gone is missed
+    interval: 1m
+    input_series:
+      - { series: colonnade_merger_redis_usable, values: 1+0x20 stale }
+      - { series: colonnade_hook_runner_leads, values: 1+0x20 stale }
+      - { series: colonnade_audit_sink_file_writer, values: 1+0x20 stale }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 15m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="NoMerger"}', value: 1 }
+          - { labels: '{alertname="NoHookRunner"}', value: 1 }
+          - { labels: '{alertname="AuditNoWriter"}', value: 1 }
+  - name: the very first failure of a hook alerts, and the alert ends
+    interval: 1m
+    input_series:
+      - { series: 'colonnade_hooks_total{event="pillar-changed",status="error"}', values: _x20 1+0x40 }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HookFails"})
+        eval_time: 22m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - { expr: 'ALERTS{alertname="HookFails"}', eval_time: 50m, exp_samples: [] }

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { findOnPath } from '@colonnade/embedded/servers';
+import { dashboardText } from '../../scripts/dashboards/grafana.ts';
+import { DASHBOARDS } from '../../scripts/dashboards/panels.ts';
+import { tempDir } from '../support/temp.ts';
+
+const root = path.join(import.meta.dirname, '../..');
+const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
+const all = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].map((match) => match[1] ?? '');
+const alerts = read('infra/monitoring/alerts.yaml').split('- alert: ').slice(1);
+const queries = Object.values(DASHBOARDS).flatMap((panels) => panels.map(({ expr }) => expr));
+
+test('every metric and label that an alert or a dashboard names exists', () => {
+  const reference = read('docs/reference/metrics.md').split('\n');
+  for (const text of [...alerts, ...queries]) {
+    const labels = all(text, /(?:\{|\$labels\.|by \((?:le, )?)(\w+)/gu).filter(
+      (label) => !['instance', 'service', 'job'].includes(label),
+    );
+    for (const metric of all(text, /(colonnade_\w+?)(?:_bucket)?\b/gu)) {
+      const row = reference.find((line) => line.startsWith(`| \`${metric}\``));
+      assert.ok(row, `there is no ${metric}`);
+      for (const label of labels) assert.ok(row.includes(`\`${label}\``), `${metric} has no label ${label}`);
+    }
+  }
+});
+
+test('each alert names a section of the manual', () => {
+  assert.ok(alerts.length > 0);
+  for (const alert of alerts) {
+    const [, page, anchor] = /runbook: ([^#\s]+)(?:#(\S+))?/u.exec(alert) ?? [];
+    assert.ok(page, alert);
+    const anchors = all(read(page), /^#+ (.+)$/gmu).map((title) =>
+      title
+        .toLowerCase()
+        .replace(/[^\w -]/gu, '')
+        .replaceAll(' ', '-'),
+    );
+    assert.ok(anchor === undefined || anchors.includes(anchor), `${page} has no #${anchor}`);
+  }
+});
+
+test('the dashboards are what npm run generate writes', () => {
+  for (const [name, panels] of Object.entries(DASHBOARDS)) {
+    assert.equal(read(`infra/monitoring/${name}.generated.json`), dashboardText(name, panels));
+  }
+});
+
+const skip =
+  findOnPath('promtool', process.env).length === 0 && 'install promtool, which comes with Prometheus';
+
+test('Prometheus takes every rule and query, and alerts fire when they should', { skip }, async () => {
+  await using dir = await tempDir('rules');
+  const file = path.join(dir.path, 'queries.json');
+  const rules = queries.map((query, i) => ({
+    record: `query_${i}`,
+    expr: query.replaceAll('$__rate_interval', '1m'),
+  }));
+  writeFileSync(file, JSON.stringify({ groups: [{ name: 'dashboards', rules }] }));
+  const run = (...args: string[]) => execFileSync('promtool', args, { cwd: root, encoding: 'utf8' });
+  assert.match(
+    run('check', 'rules', 'infra/monitoring/alerts.yaml', file),
+    new RegExp(`${alerts.length} rules found.*${rules.length} rules found`, 'su'),
+  );
+  assert.match(run('test', 'rules', 'test/monitoring/alerts.test.yaml'), /SUCCESS/u);
+});
