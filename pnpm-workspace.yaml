@@ -8,6 +8,8 @@ catalog:
   "@nats-io/jetstream": 3.4.0
   "@nats-io/services": 3.0.0-25
   "@nats-io/transport-node": 3.4.0
+  "@opentelemetry/api": 1.10.0
+  "@opentelemetry/sdk-node": 0.302.0
   "@types/ssh2": 1.15.6
   ajv: 8.20.0
   commander: 15.1.0

@@ -1,4 +1,5 @@
 import { type Call, ColonnadeError, HEADER_TRACEPARENT, LIMITS, remainingMs } from '@colonnade/contracts';
+import { currentTraceparent } from '@colonnade/service-kit/spans';
 import type { JetStreamClient } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { type Answered, publishUntilAnswered } from './publish-until-answered.ts';
@@ -33,7 +34,7 @@ export async function publishDurable(
     );
   }
   const head = headers();
-  head.set(HEADER_TRACEPARENT, call.traceparent);
+  head.set(HEADER_TRACEPARENT, currentTraceparent() ?? call.traceparent);
   const { ack, isRepeated } = await publishWithin(stream, message, head, remainingMs(call));
   if (ack.duplicate && !isRepeated && message.allowDuplicate !== true) {
     throw new ColonnadeError(

@@ -1,4 +1,9 @@
-import { ColonnadeError, type ConsumerDefinition, inboxPrefix } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type ConsumerDefinition,
+  HEADER_TRACEPARENT,
+  inboxPrefix,
+} from '@colonnade/contracts';
 import { PubHeaders } from '@nats-io/jetstream';
 import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { createPullWait, type PullResult, type PullWait } from './pull-wait.ts';
@@ -15,6 +20,8 @@ export type Delivery = {
   readonly subject: string;
   /** `Nats-Msg-Id`: the same for every try of one message. Read from the headers only where somebody asks. */
   readonly msgId?: string | undefined;
+  /** The trace of its publisher. */
+  readonly traceparent?: string | undefined;
   readonly payload: Uint8Array;
 };
 
@@ -202,6 +209,10 @@ class HeldMessage implements Held {
     this.tries = told.tries;
     this.subject = message.subject;
     this.payload = message.data;
+  }
+
+  get traceparent(): string | undefined {
+    return this.#message.headers?.get(HEADER_TRACEPARENT) || undefined;
   }
 
   get msgId(): string | undefined {

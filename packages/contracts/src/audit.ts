@@ -34,6 +34,8 @@ export const AUDIT_TRUNCATED = 'audit.k8s.io/truncated';
 export const AUDIT_ON_BEHALF_OF = 'colonnade/on-behalf-of';
 /** Set to `true` on what is recorded whatever a policy says (docs/audit.md, "What is always recorded"), and on gaps. */
 export const AUDIT_FLOOR = 'colonnade/floor';
+/** Annotation: the id of the request's trace, while tracing is on. */
+export const AUDIT_TRACE_ID = 'colonnade/trace-id';
 
 export const zObjectRef = z.strictObject({
   resource: z.string().optional(),

@@ -14,7 +14,7 @@ test('a child stays in its trace; garbage and zeroes start a new one', () => {
     `00-${'a'.repeat(32)}-${'0'.repeat(16)}-01`,
   ]) {
     const made = childTraceparent(bad);
-    assert.match(made, /^00-[0-9a-f]{32}-[0-9a-f]{16}-01$/u);
+    assert.match(made, /^00-[0-9a-f]{32}-[0-9a-f]{16}-00$/u);
     assert.notEqual(traceIdOf(made), 'a'.repeat(32));
   }
 });

@@ -34,7 +34,8 @@ export function childTraceparent(parent?: string): string {
   const known =
     match?.[1] !== undefined && !/^0+$/u.test(match[1]) && match[2] !== undefined && !/^0+$/u.test(match[2]);
   const traceId = known ? match[1] : randomHex(16);
-  const flags = known ? match[3] : '01';
+  // Not sampled: no span stands behind these ids, so a service that traces exports no children of them.
+  const flags = known ? match[3] : '00';
   return `00-${traceId}-${randomHex(8)}-${flags}`;
 }
 

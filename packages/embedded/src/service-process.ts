@@ -49,8 +49,10 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
 }
 
 function launchEnv(): Record<string, string> {
-  const { PATH = '', NODE_COMPILE_CACHE } = process.env;
-  return NODE_COMPILE_CACHE === undefined ? { PATH } : { PATH, NODE_COMPILE_CACHE };
+  const passed = Object.entries(process.env).filter(([name]) =>
+    /^(?:PATH|NODE_COMPILE_CACHE|OTEL_.+)$/u.test(name),
+  );
+  return Object.fromEntries(passed) as Record<string, string>;
 }
 
 /** The URL in the ready line written after `from` bytes of the log; undefined while there is none. */

@@ -1,6 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { pino } from 'pino';
 import { createLogger, LOG_LEVELS, type Logger, type LogLevel } from './telemetry.ts';
+import { startTracing } from './tracing.ts';
 
 const FORCE_EXIT_MS = 10_000;
 
@@ -26,12 +27,14 @@ export async function runService(options: {
   process.on('unhandledRejection', (err) => leave(logger, err, 'unhandled rejection'));
   try {
     const asked = stopSignal();
+    const tracing = await startTracing(options.name, logger);
     const running = await options.start(process.env, logger);
     logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
     const signal = await asked;
     logger.info({ signal }, 'stopping');
     setTimeout(() => process.exit(1), FORCE_EXIT_MS).unref();
     await running[Symbol.asyncDispose]();
+    await tracing?.[Symbol.asyncDispose]();
     logger.info({}, 'stopped');
     logger.flush();
     process.exitCode = 0;

@@ -8,6 +8,7 @@ import {
   touchesConsumer,
   zCloudEvent,
 } from '@colonnade/contracts';
+import { inSpan } from '@colonnade/service-kit/spans';
 import { EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { Runner } from './runner.ts';
@@ -165,7 +166,11 @@ async function runQueue(
     }
     try {
       const known = runner.ended(planned.id);
-      const result = known ?? (await runner.run(planned, false, signal));
+      const result =
+        known ??
+        (await inSpan(`hooks ${planned.event}`, { kind: 'consumer', traceparent: delivery.traceparent }, () =>
+          runner.run(planned, false, signal),
+        ));
       if (result.status === 'error') noteFailed?.(planned, delivery);
       if (known !== undefined) telemetry.taken('known');
       else telemetry.taken(result.results.length === 0 ? 'no hooks' : 'run');
@@ -189,10 +194,12 @@ export function takeTouches(
   telemetry: Pick<Telemetry, 'failed'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const noteAll = (batch: readonly Taken[]): Verdict => {
+  const noteAll = async (batch: readonly Taken[]): Promise<Verdict> => {
     try {
       const touched = batch.flatMap(touchedOf);
-      if (touched.length > 0) note(touched);
+      if (touched.length === 0) return DONE;
+      const traceparent = batch.find((one) => touchedOf(one).length > 0)?.delivery.traceparent;
+      await inSpan('note changes', { kind: 'consumer', traceparent }, async () => note(touched));
       return DONE;
     } catch (error) {
       return { kind: 'retry', error };
@@ -205,7 +212,7 @@ export function takeTouches(
       pull: () => pull,
       confirm: false,
       handle: async (batch) => {
-        const verdict = noteAll(batch.map((delivery) => readDelivery(delivery, check)));
+        const verdict = await noteAll(batch.map((delivery) => readDelivery(delivery, check)));
         return batch.map(() => verdict);
       },
       onFailure: telemetry.failed,

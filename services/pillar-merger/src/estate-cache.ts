@@ -1,6 +1,7 @@
 import { type Call, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
 import { repeat, within } from '@colonnade/service-kit';
+import { inSpan } from '@colonnade/service-kit/spans';
 import { type Attempt, attempt, type EstateView, type Piece, piecesOf, queryFor } from './estate-view.ts';
 
 type EstateCacheOptions = {
@@ -48,7 +49,9 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
       let last = attempt(held.get, compute);
       for (let round = 1; round <= MAX_ROUNDS; round++) {
         const force = fresh || round > PATIENT_ROUNDS;
-        await within(queue.join(last.used.keys(), force), remainingMs(call), storeTimeout);
+        await inSpan('store read', { kind: 'client' }, () =>
+          within(queue.join(last.used.keys(), force), remainingMs(call), storeTimeout),
+        );
         if (last.missing || !isStillTrue(last, held.get)) last = attempt(held.get, compute);
         if (!last.missing) return { clock: held.clock(), result: last.outcome() };
       }

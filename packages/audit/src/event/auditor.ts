@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Bus } from '@colonnade/bus';
 import {
+  AUDIT_TRACE_ID,
   type AuditEvent,
   type AuditStage,
   auditSubject,
@@ -8,6 +9,7 @@ import {
   ColonnadeError,
   startCall,
 } from '@colonnade/contracts';
+import { currentTraceId, inSpan } from '@colonnade/service-kit/spans';
 import type { PolicyEvaluator } from '../policy/evaluate.ts';
 import type { AuditDecision, AuditLevel } from '../policy/types.ts';
 import { sendUntilStored } from './backlog.ts';
@@ -115,9 +117,20 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
   });
   return {
     begin: (request) =>
-      createSpan(request, decide(policy, request), { publish, batcher, untilStored, watch }),
+      createSpan(withTraceId(request), decide(policy, request), { publish, batcher, untilStored, watch }),
     publishBatch,
   };
+}
+
+function withTraceId(request: AuditRequest): AuditRequest {
+  const traceId = currentTraceId();
+  if (traceId === undefined) return request;
+  return { ...request, annotations: { [AUDIT_TRACE_ID]: traceId, ...request.annotations } };
+}
+
+function inAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>): Promise<void> {
+  const attributes = { 'colonnade.audit.id': auditID, 'colonnade.audit.stage': stage };
+  return inSpan('audit record', { kind: 'producer', attributes }, store);
 }
 
 type Ways = {
@@ -145,7 +158,8 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways):
     const startMs = performance.now();
     const msgId = `${recordId}:${stage}`;
     try {
-      await publish(msgId, encodeEvent(event), { onSend: () => void tried.set(stage, msgId) });
+      const onSend = () => void tried.set(stage, msgId);
+      await inAuditSpan(event, () => publish(msgId, encodeEvent(event), { onSend }));
     } catch (error) {
       watch.failed({ stage, error });
       throw error;
@@ -154,7 +168,7 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways):
   };
   const storeWithOthers = async (others: Batcher, outcome: AuditOutcome) => {
     const event = build('ResponseComplete', outcome);
-    if (event !== undefined) await others.add(encodeEvent(event));
+    if (event !== undefined) await inAuditSpan(event, () => others.add(encodeEvent(event)));
   };
   return {
     auditID,

@@ -52,6 +52,8 @@ export const zProblem = z.strictObject({
   code: z.enum(ERROR_CODES),
   /** `urn:uuid:` and the id of the request, which is also its Audit-ID. */
   instance: z.string(),
+  /** The id of the request's trace, while tracing is on. */
+  trace_id: z.string().optional(),
   field: z.string().optional(),
   /** Place of the fault in the body's text: UTF-16 units from its start, line and column from 1. */
   position: z.strictObject({ offset: int(), line: int(), column: int() }).optional(),

@@ -1,5 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
+import { currentTraceparent, inSpan } from '@colonnade/service-kit/spans';
 import type { HookRunnerConfig } from '../config.ts';
 import type { Pending } from '../store/touches.ts';
 import { checkFolders } from './check-folders.ts';
@@ -70,12 +71,17 @@ async function run(config: HookRunnerConfig, deps: GenerationDeps, bell: Bell, s
     await waitForWork(pause, deps, bell, sleep);
     await sleep(config.generationDebounceMs, signal);
     // Whoever rang until now has noted what for, and it is in the next line.
-    bell.forget();
+    const traceparent = bell.forget();
     const pending = store.pending();
     pause = undefined;
     if (signal.aborted || pending === undefined) continue;
     lastId = nextId(lastId);
-    const failure = await generateOnce(pending, lastId, config, deps);
+    const failure = await inSpan(
+      'generation',
+      { traceparent, attributes: { 'colonnade.generation': lastId } },
+      () => generateOnce(pending, lastId, config, deps),
+      (failed) => failed && 'failed',
+    );
     if (failure === undefined) patience.forget();
     else {
       pause = patience.failed(failure.why, failure.initialMs);
@@ -123,20 +129,32 @@ function nextId(last: string): string {
   return now > last ? now : new Date(Date.parse(last) + 1).toISOString();
 }
 
-type Bell = { ring(): void; wait(ms: number): Promise<void>; forget(): void };
+type Bell = {
+  ring(): void;
+  wait(ms: number): Promise<void>;
+  /** @returns the trace of the first ring that it forgets */
+  forget(): string | undefined;
+};
 
 /** A ring that comes while nobody waits is not lost. */
 function createBell(signal: AbortSignal, sleep: Sleep): Bell {
   let rung = new AbortController();
+  let firstTrace: string | undefined;
   return {
-    ring: () => rung.abort(),
+    ring() {
+      firstTrace ??= currentTraceparent();
+      rung.abort();
+    },
     async wait(ms) {
       const either = AbortSignal.any([signal, rung.signal]);
       if (!either.aborted) await sleep(ms, either);
       rung = new AbortController();
     },
     forget() {
+      const traceparent = firstTrace;
+      firstTrace = undefined;
       rung = new AbortController();
+      return traceparent;
     },
   };
 }

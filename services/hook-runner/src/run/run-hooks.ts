@@ -1,4 +1,5 @@
 import { type ColonnadeError, type HookStatus, toColonnadeError } from '@colonnade/contracts';
+import { currentTraceparent, inSpan } from '@colonnade/service-kit/spans';
 import { buildEnvironment } from './environment.ts';
 import { type Hook, type Ignored, isRefreshHook, listHooks } from './list-hooks.ts';
 import { type HookEnd, runHook } from './run-hook.ts';
@@ -133,7 +134,15 @@ async function settle(
   const known = ledger.known(name);
   const runsAgain = options.isRetry && known !== undefined && known !== 'begun' && stops(known.status, false);
   if (known !== undefined && known !== 'begun' && !runsAgain) return known;
-  const end = known === 'begun' ? nobodySaw() : await run(hook, env, options, watch, ledger, signal);
+  const end =
+    known === 'begun'
+      ? nobodySaw()
+      : await inSpan(
+          `hook ${name}`,
+          {},
+          () => run(hook, env, options, watch, ledger, signal),
+          ({ status }) => (status === 'ok' || status === 'warning' ? undefined : status),
+        );
   const result = { hook: name, ...end };
   ledger.ended(result);
   watch.onEnd(result);
@@ -157,8 +166,16 @@ async function run(
   };
   const { folder, graceMs, captureBytes } = options;
   ledger.begun(name);
+  const TRACEPARENT = currentTraceparent();
   return runHook(
-    { file, folder, env, timeouts, graceMs, captureBytes },
+    {
+      file,
+      folder,
+      env: TRACEPARENT === undefined ? env : { ...env, TRACEPARENT },
+      timeouts,
+      graceMs,
+      captureBytes,
+    },
     {
       onStart: (pid) => ledger.started(name, pid),
       onLine: (stream, line) => watch.onLine(name, stream, line),

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type BulkFormat, type Call, ColonnadeError, type ImportReport, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { withTrace } from '../estate/outbox-trace.ts';
 import type { Kms } from '../secrets/kms.ts';
 import type { Schemas } from '../tasks/templates/schemas.ts';
 import type { Events } from '../telemetry.ts';
@@ -74,7 +75,7 @@ export async function importEstate(
     if (dryRun) return reporting.report({ dry_run: true, clock: compared.tick });
     checkConfirmed(ask.confirm, reporting);
     if (changes === 0) return reporting.report({ dry_run: false, clock: compared.tick });
-    const batch = { changes, by: principal.sub, atMs: Date.now(), events: events.drafts() };
+    const batch = { changes, by: principal.sub, atMs: Date.now(), events: withTrace(events.drafts()) };
     const { clock } = await store.applyImport(id, batch);
     return reporting.report({ dry_run: false, clock: clock.tick });
   } catch (thrown) {

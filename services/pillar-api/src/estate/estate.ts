@@ -1,5 +1,7 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { AnswerDraft, EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
+import { inSpan } from '@colonnade/service-kit/spans';
+import { withTrace } from './outbox-trace.ts';
 
 /** The estate as the routes use it: the store, its incarnation for ETags, and writes that wake the relay. */
 export type Estate = {
@@ -24,7 +26,9 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
       const kept = idempotency === undefined ? {} : { idempotency };
       const atMs = Date.now();
       try {
-        const result = await store.write({ by, mutations, events, atMs, ...kept });
+        const result = await inSpan('store write', { kind: 'client' }, () =>
+          store.write({ by, mutations, events: withTrace(events), atMs, ...kept }),
+        );
         wakeRelay();
         return { ...result, atMs };
       } catch (thrown) {

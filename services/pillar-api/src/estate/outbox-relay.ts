@@ -14,7 +14,9 @@ import {
   zCloudEvent,
 } from '@colonnade/contracts';
 import type { EstateStore, Lease, OutboxRow } from '@colonnade/estate-store';
+import { inSpan } from '@colonnade/service-kit/spans';
 import type { Events } from '../telemetry.ts';
+import { splitTrace } from './outbox-trace.ts';
 
 type RelayStore = Pick<
   EstateStore,
@@ -119,9 +121,11 @@ async function relayRound(options: RelayOptions, state: RelayState, stop: AbortS
   const { clock } = await options.store.snapshot(NOTHING);
   let last: OutboxRow | undefined;
   try {
-    for (const row of rows) {
+    for (const { row, traceparent } of rows.map(splitTrace)) {
       if (stop.aborted || performance.now() >= state.heldUntilMs) break;
-      await publishRow(options, row, clock.incarnation);
+      await inSpan(`publish ${row.type}`, { kind: 'producer', traceparent }, () =>
+        publishRow(options, row, clock.incarnation),
+      );
       last = row;
     }
   } finally {

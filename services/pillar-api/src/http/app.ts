@@ -30,6 +30,7 @@ import { limitRate, type Rates } from './rates.ts';
 import { type OnRefused, tellRefusal } from './refusal.ts';
 import type { Route } from './route.ts';
 import { acceptStreams } from './streamed-route.ts';
+import { traceRequests } from './trace.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -117,6 +118,10 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
   app.decorateRequest('startedMs', 0);
   app.decorateRequest('problemCode', undefined);
   app.decorateRequest('unparsed', undefined);
+  traceRequests(
+    app,
+    options.opsRoutes.map(({ path }) => path),
+  );
   limitArrival(app);
   app.addHook('onRequest', (request) => identify(options, request));
   // Before the record begins: what is over the rate leaves none, or it could fill the stream that records go to.

@@ -8,6 +8,7 @@ import {
   toColonnadeError,
   zProblem,
 } from '@colonnade/contracts';
+import { currentTraceId } from '@colonnade/service-kit/spans';
 import { ValueError } from '@colonnade/value';
 import type { FastifyReply } from 'fastify';
 
@@ -63,6 +64,7 @@ export function toProblem(error: ColonnadeError, requestId: string): Problem {
     said: error.said?.toWellFormed(),
     code: error.code,
     instance: `urn:uuid:${requestId}`,
+    trace_id: currentTraceId(),
     field: error.field?.toWellFormed(),
     position: positionOf(error.cause),
   };

@@ -7,6 +7,7 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import { within } from '@colonnade/service-kit';
+import { inSpan } from '@colonnade/service-kit/spans';
 import type { MergeAnswer, MergeRequest } from '../answer-merge.ts';
 import { isDenial, type Refusal } from '../audit-records.ts';
 import type { StoredReply } from './functions.ts';
@@ -51,27 +52,60 @@ const KEEP_SLACK_MS = 250;
 /** Answers one entry: always exactly one attempt to store one reply, whatever happens. Never throws. */
 export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void> {
   const startedMs = performance.now();
-  const end = (code: EntryOutcome['code'], error?: ColonnadeError): void =>
-    deps.onOutcome({ entry, code, durationMs: performance.now() - startedMs, error });
-  let request: BridgeRequest | undefined;
+  const read = readEntry(entry);
+  const attributes = {
+    'colonnade.master': entry.master,
+    'colonnade.minion': read.request?.minion_id,
+    'colonnade.redis.wait_ms': deps.nowMs() - startOf(entry.id),
+  };
+  await inSpan(
+    'merge',
+    { kind: 'server', traceparent: read.request?.traceparent, attributes },
+    async () => {
+      const { code, error } = await reply(entry, read, deps);
+      deps.onOutcome({ entry, code, durationMs: performance.now() - startedMs, error });
+      return code;
+    },
+    (code) => (code === 'ok' ? undefined : code),
+  );
+}
+
+/** The request in an entry, or why it is refused unread. */
+type ReadEntry = { request?: BridgeRequest; fault?: unknown };
+
+function readEntry(entry: Entry): ReadEntry {
+  if (entry.deliveries > MAX_DELIVERIES) {
+    return { fault: new ColonnadeError('internal', 'the request was given up after it was delivered twice') };
+  }
+  try {
+    return { request: parseRequest(entry) };
+  } catch (fault) {
+    return { fault };
+  }
+}
+
+async function reply(
+  entry: Entry,
+  { request, fault }: ReadEntry,
+  deps: HandleDeps,
+): Promise<Pick<EntryOutcome, 'code' | 'error'>> {
   const attempt = async (): Promise<string> => {
-    if (entry.deliveries > MAX_DELIVERIES) {
-      throw new ColonnadeError('internal', 'the request was given up after it was delivered twice');
-    }
-    request = parseRequest(entry);
+    if (request === undefined) throw fault;
     return successText(entry.id, await answerInTime(entry, request, deps));
   };
-  let failure: ColonnadeError | undefined;
+  let error: ColonnadeError | undefined;
   try {
     const text = await attempt().catch(async (thrown) => {
-      failure = await onRecord(toColonnadeError(thrown), entry, request, deps);
-      return errorText(entry.id, failure);
+      error = await onRecord(toColonnadeError(thrown), entry, request, deps);
+      return errorText(entry.id, error);
     });
-    const stored = await deps.storeReply({ ...timesOf(entry, request, deps), text });
-    if (stored) end(failure === undefined ? 'ok' : toBridgeError(failure).code, failure);
-    else end('late', failure);
+    const stored = await inSpan('redis reply', { kind: 'client' }, () =>
+      deps.storeReply({ ...timesOf(entry, request, deps), text }),
+    );
+    if (!stored) return { code: 'late', error };
+    return { code: error === undefined ? 'ok' : toBridgeError(error).code, error };
   } catch (thrown) {
-    end('lost', toColonnadeError(thrown));
+    return { code: 'lost', error: toColonnadeError(thrown) };
   }
 }
 

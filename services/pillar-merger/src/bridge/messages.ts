@@ -10,6 +10,7 @@ import {
   readBridgeRequest,
   zBridgeReply,
 } from '@colonnade/contracts';
+import { currentTraceId } from '@colonnade/service-kit/spans';
 import { canonicalMembers, canonicalText, orderedText, type Value } from '@colonnade/value';
 import type { MergeAnswer } from '../answer-merge.ts';
 
@@ -110,11 +111,14 @@ function pillarText(pillar: { readonly [name: string]: Value }): string {
 const SURROGATE = /[\ud800-\udfff]/;
 
 export function errorText(entryId: string, error: ColonnadeError): string {
-  const { code, message } = toBridgeError(error);
+  const { code, message: reason } = toBridgeError(error);
+  const traceId = currentTraceId();
+  const message = traceId === undefined ? reason : `${reason} (trace ${traceId})`;
   return encodeText(zBridgeReply, { v: 1, id: entryId, ok: false, error: { code, message } });
 }
 
-const MAX_MESSAGE = 500;
+/** Leaves room for the id of a trace within the 512 characters of a reply's message. */
+const MAX_MESSAGE = 470;
 
 const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
   bus_unavailable: 'unavailable',

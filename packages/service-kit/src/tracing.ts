@@ -1,0 +1,76 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type * as OpenTelemetry from '@opentelemetry/api';
+import { setTracer, type Tracer } from './spans.ts';
+import type { Logger } from './telemetry.ts';
+
+/** A collector that is down holds up the end of a service no longer than this. */
+const FLUSH_MS = 2000;
+
+/** Whether the standard `OTEL_*` variables name a place for spans. */
+function isTracingOn(env: NodeJS.ProcessEnv): boolean {
+  if (env.OTEL_SDK_DISABLED?.toLowerCase() === 'true' || env.OTEL_TRACES_EXPORTER === 'none') return false;
+  return Boolean(
+    env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT || env.OTEL_TRACES_EXPORTER,
+  );
+}
+
+/**
+ * Exports this process's spans as its `OTEL_*` variables say. Without them it does not even load the SDK.
+ * @returns what sends the last spans when it is disposed of; undefined while tracing is off
+ */
+export async function startTracing(service: string, logger: Logger): Promise<AsyncDisposable | undefined> {
+  if (!isTracingOn(process.env)) return undefined;
+  const [api, { NodeSDK }] = await Promise.all([
+    import('@opentelemetry/api'),
+    import('@opentelemetry/sdk-node'),
+  ]);
+  const warn = (reason: unknown) => logger.warn({ reason: String(reason) }, 'tracing has a fault');
+  api.diag.setLogger({ error: warn, warn, info: warn, debug: warn, verbose: warn }, api.DiagLogLevel.WARN);
+  // Metrics are Prometheus', and logs go to standard output.
+  const sdk = new NodeSDK({
+    serviceName: process.env.OTEL_SERVICE_NAME || service,
+    metricReaders: [],
+    logRecordProcessors: [],
+  });
+  sdk.start();
+  setTracer(createTracer(api));
+  return {
+    [Symbol.asyncDispose]: () =>
+      Promise.race([sdk.shutdown().catch(warn), sleep(FLUSH_MS, undefined, { ref: false })]),
+  };
+}
+
+function createTracer(api: typeof OpenTelemetry): Tracer {
+  const { context, propagation, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } = api;
+  const tracer = trace.getTracer('colonnade');
+  const kinds = {
+    server: SpanKind.SERVER,
+    client: SpanKind.CLIENT,
+    producer: SpanKind.PRODUCER,
+    consumer: SpanKind.CONSUMER,
+  };
+  return {
+    start(name, options) {
+      const parent =
+        'traceparent' in options
+          ? propagation.extract(ROOT_CONTEXT, { traceparent: options.traceparent })
+          : context.active();
+      const kind = options.kind === undefined ? SpanKind.INTERNAL : kinds[options.kind];
+      const span = tracer.startSpan(name, { kind, attributes: options.attributes }, parent);
+      return {
+        run: (work) => context.with(trace.setSpan(parent, span), work),
+        end(failure, attributes = {}) {
+          if (failure !== undefined)
+            span.setStatus({ code: SpanStatusCode.ERROR }).setAttribute('error.type', failure);
+          span.setAttributes(attributes).end();
+        },
+      };
+    },
+    current() {
+      const span = trace.getActiveSpan()?.spanContext();
+      if (span === undefined || !trace.isSpanContextValid(span)) return undefined;
+      const flags = span.traceFlags.toString(16).padStart(2, '0');
+      return { traceId: span.traceId, traceparent: `00-${span.traceId}-${span.spanId}-${flags}` };
+    },
+  };
+}

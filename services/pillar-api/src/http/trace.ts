@@ -1,0 +1,23 @@
+import { startEntrySpan } from '@colonnade/service-kit/spans';
+import type { FastifyInstance } from 'fastify';
+
+/** Gives each request a span, but for those to `quietPaths`: probes would fill the collector. Call it before other hooks are added. */
+export function traceRequests(app: FastifyInstance, quietPaths: readonly string[]): void {
+  app.addHook('onRequest', (request, reply, next) => {
+    const { method, headers } = request;
+    const route = request.routeOptions.url;
+    if (route !== undefined && quietPaths.includes(route)) return next();
+    const span = startEntrySpan(route === undefined ? method : `${method} ${route}`, {
+      kind: 'server',
+      traceparent: typeof headers.traceparent === 'string' ? headers.traceparent : undefined,
+      attributes: { 'http.request.method': method, 'http.route': route },
+    });
+    if (span === undefined) return next();
+    reply.raw.once('close', () =>
+      span.end(reply.statusCode >= 500 ? request.problemCode : undefined, {
+        'http.response.status_code': reply.statusCode,
+      }),
+    );
+    span.run(next);
+  });
+}

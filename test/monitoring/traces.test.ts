@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { BRIDGE_EVENT, writeBridgeRequest } from '@colonnade/contracts';
+import { startSpanCollector } from '../support/span-collector.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const SECRET = 'never-in-a-span';
+const collector = await startSpanCollector();
+const world = await stackForTests({ env: collector.env });
+after(async () => {
+  await world[Symbol.asyncDispose]();
+  collector[Symbol.dispose]();
+});
+const credentials = await world.addMaster('m1');
+const bridge = world.bridge(credentials);
+const parentOf = (traceId: string) => `00-${traceId}-${'b'.repeat(16)}-01`;
+const lineOf = (file: string, ...parts: string[]) =>
+  waitFor(`${parts} in ${file}`, async () =>
+    (await readFile(file, 'utf8')).split('\n').find((line) => parts.every((part) => line.includes(part))),
+  );
+
+async function merge(traceId: string, token = credentials.token) {
+  const request = {
+    v: 1,
+    event: BRIDGE_EVENT,
+    master: 'm1',
+    minion_id: 'web',
+    pillarenv: 'auto',
+    ttl_ms: 20_000,
+  } as const;
+  const id = await bridge.sendRaw(writeBridgeRequest({ ...request, token, traceparent: parentOf(traceId) }));
+  return await bridge.receive(id, 20_000);
+}
+
+test('a write is one trace through store, event, generation and hook', async () => {
+  const traceId = '1'.repeat(32);
+  const folder = path.join(world.stack.hooksDir, 'pillar-changed');
+  await mkdir(folder, { recursive: true });
+  await writeFile(path.join(folder, '10-tell'), '#!/bin/sh\nenv > ../seen\nexit 32\n', { mode: 0o755 });
+  const body = { tgt_type: 'root', name: 'password', value: SECRET, is_secret: true };
+  await world.api.call('POST', '/pillars', body, { traceparent: parentOf(traceId) });
+  await collector.untilPath(traceId, /^pillar-api: POST \/pillars > .* > crypto-kms: \S+seal.api$/u);
+  await collector.untilPath(
+    traceId,
+    /store write > pillar-api: publish pillar.created > .* > hook-runner: generation$/u,
+  );
+  const hook = await collector.untilPath(
+    traceId,
+    /^pillar-api: POST \/pillars > .* > hook-runner: hook 10-tell$/u,
+  );
+  const seen = await readFile(path.join(world.stack.hooksDir, 'seen'), 'utf8');
+  assert.deepEqual(seen.match(/.*traceparent.*/giu), [`TRACEPARENT=00-${traceId}-${hook.spanId}-01`]);
+  await lineOf(world.stack.hooks.logFile, '10-tell', `"trace_id":"${traceId}"`);
+  await lineOf(world.stack.auditLog, '"requestURI":"/pillars"', `"colonnade/trace-id":"${traceId}"`);
+});
+
+test('a merge is one trace through store and crypto-kms to its audit record', async () => {
+  const traceId = '2'.repeat(32);
+  await writeEstate(world.api).minion('m1', 'web', []);
+  assert.equal((await merge(traceId))?.ok, true);
+  for (const step of ['store read', 'crypto-kms: ', 'audit record', 'redis reply']) {
+    await collector.untilPath(traceId, new RegExp(`^pillar-merger: merge > .*${step}`, 'u'));
+  }
+  await lineOf(world.stack.auditLog, '"subresource":"pillar"', traceId);
+});
+
+test('errors name their trace', async () => {
+  const traceId = '3'.repeat(32);
+  const reply = await merge(traceId, 'no token');
+  assert.ok(reply?.ok === false && reply.error.message.endsWith(`(trace ${traceId})`));
+  assert.equal((await collector.untilPath(traceId, /merge$/u)).status.code, 2);
+  const answer = await fetch(new URL('/masters', world.stack.api.url), {
+    headers: { traceparent: 'garbage' },
+  });
+  const problem = (await answer.json()) as { trace_id: string };
+  await collector.untilPath(problem.trace_id, /^pillar-api: GET \/masters$/u);
+});
+
+test('no span holds a secret or a token', () => {
+  for (const secret of [SECRET, credentials.token, world.stack.secrets.adminToken]) {
+    assert.ok(!collector.bodies.join().includes(secret));
+  }
+});
+
+test('merges go on without the collector', async () => {
+  collector[Symbol.dispose]();
+  assert.equal((await merge('4'.repeat(32)))?.ok, true);
+});

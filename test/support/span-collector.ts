@@ -1,0 +1,70 @@
+import { once } from 'node:events';
+import http from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { waitFor } from './wait-for.ts';
+
+type Span = {
+  traceId: string;
+  spanId: string;
+  parentSpanId?: string;
+  name: string;
+  status: { code?: number };
+};
+type Export = {
+  resourceSpans: {
+    resource: { attributes: { key: string; value: { stringValue?: string } }[] };
+    scopeSpans: { spans: Span[] }[];
+  }[];
+};
+
+export type SpanCollector = Disposable & {
+  /** Makes a service send its spans here. */
+  env: Record<string, string>;
+  /** Each named `service: span`. */
+  spans: readonly Span[];
+  /** Every request, as it came. */
+  bodies: readonly string[];
+  /** Waits until the trace has a span whose ancestors match, outermost first and joined by ` > `. */
+  untilPath(traceId: string, pattern: RegExp): Promise<Span>;
+};
+
+/** Receives OTLP as JSON on loopback. */
+export async function startSpanCollector(): Promise<SpanCollector> {
+  const spans: Span[] = [];
+  const bodies: string[] = [];
+  const server = http.createServer(async (request, response) => {
+    const body = await text(request).catch(() => undefined);
+    if (body === undefined) return;
+    bodies.push(body);
+    for (const { resource, scopeSpans } of (JSON.parse(body) as Export).resourceSpans) {
+      const service = resource.attributes.find(({ key }) => key === 'service.name')?.value.stringValue;
+      for (const span of scopeSpans.flatMap((scope) => scope.spans))
+        spans.push({ ...span, name: `${service}: ${span.name}` });
+    }
+    response.end('{}');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const pathOf = (span: Span): string => {
+    const parent = spans.find(({ spanId }) => spanId === span.parentSpanId);
+    return parent === undefined ? span.name : `${pathOf(parent)} > ${span.name}`;
+  };
+  return {
+    spans,
+    bodies,
+    env: {
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
+      OTEL_BSP_SCHEDULE_DELAY: '50',
+    },
+    async untilPath(traceId, pattern) {
+      const trace = () => spans.filter((span) => span.traceId === traceId);
+      return await waitFor(String(pattern), async () => trace().find((span) => pattern.test(pathOf(span))), {
+        limitMs: 30_000,
+      }).catch((cause) => {
+        throw new Error(`no ${pattern} among:\n${trace().map(pathOf).join('\n')}`, { cause });
+      });
+    },
+    [Symbol.dispose]: () => server.close().closeAllConnections(),
+  };
+}
