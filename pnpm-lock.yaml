@@ -213,6 +213,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/policies':
+        specifier: workspace:*
+        version: link:../policies
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value

@@ -8,6 +8,7 @@ import { PROFILES } from './host/login.ts';
 import { status } from './host/status.ts';
 import { STORES } from './host/store.ts';
 import { TLS } from './host/tls.ts';
+import { POLICIES } from './policies/index.ts';
 import { changes } from './resources/changes.ts';
 import { COLLECTIONS } from './resources/collections.ts';
 import { explain } from './resources/explain.ts';
@@ -39,6 +40,7 @@ export const COMMANDS: readonly Command[] = [
   ...[changes, ...COLLECTIONS, explain, exportCommand, ...GENERATIONS, ...HISTORY, ...HOOKS, importCommand],
   ...[...KEYS, ...MASTERS, ...MINIONS, ...PILLARS, pillarEdit, ...PILLAR_VALUES, scopeRestore, ...SERVICES],
   ...[...TASKS, ...TEMPLATES, ...TOKENS, completion],
+  ...POLICIES,
 ].sort((a, b) => compare(a.path, b.path));
 
 function compare(a: readonly string[], b: readonly string[]): number {

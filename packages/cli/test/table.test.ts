@@ -9,6 +9,7 @@ import { HISTORY_STEPS } from './steps/history.ts';
 import { HOOK_STEPS } from './steps/hooks.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
+import { POLICY_STEPS } from './steps/policies.ts';
 import { TASK_STEPS } from './steps/tasks.ts';
 import { TLS_STEPS } from './steps/tls.ts';
 
@@ -30,6 +31,7 @@ describe('the table of commands', () => {
         ...TASK_STEPS,
         ...HISTORY_STEPS,
         ...HOOK_STEPS,
+        ...POLICY_STEPS,
         ...TLS_STEPS,
       ].map(({ command }) => command),
     );

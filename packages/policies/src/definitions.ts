@@ -25,7 +25,7 @@ const common = {
 };
 
 /** What a person writes into technique.yaml. */
-const zTechniqueFile = z.strictObject({
+export const zTechniqueFile = z.strictObject({
   ...common,
   instances: zInstances,
   /** A JSON Schema for the parameters of its directives. */

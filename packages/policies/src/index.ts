@@ -1,3 +1,4 @@
 export { claimsToDefine, kindOf, readDefinition } from './definitions.ts';
 export { foldPolicies } from './fold.ts';
+export { type LibraryEntry, type RepositoryFiles, readLibrary } from './library.ts';
 export { explainPolicies } from './view.ts';
