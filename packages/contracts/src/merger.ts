@@ -32,8 +32,9 @@ export const zOrigin = z.strictObject({
 export type Origin = z.infer<typeof zOrigin>;
 
 /** Nobody knows yet whether what is only supposed is a secret; in the request of a preview it is taken for one too. */
-function isOfUnsavedChange({ winner }: Readonly<Record<string, unknown>>): boolean {
-  return (winner as { change?: unknown } | undefined)?.change !== undefined;
+function isOfUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, unknown>>): boolean {
+  const origins = [winner, merge === undefined ? [] : overrode].flat();
+  return origins.some((origin) => (origin as { change?: unknown } | undefined)?.change !== undefined);
 }
 
 export const zExplainedKey = z.strictObject({

@@ -36,6 +36,8 @@ export const zNewTemplateId = zTemplateId
 export const zTaskId = identifier('task id');
 /** A plain environment such as `base` or `prod`. */
 export const zEnvName = identifier('environment name');
+/** A plain environment that can hold pillars. */
+export const zOwnEnv = zEnvName.refine((s) => s !== 'auto', 'environment name "auto" is reserved');
 /** Salt refuses minion ids with a path separator; so do we. */
 export const zMinionId = identifier('minion id')
   .refine((s) => !/[/\\]/u.test(s), 'minion id holds a slash')

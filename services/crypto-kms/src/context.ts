@@ -6,13 +6,13 @@ import {
   parseEnv,
   pillarAad,
   ROOT_TGT_ID,
-  rootTarget,
   type TgtType,
   taskEnv,
   taskTemplateEnv,
   zCollectionId,
   zMasterId,
   zMinionId,
+  zOwnEnv,
   zPillarName,
   zTaskId,
   zTemplateId,
@@ -82,7 +82,7 @@ function isCanonical({ tgt_type, tgt_id, pillarenv }: OpenContext): boolean {
   const env = parseEnv(pillarenv);
   switch (tgt_type) {
     case 'root':
-      return tgt_id === ROOT_TGT_ID && pillarenv === rootTarget.pillarenv;
+      return tgt_id === ROOT_TGT_ID && zOwnEnv.safeParse(pillarenv).success;
     case 'minion':
       return (
         env.kind === 'minion' &&

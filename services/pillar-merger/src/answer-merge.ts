@@ -4,6 +4,7 @@ import {
   ColonnadeError,
   type ErrorCode,
   type estateRegisterMinion,
+  mergeValues,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
@@ -12,6 +13,7 @@ import type { z } from 'zod';
 import type { MergeRecord } from './audit-records.ts';
 import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
+import { layeredKeys } from './layers.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 import { type Merged, type PillarenvPolicy, type Plan, planMerge } from './plan.ts';
 import { withPolicies } from './policies.ts';
@@ -104,12 +106,14 @@ function supposeMinion(
 
 function buildPillar(merged: Merged, opened: ReadonlyMap<PillarRecord, Value>): MergeAnswer['pillar'] {
   const pillar: { [name: string]: Value } = Object.create(null);
-  for (const [name, { winner }] of merged) {
-    const value = winner.isSecret ? opened.get(winner) : winner.value;
-    // Cannot be: every sealed winner was opened. A pillar without it would be a partial one.
+  const plainOf = (record: PillarRecord) => {
+    const value = record.isSecret ? opened.get(record) : record.value;
+    // Cannot be: every secret was opened. A pillar without it would be a partial one.
     if (value === undefined) throw new ColonnadeError('internal', 'a secret was not opened');
-    pillar[name] = value;
-  }
+    return value;
+  };
+  for (const { name, strategy, layers } of layeredKeys(merged))
+    pillar[name] = mergeValues(layers.map(plainOf), strategy);
   return pillar;
 }
 

@@ -1,9 +1,17 @@
-import { type Call, ColonnadeError, LIMITS, type mergerCompile } from '@colonnade/contracts';
+import {
+  type Call,
+  ColonnadeError,
+  LIMITS,
+  type mergerCompile,
+  mergeValues,
+  splitOrder,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { canonicalText, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
+import { layeredKeys } from './layers.ts';
 import { type Merged, type PillarenvPolicy, planMerge } from './plan.ts';
 import { hasDefinitions, withPolicies } from './policies.ts';
 
@@ -70,7 +78,7 @@ function weigh(merged: Merged): Weighed {
   const result = resultOf(merged);
   // Directives that no rule of this minion names do not count.
   if (hasDefinitions(merged)) bytes += Buffer.byteLength(canonicalText(result));
-  else for (const { winner } of merged.values()) bytes += recordBytes(winner);
+  else for (const record of layeredKeys(merged).flatMap(({ layers }) => layers)) bytes += recordBytes(record);
   if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
   const why = `its ${merged.size} pillars are ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
   return { item: failed(new ColonnadeError('too_large', why)), bytes };
@@ -83,9 +91,13 @@ function failed({ code, message }: ColonnadeError): Item {
 function resultOf(merged: Merged): { pillar: Value; secrets: string[] } {
   const pillar: { [name: string]: Value } = Object.create(null);
   const secrets: string[] = [];
-  for (const [name, { winner }] of merged) {
-    pillar[name] = winner.value;
-    if (winner.isSecret) secrets.push(name);
+  for (const { name, strategy, layers } of layeredKeys(merged)) {
+    const values = layers.map(({ value }) => splitOrder(value).value);
+    const isSecret = layers.some((record) => record.isSecret);
+    // Sealed values cannot be merged, so hooks get the parts.
+    const inParts = isSecret && values.length > 1;
+    pillar[name] = inParts ? { $enc: { merge: strategy, parts: values } } : mergeValues(values, strategy);
+    if (isSecret) secrets.push(name);
   }
   return { pillar: withPolicies(pillar, merged, true), secrets: secrets.sort() };
 }

@@ -5,11 +5,14 @@ import {
   hasEncMarker,
   type kmsOpenForMerger,
   LIMITS,
+  restoreOrder,
+  splitOrder,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
+import { layeredKeys } from './layers.ts';
 import type { Merged } from './plan.ts';
 
 type OpenRequest = z.output<typeof kmsOpenForMerger.request>;
@@ -26,9 +29,9 @@ type OpenFor = { token: string; master: string; minionId: string };
 /** Room for the token and the frame of a request. */
 const FRAME_BYTES = 16 * 1024;
 
-/** The secrets among the winners, and no others: what was overridden stays sealed. */
+/** The secrets that the minion gets, and no others: what was overridden stays sealed. */
 export function secretsOf(merged: Merged): readonly PillarRecord[] {
-  return [...merged.values()].map(({ winner }) => winner).filter((winner) => winner.isSecret);
+  return layeredKeys(merged).flatMap(({ layers }) => layers.filter(({ isSecret }) => isSecret));
 }
 
 /**
@@ -52,7 +55,9 @@ export async function openSecrets(
         ask,
         call,
       );
-      batch.forEach(({ record }, i) => void opened.set(record, values[i] as Value));
+      batch.forEach(
+        ({ record }, i) => void opened.set(record, restoreOrder(values[i] as Value, record.value)),
+      );
     }),
   );
   return opened;
@@ -106,7 +111,10 @@ function makeItem(record: PillarRecord): OpenItem {
     throw new ColonnadeError('kms_refused', 'a secret is not stored in its sealed form');
   }
   const { tgtType, tgtId, pillarenv, name } = record;
-  return { context: { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name }, enc: record.value };
+  return {
+    context: { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name },
+    enc: splitOrder(record.value).value,
+  };
 }
 
 /** Splits by both limits of a batch; an opened value is shorter than its sealed form, so the answers fit as well. */

@@ -121,6 +121,7 @@ def _explain_key(name, parts, scope):
     if scope is not None and "colonnade" in sources:
         entry["winner"] = scope.get("winner")
         entry["overrode"] = scope.get("overrode", [])
+        entry.update({field: scope[field] for field in ("merge", "paths") if field in scope})
     return entry
 
 

@@ -76,21 +76,25 @@ export function explanationLines(found: ValueObject, only: string | undefined): 
 }
 
 function keyLines(key: ValueObject, last: boolean): string[] {
-  const { name, value, is_secret, purged, winner, overrode } = key;
+  const { name, value, is_secret, purged, winner, overrode, merge, paths } = key;
   const [branch, trunk] = last ? ['└─', '  '] : ['├─', '│ '];
   const plain = purged === true ? '(purged)' : orderedText(value ?? null);
   const shown = is_secret === true ? textOf(value) : plain;
-  const origins = [
-    ['won ', asObject(winner)] as const,
-    ...asList(overrode).map((one) => ['over', asObject(one)] as const),
+  const origins = [winner, ...asList(overrode)].map(asObject);
+  const below = merge === undefined ? 'over' : 'with';
+  const lines = [
+    ...origins.map((origin, i) => `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}`),
+    ...asList(paths).map((one) => pathLine(asObject(one), origins)),
   ];
   return [
     `${branch} ${textOf(name)} = ${shown}`,
-    ...origins.map(([what, origin], i) => {
-      const leaf = i === origins.length - 1 ? '└─' : '├─';
-      return `${trunk} ${leaf} ${what} ${targetText(origin)}  ${pidText(origin)}`;
-    }),
+    ...lines.map((line, i) => `${trunk} ${i === lines.length - 1 ? '└─' : '├─'} ${line}`),
   ];
+}
+
+function pathLine({ path, from }: ValueObject, origins: readonly ValueObject[]): string {
+  const giving = origins.filter(({ pillarenv }) => asList(from).includes(pillarenv ?? null));
+  return `${asList(path).map(textOf).join(':') || '*'} from ${giving.toReversed().map(targetText).join(', ')}`;
 }
 
 function pidText({ pid, change, version }: ValueObject): string {

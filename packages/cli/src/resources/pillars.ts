@@ -88,6 +88,7 @@ export const PILLARS = [
     options: {
       ...TARGET_OPTIONS,
       'to-root': { help: 'to the root' },
+      'to-env': { value: 'NAME', help: 'to this Salt environment' },
       'to-collection': { value: 'ID', help: 'to this collection' },
       'to-minion': { value: 'ID', help: 'to this minion (with --to-master)' },
       'to-master': { value: 'ID', help: 'master of that minion' },
@@ -101,8 +102,11 @@ export const PILLARS = [
     ],
     calls: 'POST /pillars/:pid/move',
     body({ options }) {
-      const { 'to-root': root, 'to-collection': collection, 'to-minion': minion } = options;
-      return requireTarget({ root, collection, minion, master: options['to-master'] }, DESTINATION_NAMES);
+      const { 'to-root': root, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
+      return requireTarget(
+        { root, env, collection, minion, master: options['to-master'] },
+        DESTINATION_NAMES,
+      );
     },
     fields: pillarFields,
   }),

@@ -8,6 +8,7 @@ import { asList, asObject, textOf } from '../terminal/answers.ts';
 /** Says what a pillar hangs on. */
 export const TARGET_OPTIONS = {
   root: { help: 'the target is the root: every minion' },
+  env: { value: 'NAME', help: 'the target is every minion in this Salt environment' },
   collection: { value: 'ID', help: 'the target is this collection' },
   minion: { value: 'ID', help: 'the target is this minion (with --master)' },
   master: { value: 'ID', help: 'master of the minion' },
@@ -24,6 +25,7 @@ export const DESTINATION_NAMES: typeof TARGET_NAMES = {
 
 export type TargetOptions = {
   root: boolean;
+  env?: string | undefined;
   collection: string | undefined;
   minion: string | undefined;
   master: string | undefined;
@@ -44,16 +46,20 @@ export const PILLAR = {
 
 type Target =
   | { tgt_type: 'root' }
+  | { tgt_type: 'root'; env: string }
   | { tgt_type: 'collection'; collection_id: string }
   | { tgt_type: 'minion'; minion_id: string; master: string };
 
 /** The fields of a target as `POST /pillars` has them; undefined when none is given. @throws ColonnadeError `misconfigured` */
 export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target | undefined {
-  const { root, collection, minion, master } = options;
-  const given = [root, collection !== undefined, minion !== undefined].filter(Boolean).length;
+  const { root, env, collection, minion, master } = options;
+  const given = [root || env !== undefined, collection !== undefined, minion !== undefined].filter(
+    Boolean,
+  ).length;
   if (given > 1) throw usageError(`give one target: ${choicesOf(names)}`);
   if (master !== undefined && minion === undefined)
     throw usageError(`${names.master} goes with ${names.minion}`);
+  if (env !== undefined) return { tgt_type: 'root', env };
   if (root) return { tgt_type: 'root' };
   if (collection !== undefined) return { tgt_type: 'collection', collection_id: collection };
   if (minion === undefined) return undefined;
@@ -112,7 +118,7 @@ async function refuseName(api: ApiClient, name: string): Promise<void> {
 
 /** What names a pillar beside its own name. */
 function wayTo({ pid, tgt_type, tgt_id, pillarenv }: ValueObject): string {
-  if (tgt_type === 'root') return '--root';
+  if (tgt_type === 'root') return pillarenv === 'base' ? '--root' : `--env ${textOf(pillarenv)}`;
   if (tgt_type === 'collection') return `--collection ${textOf(tgt_id)}`;
   const env = parseEnv(textOf(pillarenv));
   if (env.kind === 'minion') return `--minion ${env.minionId} --master ${env.master}`;
@@ -125,8 +131,12 @@ export async function pillarPath(api: ApiClient, given: Parameters<typeof resolv
 }
 
 async function findInList(api: ApiClient, filter: ValueObject): Promise<string | undefined> {
-  const page = asObject((await api.call('POST', '/pillars/list', { ...filter, limit: 1n })).value);
-  const [first] = asList(page.items);
+  const page = asObject((await api.call('POST', '/pillars/list', filter)).value);
+  // The root has a name once in each environment.
+  const first = asList(page.items).find((one) => {
+    const { tgt_type, pillarenv } = asObject(one);
+    return tgt_type !== 'root' || pillarenv === (filter.env ?? 'base');
+  });
   return first === undefined ? undefined : textOf(asObject(first).pid);
 }
 
@@ -139,8 +149,8 @@ async function findInCollection(api: ApiClient, id: string, name: string): Promi
   throw new ColonnadeError('conflict', 'the collection has more pillars than its page names: give the pid');
 }
 
-function describe({ tgt_type, collection_id, minion_id, master }: ValueObject): string {
-  if (tgt_type === 'root') return 'the root';
+function describe({ tgt_type, env, collection_id, minion_id, master }: ValueObject): string {
+  if (tgt_type === 'root') return env === undefined ? 'the root' : `environment ${textOf(env)}`;
   if (tgt_type === 'collection') return `collection ${textOf(collection_id)}`;
   return `minion ${textOf(minion_id)} of ${textOf(master)}`;
 }

@@ -51,7 +51,7 @@ export const PILLAR_COLUMNS: Columns = {
 };
 
 export function targetText({ tgt_type, tgt_id, pillarenv }: ValueObject): string {
-  if (tgt_type === 'root') return 'root';
+  if (tgt_type === 'root') return (pillarenv ?? 'base') === 'base' ? 'root' : `env:${textOf(pillarenv)}`;
   // A minion's environment names its master, which its id alone does not.
   return tgt_type === 'minion' ? textOf(pillarenv) : `${textOf(tgt_type)}:${textOf(tgt_id)}`;
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
+import { MERGE_STRATEGIES } from '../deep-merge.ts';
 import { LIMITS } from '../limits.ts';
 import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zSupposedCollections } from '../merger.ts';
 import { zMasterId, zMinionId } from '../names.ts';
@@ -40,6 +41,12 @@ export const zExplained = zExplanation.extend({
       purged: z.boolean().optional(),
       winner: zOriginThen,
       overrode: z.array(zOriginThen),
+      /** How `winner` is merged with `overrode`. Absent: it replaces them. */
+      merge: z.enum(MERGE_STRATEGIES).optional(),
+      /** With `merge`: the environments that give each nested key. The empty path stands for what a secret hides. */
+      paths: secretField(
+        z.array(z.strictObject({ path: z.array(z.string()), from: z.array(z.string()) })),
+      ).optional(),
     }),
   ),
 });
@@ -55,6 +62,7 @@ const zPreviewChange = z.strictObject({
     minion_id: true,
     master: true,
     collection_id: true,
+    env: true,
     name: true,
   }).shape,
   /** Of a plain pillar that is set. Without is_secret the pillar that is there decides, so none is ever recorded. */

@@ -33,6 +33,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   id: 'Id of the new record. Default: a random one.',
   parent_id: 'Collection above this one. `null`: none.',
   owner: 'Owner of a top collection. Another user than the caller needs `collection:assign-owner`.',
+  env: 'For a root pillar: its Salt environment, such as `dev`.',
   envs: 'Environments that the minions of the master may ask for besides `base`.',
   on_unknown_minion:
     '`register`: a new minion is registered by its first request (default). `refuse`: it gets an error.',

@@ -77,7 +77,7 @@ export const zPillarRename = z.strictObject({ name: zPillarName });
  * over, which are made with the task and as a whole.
  */
 export const zPillarMove = zPillarCreate
-  .pick({ tgt_id: true, minion_id: true, master: true, collection_id: true })
+  .pick({ tgt_id: true, minion_id: true, master: true, collection_id: true, env: true })
   .extend({
     tgt_type: z.enum(
       ['root', 'collection', 'minion'],

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { canonicalMembers, canonicalText, type Value } from '@colonnade/value';
+import { canonicalMembers, canonicalText, orderedText, type Value } from '@colonnade/value';
 
 export type CompiledPillar = { pillar: Value; secrets: readonly string[] };
 type Pillar = { readonly [name: string]: Value };
@@ -43,6 +43,8 @@ export function sealedNames(pillar: Pillar): string[] {
 
 function ciphertextOf(value: Value): Value {
   const sealed = isObject(value) ? value.$enc : undefined;
+  if (isObject(sealed) && Array.isArray(sealed.parts))
+    return orderedText([sealed.merge ?? null, ...sealed.parts.map(ciphertextOf)]);
   // What is not sealed as it should be is compared as it is.
   return isObject(sealed) && typeof sealed.ct_b64 === 'string' ? sealed.ct_b64 : value;
 }

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, checkMergeOptions, LIMITS } from '@colonnade/contracts';
 import type { AnswerDraft, EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { withTrace } from './outbox-trace.ts';
@@ -23,6 +23,10 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
     store,
     incarnation: async () => (await store.snapshot(NOTHING)).clock.incarnation,
     async write({ by, mutations, events, idempotency }) {
+      for (const one of mutations) {
+        if (one.kind === 'pillar.create' || one.kind === 'pillar.restore') checkMergeOptions(one.record);
+        if (one.kind === 'pillar.move') checkMergeOptions({ ...one.place, value: one.value });
+      }
       const kept = idempotency === undefined ? {} : { idempotency };
       const atMs = Date.now();
       try {

@@ -1,5 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { ColonnadeError, isSaltControlName, type PillarCreate } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  checkMergeOptions,
+  isSaltControlName,
+  type PillarCreate,
+} from '@colonnade/contracts';
 import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { claimsToDefine } from '@colonnade/policies';
 import { fromPlain, type Value } from '@colonnade/value';
@@ -7,7 +12,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
-import { resolveTarget } from '../estate/target.ts';
+import { requireListed, resolveTarget } from '../estate/target.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { recordsOf, type Write } from '../http/records.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
@@ -81,6 +86,7 @@ export function pillarsOf(estate: Estate) {
 function withValue(pillar: PillarRecord, value: Value, isSecret: boolean): Write & { record: PillarRecord } {
   const { pid, tick: expectTick } = pillar;
   const record = { ...pillar, value, isSecret };
+  checkMergeOptions(record);
   return {
     record,
     mutations: [{ kind: 'pillar.update', pid, expectTick, value, isSecret }],
@@ -96,6 +102,7 @@ async function newPillar(
   const target = await resolveTarget(estate.store, body, input.principal.sub);
   const context = { ...target, name: body.name };
   await requireOn(input.principal, 'pillar:write', context);
+  await requireListed(estate.store, body.env);
   const isSecret = body.is_secret ?? false;
   if (!isSecret) checkOpenValue(body.value);
   await checkDefinition({ store: estate.store, schemas, principal: input.principal }, { ...body, isSecret });
