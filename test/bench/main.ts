@@ -3,7 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { BenchOptions, Figure, Row } from './figure.ts';
+import { type BenchOptions, type Figure, type Row, rowsOrNone } from './figure.ts';
 import { auditFile } from './figures/audit-file.ts';
 import { auditHttp } from './figures/audit-http.ts';
 import { auditMemory } from './figures/audit-memory.ts';
@@ -75,12 +75,8 @@ async function measureAll(
   const measured: Record<string, readonly Row[]> = {};
   for (const figure of figures.filter(({ name }) => names.includes(name))) {
     options.report(figure.name);
-    try {
-      measured[figure.name] = await figure.measure(options);
-    } catch (error) {
-      options.report(`${figure.name} could not be measured: ${(error as Error).stack}`);
-      process.exitCode = 1;
-    }
+    const rows = await rowsOrNone(figure.name, options, () => figure.measure(options));
+    if (rows.length > 0) measured[figure.name] = rows;
   }
   return measured;
 }

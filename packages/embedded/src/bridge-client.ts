@@ -22,6 +22,8 @@ export type BridgeClientOptions = {
   tls?: RedisOptions['tls'];
   /** All replies over one connection, for a client that lives long and asks much at once; Salt's workers have one each. */
   sharedReader?: boolean;
+  /** Instead of the strict parser, which keeps every number exactly. */
+  readReply?: (text: string) => BridgeReply;
 };
 
 export type AskBridge = (question: {
@@ -72,7 +74,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
     const reply = await reader
       .receive(bridgeReplyKey(master, entryId), Math.max(waitMs, 1))
       .catch((thrown: unknown) => Promise.reject(fromRedisError(thrown)));
-    return reply === undefined ? undefined : readBridgeReply(reply);
+    return reply === undefined ? undefined : (options.readReply ?? readBridgeReply)(reply);
   };
   return {
     sendRaw,
