@@ -19,6 +19,7 @@ catalog:
   fastify: 5.12.8
   ioredis: 6.0.0
   jose: 6.2.18
+  lru-cache: 11.6.6
   mongodb: 7.9.0
   pino: 10.4.0
   prom-client: 15.1.3

@@ -54,7 +54,15 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'see AUDIT',
     ],
   },
-  'pillar-merger': { asks: ['kms.open.merger', 'kms.jwks', 'estate.register-minion'] },
+  'pillar-merger': {
+    asks: [
+      'kms.open.merger',
+      'kms.bundle.merger',
+      'kms.release.merger',
+      'kms.jwks',
+      'estate.register-minion',
+    ],
+  },
   'crypto-kms': { asks: [], events: ['key.rotated'], streams: ['read which tasks live'] },
   'audit-sink': {
     asks: [],

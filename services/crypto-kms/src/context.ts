@@ -61,7 +61,7 @@ export function checkOpenContext(context: OpenContext): void {
  * are never part of a merge.
  * @throws ColonnadeError `kms_refused`
  */
-export function checkMergeScope(context: OpenContext, master: string, minionId: string): void {
+export function checkMergeScope(context: Omit<OpenContext, 'name'>, master: string, minionId: string): void {
   // The parts of an AAD are joined with ":", so a tgt_id that holds one could carry a foreign minion's scope inside.
   if (context.tgt_id.includes(':'))
     throw new ColonnadeError('kms_refused', 'tgt_id holds ":"', { field: 'context' });

@@ -27,6 +27,7 @@ function start() {
   const deps: MergeDeps = {
     estate: { read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(view) }) },
     verifyToken: async () => ({ tokenId: 'jti' }),
+    openFromBundles: async () => undefined,
     async askKms() {
       begun.kms.resolve();
       await opened.promise;

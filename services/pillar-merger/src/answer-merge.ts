@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { MergeRecord } from '@colonnade/audit';
 import {
   type Call,
   ColonnadeError,
@@ -10,7 +10,7 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
-import type { MergeRecord } from './audit-records.ts';
+import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
 import { layeredKeys } from './layers.ts';
@@ -32,6 +32,7 @@ export type MergeAnswer = { clock: number; pillar: { readonly [name: string]: Va
 export type MergeDeps = {
   estate: Pick<EstateCache, 'read'>;
   verifyToken: VerifyToken;
+  openFromBundles: OpenFromBundles;
   askKms: AskKms;
   /** Asks the owner of the estate to take in a minion that is not there yet, or what that would make it. */
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
@@ -45,8 +46,8 @@ type MergedPlan = Extract<Plan, { kind: 'merged' }>;
 
 /**
  * The merged pillar of a minion, secrets opened. Whole or not at all, and on record before it is
- * returned. The record is stored while the KMS opens, since all it says is known by then: a merge whose secrets are not
- * opened after all has a record of that refusal beside it.
+ * returned. crypto-kms records a merge that is opened from bundles. Any other is recorded here while crypto-kms opens: one whose
+ * secrets are not opened after all has a record of that refusal beside it.
  * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` |
  *   `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not on record)
  */
@@ -55,13 +56,16 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const { clock, plan } = await planOrRegister(request, tokenId, deps, call);
   const secrets = secretsOf(plan.merged);
-  // The KMS is asked first, and its request has left before the record is made: then all of that overlaps its work.
-  const opening = openSecrets(secrets, request, deps.askKms, call);
-  const recorded = nextTurn().then(() => record.store({ clock, secrets: secrets.length }));
-  // Whichever fails first must not leave the other's failure to nobody.
-  recorded.catch(() => {});
-  const opened = await opening;
-  await recorded;
+  let opened =
+    secrets.length === 0 ? undefined : await deps.openFromBundles(secrets, { ...request, clock }, call);
+  if (opened === undefined) {
+    const opening = openSecrets(secrets, request, deps.askKms, call);
+    const recorded = record.store({ clock, secrets: secrets.length });
+    // Whichever fails first must not leave the other's failure to nobody.
+    recorded.catch(() => {});
+    opened = await opening;
+    await recorded;
+  }
   const pillar = buildPillar(plan.merged, opened);
   return { clock, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }

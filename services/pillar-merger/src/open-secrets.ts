@@ -24,7 +24,7 @@ export type AskKms = (
 ) => Promise<z.output<typeof kmsOpenForMerger.response>>;
 
 /** Who a merge is for; the KMS checks the token itself. */
-type OpenFor = { token: string; master: string; minionId: string };
+export type OpenFor = { token: string; master: string; minionId: string };
 
 /** Room for the token and the frame of a request. */
 const FRAME_BYTES = 16 * 1024;
@@ -92,7 +92,7 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** Total: what may pass by itself is `kms_unavailable`, everything else `kms_refused`. The code of the KMS stays in the message. */
-function kmsError(error: ColonnadeError): ColonnadeError {
+export function kmsError(error: ColonnadeError): ColonnadeError {
   const code = UNAVAILABLE.has(error.code) ? 'kms_unavailable' : 'kms_refused';
   return new ColonnadeError(code, `crypto-kms does not open the secrets: ${error.code}`, { cause: error });
 }
@@ -100,7 +100,8 @@ function kmsError(error: ColonnadeError): ColonnadeError {
 /** Stored records do not change, so each is one item, which the bus writes out once. */
 const known = new WeakMap<PillarRecord, OpenItem>();
 
-function itemOf(record: PillarRecord): OpenItem {
+/** A secret as crypto-kms takes it. @throws ColonnadeError `kms_refused`: it is not sealed */
+export function itemOf(record: PillarRecord): OpenItem {
   const item = known.get(record) ?? makeItem(record);
   known.set(record, item);
   return item;
@@ -118,7 +119,7 @@ function makeItem(record: PillarRecord): OpenItem {
 }
 
 /** Splits by both limits of a batch; an opened value is shorter than its sealed form, so the answers fit as well. */
-function splitBatches<T extends { item: OpenItem }>(entries: readonly T[]): readonly T[][] {
+export function splitBatches<T extends { item: OpenItem }>(entries: readonly T[]): readonly T[][] {
   const batches: T[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const entry of entries) {
