@@ -2,6 +2,7 @@
 
 import json
 import logging
+import sys
 import time
 
 from .connection import connected
@@ -61,6 +62,15 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
     return _check_reply(popped[1], entry)
 
 
+def _trace_of_salt() -> dict:
+    """The `traceparent` of Salt's current span. Empty unless Salt traces, which it can since 3008."""
+    tracing = sys.modules.get("salt.utils.tracing")
+    carrier = {}
+    if tracing is not None:
+        tracing.inject(carrier)
+    return {"traceparent": carrier["traceparent"]} if "traceparent" in carrier else {}
+
+
 def _encode_request(conf, minion_id, pillarenv, ttl_ms):
     if not is_text(minion_id) or not is_text(pillarenv):
         raise ColonnadeError("bad_request", "minion id and pillarenv must be text")
@@ -72,6 +82,7 @@ def _encode_request(conf, minion_id, pillarenv, ttl_ms):
         "token": conf["token"],
         "ttl_ms": ttl_ms,
         "v": 1,
+        **_trace_of_salt(),
     }
     if conf.get("register") is False:
         # Left out otherwise: mergers from before this field refuse it.
