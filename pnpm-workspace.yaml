@@ -13,6 +13,7 @@ catalog:
   "@types/ssh2": 1.15.6
   ajv: 8.20.0
   commander: 15.1.0
+  csv-parse: 7.0.3
   diff: 9.0.0
   esbuild: 0.28.2
   fast-check: 4.11.0

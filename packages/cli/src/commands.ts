@@ -19,6 +19,7 @@ import { HOOKS } from './resources/hooks.ts';
 import { importCommand } from './resources/import.ts';
 import { KEYS } from './resources/keys.ts';
 import { MASTERS } from './resources/masters.ts';
+import { MEMBERSHIPS } from './resources/memberships.ts';
 import { MINIONS } from './resources/minions.ts';
 import { pillarEdit } from './resources/pillar-edit.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
@@ -28,6 +29,7 @@ import { SERVICES } from './resources/services.ts';
 import { TASKS } from './resources/tasks.ts';
 import { TEMPLATES } from './resources/templates.ts';
 import { TOKENS } from './resources/tokens.ts';
+import { UNDO } from './resources/undo.ts';
 import { completion } from './terminal/completion.ts';
 
 /** Groups whose commands stand in the order in which one needs them. */
@@ -35,6 +37,7 @@ const AS_LISTED: ReadonlySet<string | undefined> = new Set(['audit', 'key']);
 
 /** Every command there is, by its words; help, completion, the reference and tests are made from this list. */
 export const COMMANDS: readonly Command[] = [
+  ...[...MEMBERSHIPS, ...UNDO],
   ...[auditFind, auditReplay, auditTail, auditVerify, ...DEAD_LETTERS],
   ...[busCreds, ...PROFILES, status, ...STORES, ...TLS],
   ...[changes, ...COLLECTIONS, explain, exportCommand, ...GENERATIONS, ...HISTORY, ...HOOKS, importCommand],

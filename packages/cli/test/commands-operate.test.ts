@@ -97,7 +97,15 @@ describe('commands beside the estate', () => {
     await writeDeadLetter(stack);
     await publishBadEvent(stack);
     await waitFor('the record of the write', async () => {
-      const { stdout } = await cli.pipe(['audit', 'find', '--verb', 'create', '--resource', 'pillars']);
+      const { stdout } = await cli.pipe([
+        'audit',
+        'find',
+        '--verb',
+        'create',
+        '--resource',
+        'pillars',
+        '--stages',
+      ]);
       return stdout.includes('ResponseComplete');
     });
   });

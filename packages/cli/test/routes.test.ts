@@ -6,6 +6,7 @@ import { COMMANDS } from '../src/index.ts';
 /** By which command an operation is asked where that is more than one request; the others name theirs themselves. */
 const COMMAND_OF: Readonly<Record<string, string>> = {
   'POST /pillars/:pid/replace': 'pillar replace',
+  'POST /pillars/:pid/restore': 'pillar restore',
   'GET /pillars/:pid/versions': 'history',
   'GET /pillars/:pid/versions/:tick': 'history',
   'POST /scopes/restore': 'scope restore',

@@ -36,6 +36,7 @@ const ALLOWED: Readonly<Record<string, readonly Role[]>> = {
   'POST /pillars/:pid/restore': ['editor', 'admin'],
   'POST /scopes/restore': ['editor', 'admin'],
   'POST /pillars/:pid/purge': ['admin'],
+  'GET /history/deleted': ROLES,
   'GET /history/retention': ROLES,
   'POST /history/retention': ['admin'],
   'POST /masters/:master/minions/:id/move': ['editor', 'admin'],

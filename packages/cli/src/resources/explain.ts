@@ -1,8 +1,10 @@
+import type { ApiClient } from '@colonnade/api-client';
+import { ColonnadeError } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { policyLines } from '../policies/explain.ts';
-import { asList, asObject, showLines, targetText, textOf } from '../terminal/answers.ts';
+import { asList, asObject, readAll, showLines, targetText, textOf } from '../terminal/answers.ts';
 import { formatOfFile, readValue } from '../terminal/input.ts';
 import { given, listIfGiven, momentOf, queryOf } from '../terminal/option-values.ts';
 
@@ -13,10 +15,10 @@ export const explain = defineCommand({
     'Asked of a merger, as the master’s own request would be. Secrets are masked. With --with or --collection it shows what the minion would get: nothing is saved. FILE holds a list of changes, each with op (set or delete), the target and the name as the API has them, value and is_secret; the value of a secret is not sent. With --at the pillars are those of that moment; memberships, collections and tasks have no history, and are those of now, or those of --collection.',
   args: { minion: { help: 'minion' } },
   options: {
-    master: { value: 'ID', required: true, help: 'its logical master' },
+    master: { value: 'ID', help: 'its logical master; needed only if several have this minion' },
     pillarenv: { value: 'ENVS', help: 'environments, separated by commas (default: auto)' },
     name: { value: 'NAME', help: 'only this key' },
-    at: { value: 'WHEN', help: 'as it was at a clock, or a time: RFC 3339, or a span such as 90m, 12h, 7d' },
+    at: { value: 'WHEN', help: 'as it was at a clock, or a time: 8h, 2026-12-24 or RFC 3339' },
     with: { value: 'FILE', help: 'suppose these changes, YAML or JSON; "-": from standard input' },
     collection: {
       value: 'ID',
@@ -26,14 +28,15 @@ export const explain = defineCommand({
     'omit-values': { help: 'no values: then a pillar with large ones fits an answer, up to some 20000 keys' },
   },
   examples: [
-    ['explain shop-1.example --master salt-east', 'as a tree'],
+    ['explain shop-1.example', 'as a tree'],
     ['explain shop-1.example --master salt-east --at 12h', 'what it would have got twelve hours ago'],
     ['explain shop-1.example --master salt-east --with changes.yaml', 'what these changes would do'],
     ['explain shop-1.example --master salt-east --collection linux', 'what it would get as a member'],
     ['colonnade explain shop-1.example --master salt-east --json | jq .keys[].name', 'for a program'],
   ],
   async run(session, { args: { minion }, options }) {
-    const { master, pillarenv, name, with: file, collection } = options;
+    const { pillarenv, name, with: file, collection } = options;
+    const master = options.master ?? (await findMaster(session.api(), minion));
     const at = options.at === undefined ? undefined : momentOf('at', options.at);
     const values = options['omit-values'] ? 'omit' : undefined;
     const asked = { master, minion_id: minion, pillarenv, values, at };
@@ -46,6 +49,15 @@ export const explain = defineCommand({
     await showLines(session, value, (found) => explanationLines(found, name));
   },
 });
+
+/** The only master that has a minion. @throws ColonnadeError `not_found` | `misconfigured` if several have it */
+async function findMaster(api: ApiClient, id: string): Promise<string> {
+  const found = await readAll(api, '/minions', { search: id });
+  const [master, ...others] = found.filter((one) => one.id === id).map((one) => textOf(one.master));
+  if (master === undefined) throw new ColonnadeError('not_found', `no master has a minion ${id}`);
+  if (others.length === 0) return master;
+  throw usageError(`several masters have ${id}: add --master ${[master, ...others].join(' or --master ')}`);
+}
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
 async function readChanges(file: string): Promise<Value[]> {

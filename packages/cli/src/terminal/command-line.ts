@@ -5,11 +5,12 @@ import { closest } from './closest.ts';
 
 /** A command with what was given to it. */
 export type Parsed = { command: Command; given: Given; globals: Globals };
-export type Globals = { json: boolean; profile: string | undefined; url: string | undefined };
+export type Globals = { json: boolean; csv: boolean; profile: string | undefined; url: string | undefined };
 
 /** Options of every command. */
 export const GLOBAL_OPTIONS = {
   json: { help: "print the API's JSON, numbers exact" },
+  csv: { help: 'print tables and fields as CSV' },
   profile: { value: 'NAME', help: 'profile to use instead of the current one' },
   url: { value: 'URL', help: 'address of pillar-api instead of the profile’s' },
 } satisfies Record<string, OptionSpec>;
@@ -76,10 +77,7 @@ function buildProgram(
   version: string,
   chosen: (parsed: Parsed) => void,
 ): Commander {
-  const program = configure(
-    new Commander(NAME),
-    'sees to an estate of pillars: what Salt minions get, and why',
-  );
+  const program = configure(new Commander(NAME), 'manages pillars: what Salt minions get, and why');
   program.version(version, '--version', 'print the version');
   for (const command of commands) {
     let parent = program;
@@ -144,6 +142,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     const options = made.opts() as Record<string, unknown>;
     const args = Object.fromEntries(Object.keys(command.args).map((name, i) => [name, all[i]]));
     const read = (name: string) => options[asOption(name, { help: '' }).attributeName()];
+    if (read('json') && read('csv')) throw usageError('give --json or --csv, not both');
     const values = Object.entries(command.options).map(([name, spec]) => {
       return [name, read(name) ?? (spec.repeat ? [] : spec.value === undefined ? false : undefined)];
     });
@@ -152,6 +151,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
       given: { args, options: Object.fromEntries(values) } as Given,
       globals: {
         json: read('json') === true,
+        csv: read('csv') === true,
         profile: read('profile') as string | undefined,
         url: read('url') as string | undefined,
       },

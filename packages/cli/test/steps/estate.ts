@@ -124,6 +124,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   },
   {
     command: 'minion remove',
+    types: YES,
     args: (m) => [m.own('salt'), 'web-1', '--collection', m.own('shop')],
     shows: /collections +\w+-east\n/,
   },

@@ -53,7 +53,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'audit find',
     args: () => ['--verb', 'create', '--resource', 'pillars', '--since', '1h'],
-    shows: /ResponseComplete {2}bootstrap-admin {2}create {2}pillars\/root/,
+    shows: /TIME +USER[\s\S]*bootstrap-admin +create +pillars\/root/,
     reads: true,
     json: 'lines',
   },

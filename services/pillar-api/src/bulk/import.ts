@@ -1,7 +1,10 @@
 import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import type { Changed } from '@colonnade/audit';
 import { type BulkFormat, type Call, ColonnadeError, type ImportReport, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { noteChange } from '../estate/audit-changes.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import type { Kms } from '../secrets/kms.ts';
 import type { Schemas } from '../tasks/templates/schemas.ts';
@@ -10,7 +13,7 @@ import { createImportEvents } from './import-events.ts';
 import { atLine, identityOf, planRecord } from './plan.ts';
 import { createLookup, type Planned, type Step } from './planned.ts';
 import { createWholeness, readRecords } from './read-records.ts';
-import { checkConfirmed, createReporting } from './report.ts';
+import { auditedChange, checkConfirmed, createReporting } from './report.ts';
 import { sealPlanned } from './seal-batch.ts';
 
 /** Canonical bytes of values that are held before they are staged. */
@@ -23,6 +26,8 @@ export type ImportAsk = {
   dryRun: boolean;
   replaceSecrets: boolean;
   confirm: string | undefined;
+  /** Stops the import, unless it is taking effect already. */
+  signal: AbortSignal;
 };
 
 type Parts = {
@@ -55,6 +60,7 @@ export async function importEstate(
   const reporting = createReporting(ask.replaceSecrets);
   const events = createImportEvents(id);
   let changes = 0;
+  const audited: Changed[] = [];
   const stage = async (steps: readonly Step[]) => {
     const some = steps.filter(({ planned }) => planned.change !== undefined);
     if (some.length === 0 || dryRun) return;
@@ -63,6 +69,7 @@ export async function importEstate(
     await store.stageImport(id, staged);
     for (const { planned } of some) events.add(planned);
     changes += staged.length;
+    audited.push(...some.map(({ planned }) => auditedChange(planned)));
   };
   try {
     await forEachBatch(
@@ -70,6 +77,9 @@ export async function importEstate(
       async (steps) => {
         for (const { line, planned } of steps) reporting.add(line, planned);
         await stage(steps);
+        // Lets the news of a closed connection arrive.
+        await setImmediate();
+        ask.signal.throwIfAborted();
       },
     );
     if (dryRun) return reporting.report({ dry_run: true, clock: compared.tick });
@@ -77,6 +87,7 @@ export async function importEstate(
     if (changes === 0) return reporting.report({ dry_run: false, clock: compared.tick });
     const batch = { changes, by: principal.sub, atMs: Date.now(), events: withTrace(events.drafts()) };
     const { clock } = await store.applyImport(id, batch);
+    for (const change of audited) noteChange(change);
     return reporting.report({ dry_run: false, clock: clock.tick });
   } catch (thrown) {
     // What cannot be dropped now is swept later.

@@ -1,4 +1,10 @@
-import { type BulkRecord, ColonnadeError, type Permission, type PillarContext } from '@colonnade/contracts';
+import {
+  type BulkRecord,
+  ColonnadeError,
+  type ObjectRef,
+  type Permission,
+  type PillarContext,
+} from '@colonnade/contracts';
 import type {
   CollectionRecord,
   EstateStore,
@@ -24,6 +30,8 @@ export type Planned = {
   change: ImportChange | undefined;
   /** The pillarenv of a pillar. */
   scope?: string;
+  /** How audit records name a pillar. */
+  objectRef?: ObjectRef;
   isSecret?: boolean;
   before?: Value;
   after?: Value;

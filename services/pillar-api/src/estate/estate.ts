@@ -1,6 +1,7 @@
 import { ColonnadeError, checkMergeOptions, LIMITS } from '@colonnade/contracts';
 import type { AnswerDraft, EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import { inSpan } from '@colonnade/service-kit/spans';
+import { notePillars } from './audit-changes.ts';
 import { withTrace } from './outbox-trace.ts';
 
 /** The estate as the routes use it: the store, its incarnation for ETags, and writes that wake the relay. */
@@ -34,6 +35,7 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
           store.write({ by, mutations, events: withTrace(events), atMs, ...kept }),
         );
         wakeRelay();
+        notePillars(events);
         return { ...result, atMs };
       } catch (thrown) {
         throw asHttpError(thrown);

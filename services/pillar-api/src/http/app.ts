@@ -6,7 +6,6 @@ import {
   ColonnadeError,
   type ErrorCode,
   LIMITS,
-  type Method,
   type OperationScope,
   type Permission,
   startCall,
@@ -15,6 +14,7 @@ import type { OpsRoute } from '@colonnade/service-kit';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify';
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import { collectChanges } from '../estate/audit-changes.ts';
 import type { Events } from '../telemetry.ts';
 import { isJsonBody, parseBody } from './body.ts';
 import {
@@ -25,6 +25,7 @@ import {
   requireHost,
 } from './connection.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
+import { refuseEmptyId, tellNoRoute } from './no-route.ts';
 import { fromHttpError, writeProblem } from './problem.ts';
 import { limitRate, type Rates } from './rates.ts';
 import { type OnRefused, tellRefusal } from './refusal.ts';
@@ -214,7 +215,8 @@ function registerRoute(app: FastifyInstance, { operation, audit, rates, onRefuse
       const { audit, principal } = request;
       const call = { ...request.call, user: principal.sub };
       const recorded = audit === undefined ? call : { ...call, auditID: audit.auditID };
-      return run(request, reply, principal, recorded);
+      refuseEmptyId(request);
+      return collectChanges(operation, audit?.changed, () => run(request, reply, principal, recorded));
     },
   });
 }
@@ -234,24 +236,6 @@ function registerOpsRoute(app: FastifyInstance, route: OpsRoute, metricsAnonymou
       return answer.body;
     },
   });
-}
-
-const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
-
-function tellNoRoute(
-  app: FastifyInstance,
-  reason: ColonnadeError | undefined,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): ColonnadeError {
-  if (reason?.code === 'method_not_allowed') reply.header('allow', METHODS.join(', '));
-  if (reason !== undefined) return reason;
-  const path = request.url.split('?', 1)[0] ?? '/';
-  const allowed: string[] = METHODS.filter((method) => app.findRoute({ url: path, method }) !== null);
-  if (allowed.length === 0) return new ColonnadeError('not_found', 'there is no such path');
-  if (allowed[0] === 'GET') allowed.splice(1, 0, 'HEAD');
-  reply.header('allow', allowed.join(', '));
-  return new ColonnadeError('method_not_allowed', `this path takes ${allowed.join(', ')}`);
 }
 
 /** What Fastify refuses for its body before it says that there is no such route, a QUERY without one among it. */

@@ -24,7 +24,8 @@ export function bulkRoutes({ estate, kms, schemas, config }: Parts): readonly Ro
         const why = 'format: is not what the Content-Type says';
         throw new ColonnadeError('unprocessable', why, { field: 'format' });
       }
-      if (running >= IMPORTS_AT_ONCE) throw new ColonnadeError('overloaded', 'another import is under way');
+      if (running >= IMPORTS_AT_ONCE)
+        throw new ColonnadeError('overloaded', 'another import is under way; try again when it has ended');
       running += 1;
       try {
         const report = await importEstate(
@@ -36,7 +37,7 @@ export function bulkRoutes({ estate, kms, schemas, config }: Parts): readonly Ro
           {
             // Not destroyed when the rest is not read: the answer goes over the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
-            ...{ format, principal, confirm: query.confirm },
+            ...{ format, principal, confirm: query.confirm, signal: body.left },
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
           },

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError, remainingMs } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
@@ -41,8 +42,11 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       if (newest === undefined) throw noPillar();
       const find = (tick: string, field: string) =>
         findVersion(estate.store, newest.pid, Number(tick), field);
-      const from = await find(query.from, 'from');
       const to = query.to === undefined ? newest : await find(query.to, 'to');
+      const from =
+        query.from === undefined
+          ? ((await estate.store.getVersionBefore(to.pid, to.tick)) ?? to)
+          : await find(query.from, 'from');
       for (const version of [from, to]) await requireOn(principal, permission, version);
       return { body: viewDiff(from, to) };
     }),
@@ -68,6 +72,18 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
         events: pillar === undefined ? [] : [pillarEvent('pillar.deleted', pillar)],
       });
       return {};
+    }),
+    implement('GET /history/deleted', async ({ principal, permission, query }) => {
+      const { rows, next } = await fillPage<PillarVersion, string>(
+        pageOptions(query),
+        // Other requests get their turn between two slices of the history.
+        (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
+        await selectOn(principal, permission),
+        ({ pid }) => pid,
+        shownValue,
+      );
+      const items = rows.map((version) => ({ ...viewVersion(version), pid: version.pid }));
+      return { body: { items, next_cursor: writeCursor(next) } };
     }),
     implement('GET /history/retention', async () => {
       const { keepVersions, keepDays, runMs } = retention.settings;
