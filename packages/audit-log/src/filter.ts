@@ -52,7 +52,7 @@ function hasFloor({ annotations }: ParsedEvent): boolean {
 }
 
 /** The attributes a policy of Kubernetes looks at, out of the record. */
-function attributesOf(event: ParsedEvent): AuditAttributes {
+export function attributesOf(event: ParsedEvent): AuditAttributes {
   const { objectRef, user } = event;
   const resource = textOf(objectRef, 'resource');
   const groups = (user as { groups?: unknown } | undefined)?.groups;

@@ -1,4 +1,5 @@
-import { AUDIT_PART_OF } from '@colonnade/contracts';
+import { stat } from 'node:fs/promises';
+import { AUDIT_CLUSTER, AUDIT_PART_OF } from '@colonnade/contracts';
 import { listReadable } from './files.ts';
 import type { JournalRecord } from './journal.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
@@ -14,6 +15,8 @@ export type Query = {
   resource?: string;
   namespace?: string;
   name?: string;
+  /** The Kubernetes cluster that sent the event. */
+  cluster?: string;
   since?: string;
   until?: string;
 };
@@ -21,6 +24,8 @@ export type Query = {
 export type FindOptions = {
   /** Only what came with these sequences. */
   range?: SequenceRange | undefined;
+  /** Only files that were written since then, milliseconds since 1970. */
+  writtenSinceMs?: number | undefined;
   /** Told of lines that no journal vouches for, once for each file; they are not shown. */
   onSkipped?: (skipped: Skipped) => void;
 };
@@ -33,10 +38,11 @@ export type FindOptions = {
 export async function* findEvents(
   logPath: string,
   query: Query,
-  { range, onSkipped = () => {} }: FindOptions = {},
+  { range, writtenSinceMs, onSkipped = () => {} }: FindOptions = {},
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const matches = createMatcher(query);
   for (const part of await listReadable(logPath)) {
+    if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
     for await (const { record, bytes } of readVouched(part, onSkipped)) {
       if (range !== undefined && !isWithin(record, range)) continue;
       const read = readEvent(bytes);
@@ -68,6 +74,8 @@ export function createMatcher(query: Query): (event: ParsedEvent) => boolean {
         `${object.resource}/${object.subresource}` === resource) &&
       (namespace === undefined || object.namespace === namespace) &&
       (name === undefined || object.name === name) &&
+      (query.cluster === undefined ||
+        (event.annotations as Record<string, unknown> | undefined)?.[AUDIT_CLUSTER] === query.cluster) &&
       (since === undefined || time >= since) &&
       (until === undefined || time <= until)
     );

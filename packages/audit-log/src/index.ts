@@ -7,7 +7,7 @@ export {
   type Rotated,
   readRawLines,
 } from './files.ts';
-export { applyFilter, type EventFilter, filterBy } from './filter.ts';
+export { applyFilter, attributesOf, type EventFilter, filterBy } from './filter.ts';
 export { createMatcher, type FindOptions, findEvents, type Query } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {

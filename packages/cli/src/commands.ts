@@ -1,5 +1,7 @@
 import type { Command } from './command.ts';
+import { auditImport } from './host/audit-import.ts';
 import { auditFind, auditTail } from './host/audit-log.ts';
+import { AUDIT_POLICY } from './host/audit-policy.ts';
 import { auditReplay } from './host/audit-replay.ts';
 import { auditVerify } from './host/audit-verify.ts';
 import { busCreds } from './host/bus-creds.ts';
@@ -39,6 +41,7 @@ const AS_LISTED: ReadonlySet<string | undefined> = new Set(['audit', 'key']);
 export const COMMANDS: readonly Command[] = [
   ...[...MEMBERSHIPS, ...UNDO],
   ...[auditFind, auditReplay, auditTail, auditVerify, ...DEAD_LETTERS],
+  ...[auditImport, ...AUDIT_POLICY],
   ...[busCreds, ...PROFILES, status, ...STORES, ...TLS],
   ...[changes, ...COLLECTIONS, explain, exportCommand, ...GENERATIONS, ...HISTORY, ...HOOKS, importCommand],
   ...[...KEYS, ...MASTERS, ...MINIONS, ...PILLARS, pillarEdit, ...PILLAR_VALUES, scopeRestore, ...SERVICES],

@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { COMMANDS } from '../src/index.ts';
 import { GLOBAL_OPTIONS, GROUPS, parse } from '../src/terminal/command-line.ts';
 import { candidates } from '../src/terminal/completion.ts';
+import { AUDIT_KUBE_STEPS } from './steps/audit-kube.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
 import { HISTORY_STEPS } from './steps/history.ts';
@@ -32,6 +33,7 @@ describe('the table of commands', () => {
         ...HISTORY_STEPS,
         ...HOOK_STEPS,
         ...POLICY_STEPS,
+        ...AUDIT_KUBE_STEPS,
         ...TLS_STEPS,
       ].map(({ command }) => command),
     );

@@ -40,6 +40,8 @@ export const AUDIT_TRACE_ID = 'colonnade/trace-id';
 export const AUDIT_PART_OF = 'colonnade/part-of';
 /** Set to `true` on the end of a request that only showed what it would change. */
 export const AUDIT_DRY_RUN = 'colonnade/dry-run';
+/** On an event of a kube-apiserver: the name of its cluster. */
+export const AUDIT_CLUSTER = 'colonnade/cluster';
 
 export const zObjectRef = z.strictObject({
   resource: z.string().optional(),

@@ -118,6 +118,8 @@ export const LIMITS = {
   enrolmentsPerService: 16,
   /** One event from a kube-apiserver. A larger one loses its bodies. */
   auditIngestEventBytes: 4 * 1024 * 1024 - 16 * 1024,
+  /** Events that one `colonnade audit import` compares. */
+  auditImportEvents: 5_000_000,
   /** One request on the Redis bridge. */
   bridgeRequestBytes: 16 * 1024,
   /** One reply on the Redis bridge: the merged pillar of a minion. */

@@ -135,6 +135,10 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     lagUnknown: (error: unknown) => logger.warn({ err: error }, 'the state of the stream is unknown'),
     webhookAnswered: (answer: string) => requests.inc({ answer }),
     ingestAnswered: (code: number) => ingested.inc({ code: String(code) }),
+    ingestAborted(cluster: string) {
+      ingested.inc({ code: 'aborted' });
+      logger.warn({ cluster }, 'the sender aborted its request');
+    },
     ingestFailed: (error: unknown) => logger.warn({ err: error }, 'an EventList was refused'),
   };
 }

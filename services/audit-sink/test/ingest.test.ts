@@ -90,6 +90,24 @@ describe('the ingest endpoint', () => {
     assert.equal(event.apiVersion, 'audit.k8s.io/v1');
   });
 
+  test('the address names the cluster, whatever the event claims', async () => {
+    await send(listOf(eventOf('claims', { annotations: { 'colonnade/cluster': 'prod' } })));
+    await inFile('claims');
+    assert.match((await readLines(sink.logPath)).at(-1) ?? '', /"colonnade\/cluster":"default"/u);
+  });
+
+  test('a request that its sender aborts is logged as that', async () => {
+    const headers = {
+      'content-type': 'application/json',
+      authorization: `Bearer ${TOKEN}`,
+      expect: '100-continue',
+    };
+    const request = https.request(url, { method: 'POST', ca, agent: false, headers });
+    request.on('error', () => {}).on('continue', () => request.write('{"kind":', () => request.destroy()));
+    await waitFor('the log line', () => sink.logLines.join().includes('the sender aborted its request'));
+    assert.doesNotMatch(sink.logLines.join(), /unexpected fault/u);
+  });
+
   test('lets nobody else in', async () => {
     const list = listOf(eventOf('forged'));
     for (const how of [

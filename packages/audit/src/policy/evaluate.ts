@@ -123,14 +123,15 @@ export type PolicyEvaluator = {
 export function compilePolicy(policy: AuditPolicy): PolicyEvaluator {
   const decisions = policy.rules.map((rule) => decisionOf(policy, rule));
   const otherwise = decisionOf(policy, undefined);
-  const matchers = policy.rules.map(compileRule);
-  const index = createRuleIndex(policy.rules);
-  return {
-    evaluate(attributes) {
-      const found = index.findFirst(attributes, (rule) => matchers[rule]?.(attributes) ?? false);
-      return decisions[found] ?? otherwise;
-    },
-  };
+  const findRule = compileRuleFinder(policy.rules);
+  return { evaluate: (attributes) => decisions[findRule(attributes)] ?? otherwise };
+}
+
+/** Makes a function that gives the position of the first rule that matches, from 0; or -1 if none matches. */
+export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: AuditAttributes) => number {
+  const matchers = rules.map(compileRule);
+  const index = createRuleIndex(rules);
+  return (attributes) => index.findFirst(attributes, (rule) => matchers[rule]?.(attributes) ?? false);
 }
 
 function decisionOf(policy: AuditPolicy, rule: PolicyRule | undefined): AuditDecision {

@@ -22,6 +22,7 @@ export const QUERY_OPTIONS = {
   resource: { value: 'NAME', help: 'kind of object, such as pillars or pillars/reveal' },
   namespace: { value: 'NAME', help: 'its namespace: target type or collection' },
   name: { value: 'NAME', orArgument: true, help: 'the object' },
+  cluster: { value: 'NAME', help: 'the Kubernetes cluster that sent it' },
   'audit-id': { value: 'ID', help: 'of one request, as the answer’s Audit-ID names it' },
   ...TIME_OPTIONS,
 } satisfies Record<string, OptionSpec>;
@@ -119,7 +120,7 @@ export const auditTail = defineCommand({
   },
 });
 
-type QueryOptions = { [K in keyof typeof QUERY_OPTIONS]: string | undefined };
+type QueryOptions = { [K in keyof typeof QUERY_OPTIONS]?: string | undefined };
 
 /** @throws ColonnadeError `misconfigured` naming a time that is none */
 export function readQuery(options: QueryOptions, nowMs: number): Query {
@@ -127,7 +128,7 @@ export function readQuery(options: QueryOptions, nowMs: number): Query {
   const [since, until] = [timeOf('since', options.since, nowMs), timeOf('until', options.until, nowMs)];
   if (since !== undefined && until !== undefined && Date.parse(since) > Date.parse(until))
     throw usageError('--since is later than --until: nothing can be between them');
-  const query = { user, verb, resource, namespace, name, auditID, since, until };
+  const query = { user, verb, resource, namespace, name, cluster: options.cluster, auditID, since, until };
   return Object.fromEntries(Object.entries(query).filter(([, text]) => text !== undefined));
 }
 

@@ -1,9 +1,6 @@
-import { readFile } from 'node:fs/promises';
-import { compilePolicy, loadPolicy } from '@colonnade/audit/policy';
 import {
   applyFilter,
   type EventFilter,
-  filterBy,
   findEvents,
   missingSequences,
   type SequenceRange,
@@ -23,6 +20,7 @@ import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
+import { readFilter } from './audit-files.ts';
 import { LOG_OPTION, logPath, QUERY_OPTIONS, readQuery, skippedNote } from './audit-log.ts';
 
 /** As audit-sink's own defaults. */
@@ -174,25 +172,4 @@ async function* lists(
     size += bytes.length;
   }
   if (list.length > 0) yield list;
-}
-
-/**
- * What the webhook's own policy lets through, as audit-sink applies it.
- * @param file undefined: everything
- * @param note told of what is suspicious in the file and accepted all the same
- * @throws ColonnadeError `misconfigured`: the file cannot be read, or is refused
- */
-async function readFilter(
-  file: string | undefined,
-  note: (text: string) => void,
-): Promise<EventFilter | undefined> {
-  if (file === undefined) return undefined;
-  try {
-    const { policy, warnings } = loadPolicy(await readFile(file), { strict: false });
-    for (const warning of warnings) note(`audit policy ${file}: ${warning}`);
-    return filterBy(compilePolicy(policy));
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new ColonnadeError('misconfigured', `audit policy ${file}: ${why}`, { cause });
-  }
 }

@@ -34,6 +34,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   key: 'keys of crypto-kms',
   revocation: 'OpenID Connect tokens that are taken no more',
   store: 'the database or file of the estate',
+  'audit policy': 'try an audit policy before it is rolled out',
   audit: 'the audit log on this host',
   technique: 'Salt states from git, which directives use',
   directive: 'techniques with parameters',

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { readEvent, sliceItems } from '@colonnade/audit-log';
 import { truncateEvent } from '@colonnade/audit-webhook';
-import { ColonnadeError, type DeadLetterReason, LIMITS } from '@colonnade/contracts';
+import { AUDIT_CLUSTER, ColonnadeError, type DeadLetterReason, LIMITS } from '@colonnade/contracts';
 import { canonicalBytes, parseValue, type Value, ValueError, type ValueObject } from '@colonnade/value';
 import type { SlimList } from './slim-list.ts';
 
@@ -65,15 +65,20 @@ const NORMALISED: ReadonlySet<string> = new Set([
  * stored have both, as in Kubernetes' own log.
  * @throws ColonnadeError `bad_request`: no EventList of this version
  */
-export function parseEventList({ text: body, slimmed }: SlimList): IngestedItem[] {
+export function parseEventList({ text: body, slimmed }: SlimList, cluster: string): IngestedItem[] {
   const text = body.toString('utf8');
   const list = parseOrNormalise(text, isUtf8(body));
   const items = itemsOf(list.value);
-  if (!list.normalised) return items.map((item, at) => ingestItem(item as Value, false, slimmed.has(at)));
+  const marks = { [AUDIT_CLUSTER]: cluster };
+  if (!list.normalised) return items.map((item, at) => ingestItem(item as Value, marks, slimmed.has(at)));
   // Only the event at fault is changed; the others stay exactly what they are.
   return sliceItems(text).map((item, at) => {
     const { value, normalised } = parseOrNormalise(item, true);
-    return ingestItem(value, normalised, slimmed.has(at));
+    return ingestItem(
+      value,
+      normalised ? { ...marks, 'colonnade/normalised': 'true' } : marks,
+      slimmed.has(at),
+    );
   });
 }
 
@@ -102,14 +107,12 @@ function itemsOf(list: unknown): readonly unknown[] {
   return (items ?? []) as readonly unknown[];
 }
 
-function ingestItem(item: Value, normalised: boolean, isSlimmed: boolean): IngestedItem {
+function ingestItem(item: Value, marks: ValueObject, isSlimmed: boolean): IngestedItem {
   if (!isObject(item)) {
     return { ok: false, payload: canonicalBytes(item), reason: 'not_an_event', detail: 'not an object' };
   }
-  const marks: ValueObject = normalised ? { 'colonnade/normalised': 'true' } : {};
   const annotations = { ...(isObject(item.annotations) ? item.annotations : {}), ...marks };
-  const event: ValueObject = { kind: 'Event', apiVersion: 'audit.k8s.io/v1', ...item };
-  if (Object.keys(annotations).length > 0) event.annotations = annotations;
+  const event: ValueObject = { kind: 'Event', apiVersion: 'audit.k8s.io/v1', ...item, annotations };
   let payload = canonicalBytes(event);
   if (isSlimmed || payload.length > MAX_EVENT_BYTES) payload = truncateEvent(payload);
   if (payload.length > MAX_EVENT_BYTES) {

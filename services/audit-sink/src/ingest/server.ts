@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { unescape as decodePercent } from 'node:querystring';
 import type { TLSSocket } from 'node:tls';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, type ErrorCode, toColonnadeError } from '@colonnade/contracts';
@@ -88,10 +89,11 @@ export async function startIngest(
     busy += 1;
     try {
       refuseUnfit(request, options.credentials, busy);
-      const items = parseEventList(await readBody(request, options.maxBodyBytes));
+      const items = parseEventList(await readBody(request, options.maxBodyBytes), clusterOf(request));
       answer(response, 200, await storeItems(deps.bus, items, deps.telemetry));
       deps.telemetry.ingestAnswered(200);
     } catch (thrown) {
+      if (request.errored !== null) return deps.telemetry.ingestAborted(clusterOf(request));
       const error = toColonnadeError(thrown);
       const status = STATUS[error.code] ?? 500;
       deps.telemetry.ingestAnswered(status);
@@ -119,6 +121,12 @@ export async function startIngest(
       await closed;
     },
   };
+}
+
+/** NAME of the path `/clusters/NAME`. No path is refused, because an API server drops the events that are refused. */
+function clusterOf({ url = '' }: IncomingMessage): string {
+  const [, name = 'default'] = /\/clusters\/([^/?]+)/u.exec(url) ?? [];
+  return decodePercent(name);
 }
 
 function readTls({ certFile, keyFile, clientCaFile }: IngestOptions) {

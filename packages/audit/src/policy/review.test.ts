@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadPolicy } from './load.ts';
+import { reviewPolicy } from './review.ts';
+
+const review = (...rules: object[]) =>
+  reviewPolicy(
+    loadPolicy(JSON.stringify({ apiVersion: 'audit.k8s.io/v1', rules }), { strict: true }).policy,
+  ).join('\n');
+
+test('a rule behind a wider one never decides', () => {
+  const wide = { level: 'None', verbs: ['get', 'list'] };
+  const narrow = { level: 'Metadata', verbs: ['get'], namespaces: ['shop'] };
+  assert.match(review(wide, narrow), /^rules\[1\] never decides: rules\[0\]/u);
+  assert.equal(review(narrow, wide, { level: 'Metadata' }), '');
+});
+
+test('a rule that records the bodies of Secrets is named', () => {
+  assert.match(review({ level: 'Request', namespaces: ['shop'] }), /^rules\[0\] .* contents of Secrets/u);
+  assert.equal(review({ level: 'Request', verbs: ['get'] }), '');
+  assert.equal(
+    review({ level: 'Metadata', resources: [{ resources: ['secrets'] }] }, { level: 'RequestResponse' }),
+    '',
+  );
+});

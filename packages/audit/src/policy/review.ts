@@ -1,0 +1,31 @@
+import { isDeepStrictEqual } from 'node:util';
+import { compileRuleFinder } from './evaluate.ts';
+import { type AuditPolicy, isAtLeast, type PolicyRule } from './types.ts';
+
+const LISTS = ['users', 'userGroups', 'verbs', 'namespaces', 'resources', 'nonResourceURLs'] as const;
+
+/** Warnings about a valid policy: rules that one earlier rule hides, and rules that record Secrets of Kubernetes. */
+export function reviewPolicy({ rules }: AuditPolicy): string[] {
+  const findRule = compileRuleFinder(rules);
+  return rules.flatMap((rule, at) => {
+    const earlier = rules.slice(0, at).findIndex((other) => covers(other, rule));
+    if (earlier >= 0) return `rules[${at}] never decides: rules[${earlier}] matches all its requests first`;
+    const decidesSecret = (verb: string) =>
+      findRule({
+        user: { name: rule.users[0] ?? '', groups: ['system:authenticated', ...rule.userGroups] },
+        ...{ verb, isResource: true, apiGroup: '', resource: 'secrets', subresource: '' },
+        ...{ namespace: rule.namespaces[0] ?? 'default', name: '', path: '' },
+      }) === at;
+    const verbs = ['create', 'update', 'patch', ...(rule.level === 'RequestResponse' ? ['get', 'list'] : [])];
+    if (!isAtLeast(rule.level, 'Request') || !verbs.some(decidesSecret)) return [];
+    return `rules[${at}] makes a kube-apiserver record the contents of Secrets: put a Metadata rule for secrets before it`;
+  });
+}
+
+/** Whether `wide` matches every request that `narrow` matches. Patterns are compared as text. */
+function covers(wide: PolicyRule, narrow: PolicyRule): boolean {
+  return LISTS.every((name) => {
+    const isInWide = (entry: unknown) => wide[name].some((other) => isDeepStrictEqual(other, entry));
+    return wide[name].length === 0 || (narrow[name].length > 0 && narrow[name].every(isInWide));
+  });
+}

@@ -1,0 +1,82 @@
+import { readFile } from 'node:fs/promises';
+import { compilePolicy, type LoadedPolicy, loadPolicy } from '@colonnade/audit/policy';
+import {
+  type EventFilter,
+  filterBy,
+  type ParsedEvent,
+  readMessage,
+  readRawLines,
+} from '@colonnade/audit-log';
+import { ColonnadeError } from '@colonnade/contracts';
+import { refuseFile, usageError } from '../errors.ts';
+
+/** Reads an audit policy. @throws ColonnadeError `misconfigured`: the file cannot be read, or is refused */
+export async function readPolicy(file: string): Promise<LoadedPolicy> {
+  try {
+    return loadPolicy(await readFile(file), { strict: false });
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    throw new ColonnadeError('misconfigured', `audit policy ${file}: ${why}`, { cause });
+  }
+}
+
+/**
+ * What the policy of a backend lets through, as audit-sink applies it.
+ * @param file undefined: everything
+ * @param note gets the policy's warnings
+ * @throws as `readPolicy`
+ */
+export async function readFilter(
+  file: string | undefined,
+  note: (text: string) => void,
+): Promise<EventFilter | undefined> {
+  if (file === undefined) return undefined;
+  const { policy, warnings } = await readPolicy(file);
+  for (const warning of warnings) note(`audit policy ${file}: ${warning}`);
+  return filterBy(compilePolicy(policy));
+}
+
+export type LoggedEvent = { event: ParsedEvent; bytes: Uint8Array };
+
+/**
+ * The events of files with one Event or EventList in each line, as a kube-apiserver writes them; plain or `.gz`.
+ * @param onUnreadable gets the place and the fault of each line that is no event
+ * @throws ColonnadeError `not_found`: a file is missing or damaged; `misconfigured`: it has another format
+ */
+export async function* readEventFiles(
+  files: readonly string[],
+  onUnreadable: (fault: string) => void,
+): AsyncGenerator<LoggedEvent> {
+  for (const file of files) {
+    let line = 0;
+    try {
+      for await (const { bytes } of readRawLines(file)) {
+        line += 1;
+        // `trim` also takes off a byte order mark.
+        const text = bytes.toString('utf8').trim();
+        if (line === 1) requireJsonLines(file, text);
+        for (const read of text === '' ? [] : readMessage(Buffer.from(text))) {
+          if (read.ok) yield read;
+          else onUnreadable(`${file}:${line}: ${read.detail}`);
+        }
+      }
+    } catch (thrown) {
+      if (thrown instanceof ColonnadeError) throw thrown;
+      refuseFile(file)(thrown as NodeJS.ErrnoException);
+    }
+  }
+}
+
+const OTHER_FORMATS = [
+  [/^\x1f\ufffd/u, 'is compressed: give it a name that ends in .gz'],
+  [/^\ufffd\ufffd.?\0/u, 'is UTF-16: save it as UTF-8'],
+  [/^\S+ AUDIT: /u, 'has the legacy format, which lacks fields: only the format json can be read'],
+  [/^\{$/u, 'has JSON over several lines: convert it with jq -c .'],
+  [/^\[(?:$|\{)/u, "is a JSON array: convert it with jq -c '.[]'"],
+] as const;
+
+/** Judges a log by its first line. @throws ColonnadeError `misconfigured` that names its format */
+export function requireJsonLines(file: string, firstLine: string): void {
+  const [, fault] = OTHER_FORMATS.find(([pattern]) => pattern.test(firstLine)) ?? [];
+  if (fault !== undefined) throw usageError(`${file} ${fault}`);
+}

@@ -1,0 +1,250 @@
+import { hash } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  createMatcher,
+  type FindOptions,
+  findEvents,
+  listReadable,
+  type ParsedEvent,
+  readRawLines,
+} from '@colonnade/audit-log';
+import {
+  createReloadingPoster,
+  createThrottle,
+  type ReloadingPoster,
+  sendList,
+} from '@colonnade/audit-webhook';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { fromPlain } from '@colonnade/value';
+import { defineCommand } from '../command.ts';
+import { EXIT, refuseFile, usageError } from '../errors.ts';
+import { secondsIfGiven, TIME_OPTIONS } from '../terminal/option-values.ts';
+import { createProgress, type Output } from '../terminal/output.ts';
+import { type LoggedEvent, readEventFiles, readFilter, requireJsonLines } from './audit-files.ts';
+import { LOG_OPTION, logPath, readQuery, skippedNote } from './audit-log.ts';
+
+const LIST = { events: 200, bytes: 4 * 1024 * 1024 };
+const TRIES = 5;
+const SHOWN = 20;
+
+type Row = Record<'time' | 'audit_id' | 'stage' | 'user' | 'verb' | 'uri', string>;
+
+/** One run of the command. */
+type Import = {
+  files: readonly string[];
+  log: string;
+  /** Keys of the events that have not been seen in Colonnade's log. */
+  missing: Set<string>;
+  signal: AbortSignal;
+  say(progress: string): void;
+  note(text: string): void;
+};
+
+export const auditImport = defineCommand({
+  path: 'audit import',
+  summary: 'add the events of a kube-apiserver’s own log that the audit log lacks',
+  details:
+    'Run it on the host of audit-sink. It compares events by audit id, stage and time of the request. It sends the missing ones to audit-sink, and waits until they are in the log. You can repeat it. Exit code 8: events are still missing, or lines are unreadable.',
+  args: { file: { help: 'a file of --audit-log-path, plain or .gz', repeat: true } },
+  options: {
+    ...LOG_OPTION,
+    'webhook-config': {
+      value: 'FILE',
+      help: 'the API server’s --audit-webhook-config-file; its address names the cluster',
+    },
+    ...TIME_OPTIONS,
+    policy: {
+      value: 'FILE',
+      help: 'the log’s own policy; what it leaves out is not missing (default: AUDIT_LOG_POLICY_FILE)',
+    },
+    wait: { value: 'SPAN', help: 'how long to wait for the events to reach the log (default: 60s)' },
+    all: { help: `list every missing event, not only the first ${SHOWN}` },
+    'dry-run': { help: 'only say what is missing' },
+  },
+  examples: [
+    ['audit import cp-1.log cp-2.log --log audit.log --webhook-config webhook.yaml', 'fill the gaps'],
+    [
+      'audit import cp-1.log --log audit.log --until 5m --dry-run',
+      'prove that nothing older than five minutes is missing',
+    ],
+  ],
+  async run({ out, env, json, signal }, { args, options }) {
+    const config = options['dry-run'] ? undefined : options['webhook-config'];
+    if (config === undefined && !options['dry-run'])
+      throw usageError(
+        'give --webhook-config with the kubeconfig by which the API server reaches audit-sink, or --dry-run',
+      );
+    const waitMs = Number(secondsIfGiven('wait', options.wait) ?? 60n) * 1000;
+    const isInTime = createMatcher(readQuery(options, Date.now()));
+    const filter = await readFilter(options.policy ?? (env.AUDIT_LOG_POLICY_FILE || undefined), out.note);
+    using poster = config === undefined ? undefined : createReloadingPoster(config, () => {});
+    using progress = createProgress();
+    const job: Import = {
+      files: args.file,
+      log: logPath(options, env),
+      missing: new Set(),
+      signal,
+      say: progress.say,
+      note: out.note,
+    };
+    const startMs = Date.now();
+    await requireComparable(job);
+    const unreadable = await collectKeys(job, (event) => isInTime(event) && filter?.(event) !== 'None');
+    const compared = job.missing.size;
+    await strikeOutLogged(job, { onSkipped: (what) => out.note(skippedNote(what)) });
+    const missing = job.missing.size;
+    const { rows, ...span } = await addMissing(job, poster, options.all ? missing : SHOWN);
+    if (poster !== undefined) await waitForLog(job, startMs, waitMs);
+    progress[Symbol.dispose]();
+    const left = job.missing.size;
+    const result = { compared, missing, ...span, added: missing - left, still_missing: left, unreadable };
+    if (json) await out.json(fromPlain({ ...result, events: rows }));
+    else await show(out, rows, result);
+    return left + unreadable === 0 ? EXIT.ok : EXIT.differs;
+  },
+});
+
+/** A client can choose its audit id, so the id and the stage alone would let one request hide another. */
+function keyOf({ auditID, stage, requestReceivedTimestamp }: ParsedEvent): string {
+  return hash('sha256', `${stage} ${requestReceivedTimestamp} ${auditID}`, 'binary');
+}
+
+async function requireComparable({ files, log }: Import): Promise<void> {
+  for (const file of files) {
+    if (!(await stat(file).catch(refuseFile(file))).isFile())
+      throw usageError(`${file} is a folder or a pipe: name the log files themselves`);
+  }
+  // In a log of the legacy format, every event would seem to be missing.
+  const newest = (await listReadable(log)).at(-1)?.log ?? log;
+  for await (const { bytes } of readRawLines(newest)) return requireJsonLines(newest, bytes.toString('utf8'));
+}
+
+/** @returns the number of unreadable lines */
+async function collectKeys(job: Import, isWanted: (event: ParsedEvent) => boolean): Promise<number> {
+  let unreadable = 0;
+  const onUnreadable = (fault: string) => {
+    unreadable += 1;
+    if (unreadable <= SHOWN) job.note(fault);
+  };
+  for await (const { event } of readEventFiles(job.files, onUnreadable)) {
+    job.signal.throwIfAborted();
+    if (isWanted(event)) job.missing.add(keyOf(event));
+    if (job.missing.size > LIMITS.auditImportEvents)
+      throw usageError(
+        `more than ${LIMITS.auditImportEvents} events: give fewer files, or --since and --until`,
+      );
+    job.say(`${job.missing.size} events read`);
+  }
+  return unreadable;
+}
+
+async function strikeOutLogged(job: Import, options: FindOptions): Promise<void> {
+  for await (const { event, file } of findEvents(job.log, {}, options)) {
+    job.signal.throwIfAborted();
+    job.missing.delete(keyOf(event));
+    if (job.missing.size === 0) return;
+    job.say(`looking for ${job.missing.size} events in ${file}`);
+  }
+}
+
+/** Sends the missing events, if there is a poster. @returns the first `shown` of them, and the times of all */
+async function addMissing(job: Import, poster: ReloadingPoster | undefined, shown: number) {
+  const found = { rows: [] as Row[], missing_from: null as string | null, missing_to: null as string | null };
+  let done = 0;
+  for await (const list of missingLists(job)) {
+    for (const row of list.map(rowOf)) {
+      if (found.rows.length < shown) found.rows.push(row);
+      if (found.missing_from === null || row.time < found.missing_from) found.missing_from = row.time;
+      if (found.missing_to === null || row.time > found.missing_to) found.missing_to = row.time;
+    }
+    if (poster !== undefined) await send(job, poster, list);
+    done += list.length;
+    job.say(`${done} of ${job.missing.size} missing events`);
+  }
+  return found;
+}
+
+/** Each missing event once, even if several files have it. */
+async function* missingLists({ files, missing, signal }: Import): AsyncGenerator<LoggedEvent[]> {
+  const waiting = new Set(missing);
+  let list: LoggedEvent[] = [];
+  let bytes = 0;
+  for await (const logged of readEventFiles(files, () => {})) {
+    signal.throwIfAborted();
+    if (waiting.size === 0) break;
+    if (!waiting.delete(keyOf(logged.event))) continue;
+    list.push(logged);
+    bytes += logged.bytes.length;
+    if (list.length < LIST.events && bytes < LIST.bytes) continue;
+    yield list;
+    [list, bytes] = [[], 0];
+  }
+  if (list.length > 0) yield list;
+}
+
+async function send(
+  { signal, note }: Import,
+  poster: ReloadingPoster,
+  list: readonly LoggedEvent[],
+): Promise<void> {
+  const onFailure = ({ message }: ColonnadeError, attempt: number) => {
+    if (attempt >= TRIES)
+      throw new ColonnadeError(
+        'unavailable',
+        `${message}. Check the address and credentials in --webhook-config, then repeat the import`,
+      );
+    note(`try ${attempt}: ${message}`);
+  };
+  const pace = { throttle: createThrottle(100, 100), initialBackoffMs: 500 };
+  const { refused } = await sendList(
+    list,
+    { ...pace, post: poster.post, onFailure, onAnswer() {}, onSuccess() {} },
+    signal,
+  );
+  for (const { item, status } of refused)
+    note(`audit-sink refused ${item.event.auditID} with HTTP ${status}`);
+}
+
+/** Only the log proves that an event was added: the kubeconfig may name another audit-sink. */
+async function waitForLog(job: Import, startMs: number, waitMs: number): Promise<void> {
+  const endMs = Date.now() + waitMs;
+  while (job.missing.size > 0 && Date.now() < endMs) {
+    await sleep(500);
+    job.signal.throwIfAborted();
+    // A file can be rotated or compressed while it is read. The next round has its new name.
+    await strikeOutLogged(job, { writtenSinceMs: startMs - 60_000 }).catch((thrown: { code?: string }) => {
+      if (thrown.code !== 'not_found' && thrown.code !== 'ENOENT') throw thrown;
+    });
+  }
+  if (job.missing.size > 0)
+    job.note(
+      `${job.missing.size} events have not reached ${job.log}: see colonnade status, colonnade audit dead, and --policy`,
+    );
+}
+
+function rowOf({ event }: LoggedEvent): Row {
+  const user = String((event.user as { username?: unknown } | undefined)?.username ?? '-');
+  const { stageTimestamp, auditID, stage, verb, requestURI } = event;
+  return {
+    time: String(stageTimestamp),
+    audit_id: auditID,
+    stage,
+    user,
+    verb: String(verb),
+    uri: String(requestURI),
+  };
+}
+
+async function show(out: Output, rows: readonly Row[], result: { missing: number }): Promise<void> {
+  const columns = (['time', 'audit_id', 'stage', 'user', 'verb', 'uri'] as const).map((name) => ({
+    title: name.toUpperCase().replace('_', ' '),
+    of: (row: Row) => row[name],
+  }));
+  if (rows.length > 0) await out.table<Row>(columns).add(rows);
+  if (result.missing > rows.length)
+    await out.line(`and ${result.missing - rows.length} more (--all lists them)`);
+  await out.fields(
+    Object.entries(result).map(([name, value]) => [name.replace('_', ' '), String(value ?? '-')]),
+  );
+}

@@ -1,0 +1,26 @@
+import path from 'node:path';
+import type { Step } from '../support.ts';
+
+const POLICY = path.join(import.meta.dirname, '../../../../test/conformance/audit-policy/cloud-policy.yaml');
+
+/** The commands for audit events of Kubernetes. The API server's log has been imported before. */
+export const AUDIT_KUBE_STEPS: readonly Step[] = [
+  {
+    command: 'audit import',
+    args: (m) => [m.kept.apiServerLog ?? '', '--dry-run'],
+    shows: /compared +[1-9]\d+\s+missing +0/,
+    reads: true,
+  },
+  {
+    command: 'audit policy check',
+    args: () => [POLICY],
+    shows: /RULE +LEVEL +MATCHES\s+rules\[0\] +None/,
+    reads: true,
+  },
+  {
+    command: 'audit policy explain',
+    args: () => [POLICY, '--verb', 'get', '--resource', 'secrets'],
+    shows: /rule +rules\[\d+\]\s+level +Metadata\s+matches +resources: secrets/,
+    reads: true,
+  },
+];

@@ -1,0 +1,251 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { canonicalText, type ValueObject } from '@colonnade/value';
+import { AUDIT_KUBE_STEPS } from '../../../packages/cli/test/steps/audit-kube.ts';
+import { bundledCli, type Cli, testSteps } from '../../../packages/cli/test/support.ts';
+import { makeAuthority } from '../../../test/support/certificates.ts';
+import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { freePort } from '../../../test/support/free-port.ts';
+import { type Kube, startKube } from '../../../test/support/kube.ts';
+import { kubectlFor } from '../../../test/support/kubectl.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { normalise, parseLoosely } from '../src/ingest/parse-list.ts';
+import { eventOf, type PreparedSink, prepareSink, readLines } from './support.ts';
+
+/** Every level, and the stages of long-running requests. */
+const POLICY = `
+apiVersion: audit.k8s.io/v1
+kind: Policy
+rules:
+  - level: None
+    users: ["system:apiserver"]
+  - level: Metadata
+    resources: [{ group: "", resources: ["secrets"] }]
+  - level: Request
+    resources: [{ group: "", resources: ["configmaps"], resourceNames: ["c3"] }]
+  - level: RequestResponse
+    resources: [{ group: "" }, { group: "apiextensions.k8s.io" }]
+  - level: Metadata
+`;
+
+/** What clients do: writes of every kind, refusals, a watch, bodies that are hard to keep. */
+async function useKube(kube: Kube): Promise<void> {
+  const configmap = (name: string, data: Record<string, string>) => ({
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { name },
+    data,
+  });
+  const at = '/api/v1/namespaces/audited/configmaps';
+  const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'audited' } };
+  assert.equal((await kube.call('POST', '/api/v1/namespaces', { body: namespace })).status, 201);
+  for (let i = 0; i < 40; i += 1) {
+    const data = { html: `<a href="x&y">${i}</a>`, lines: 'a\nb\u2028c\u2029d', text: 'ü😀'.repeat(i) };
+    assert.equal((await kube.call('POST', at, { body: configmap(`c${i}`, data) })).status, 201);
+  }
+  await kube.call('GET', `${at}?limit=5`);
+  await kube.call('GET', `${at}?watch=true&timeoutSeconds=1`);
+  await kube.call('GET', '/api/v1/namespaces/audited/configmaps/absent');
+  await kube.call('GET', '/api/v1/secrets', { token: 'nobody-token' });
+  await kube.call('GET', '/api/v1/nodes', { token: 'wrong' });
+  await kube.call('GET', '/version', { token: null });
+  await kube.call('POST', at, { body: '{"apiVersion":"v1", oops' });
+  const patch = { type: 'application/merge-patch+json' };
+  // What a client may send and a strict parser refuses: a repeated key, a lone surrogate, a number beyond 64 bits.
+  await kube.call('PATCH', `${at}/c1`, { ...patch, body: '{"data":{"a":"1","a":"2","b":"\\ud800"}}' });
+  await kube.call('PATCH', `${at}/c2`, {
+    ...patch,
+    body: '{"metadata":{"generation":123456789012345678901234567890}}',
+  });
+  await kube.call('DELETE', `${at}/c3`);
+}
+
+const LIMIT = { limitMs: 120_000, everyMs: 250 };
+
+describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
+  const owned = new AsyncDisposableStack();
+  let sink: PreparedSink;
+  let startSink: () => Promise<AsyncDisposable>;
+  let running: AsyncDisposable;
+  let kube: Kube;
+  let cli: Cli;
+  let kubeconfig: string;
+  before(async () => {
+    sink = owned.use(await prepareSink({ maxAuditBytes: 64 * 1024 * 1024, maxFileBytes: 256 * 1024 * 1024 }));
+    cli = owned.use(await bundledCli({ COLONNADE_AUDIT_LOG: sink.logPath }));
+    const authority = await makeAuthority(sink.dir, 'ingest');
+    const server = await authority.issue('sink');
+    const client = await authority.issue('kube-apiserver');
+    const port = await freePort();
+    startSink = () =>
+      sink.start({
+        INGEST_PORT: String(port),
+        INGEST_TLS_CERT_FILE: server.certFile,
+        INGEST_TLS_KEY_FILE: server.keyFile,
+        INGEST_CLIENT_CA_FILE: authority.certFile,
+        INGEST_CLIENT_NAMES: 'kube-apiserver',
+      });
+    running = await startSink();
+    kubeconfig = await writeKubeconfig(
+      sink.dir,
+      { server: `https://127.0.0.1:${port}/clusters/prod`, 'certificate-authority': authority.certFile },
+      { 'client-certificate': client.certFile, 'client-key': client.keyFile },
+    );
+    kube = owned.use(
+      await startKube({
+        auditPolicy: POLICY,
+        tokens: { 'nobody-token': { user: 'nobody', groups: ['strangers'] } },
+        flags: [
+          `--audit-webhook-config-file=${kubeconfig}`,
+          '--audit-webhook-batch-max-wait=500ms',
+          '--audit-webhook-batch-throttle-enable=false',
+          '--audit-webhook-batch-buffer-size=100000',
+          '--audit-webhook-initial-backoff=100ms',
+        ],
+      }),
+    );
+  });
+  after(() => owned.disposeAsync());
+
+  const theirs = async () => (await readFile(kube.auditLog, 'utf8')).trimEnd().split('\n').map(read);
+  const ours = async () => (await readLines(sink.logPath)).map(read);
+  const requireEqualLogs = async () => {
+    assert.deepEqual((await ours()).map(shown).sort(), (await theirs()).map(shown).sort());
+    return true;
+  };
+  const importing = async (...args: string[]) => {
+    const { code, stdout, stderr } = await cli.pipe([
+      'audit',
+      'import',
+      ...args,
+      '--webhook-config',
+      kubeconfig,
+      '--json',
+    ]);
+    return { code, stderr, ...JSON.parse(stdout || '{}') };
+  };
+  const save = async (name: string, content: string | Buffer) => {
+    await writeFile(path.join(cli.dir, name), content);
+    return name;
+  };
+  const find = async (...args: string[]) => (await cli.pipe(['audit', 'find', ...args, '--json'])).stdout;
+
+  test('its own log and what it hands to our endpoint agree, event by event', async () => {
+    await useKube(kube);
+    await (await kubectlFor(kube))('kubectl get --raw /version --as=impersonated');
+    await waitFor('all of their events', requireEqualLogs, LIMIT);
+    const events = await ours();
+    assert.ok(events.length > 100, `only ${events.length} events`);
+    const marked = events.filter((e) => (e.annotations as ValueObject)['colonnade/normalised']);
+    assert.ok(
+      marked.length > 0 && marked.length < 5,
+      `${marked.length} events are marked as not kept exactly`,
+    );
+    assert.deepEqual(await sink.deadLetters(), []);
+  });
+
+  test('find knows the cluster, and the user behind an impersonation', async () => {
+    assert.match(await find('--cluster', 'prod', '--user', 'impersonated'), /"username":"admin"/u);
+    assert.equal(await find('--cluster', 'staging'), '');
+  });
+
+  test('what it drops while the ingest is away is complete after an import', async () => {
+    await running[Symbol.asyncDispose]();
+    const create = (name: string) =>
+      kube.call('POST', '/api/v1/namespaces/audited/configmaps', { body: { metadata: { name } } });
+    for (let round = 0; round < 15; round += 1)
+      await Promise.all(Array.from({ length: 10 }, (_, i) => create(`lost-${round}-${i}`)));
+    const dropped = async () =>
+      Number(
+        /^apiserver_audit_error_total\{plugin="webhook"\} (\d+)/mu.exec(
+          String((await kube.call('GET', '/metrics')).value),
+        )?.[1],
+      );
+    await waitFor('the API server to drop them', async () => (await dropped()) >= 300, LIMIT);
+    running = await startSink();
+    await create('afterwards');
+    await kube.stopApiserver();
+    await waitFor(
+      'new events',
+      async () => (await readLines(sink.logPath)).join().includes('afterwards'),
+      LIMIT,
+    );
+    const dry = await importing(kube.auditLog, '--dry-run', '--all');
+    assert.deepEqual([dry.code, dry.added, dry.events.length], [8, 0, dry.missing]);
+    assert.ok(dry.missing >= 300, JSON.stringify(dry));
+    const done = await importing(kube.auditLog, kube.auditLog);
+    assert.deepEqual([done.code, done.added, done.still_missing], [0, done.missing, 0], done.stderr);
+    await requireEqualLogs();
+    assert.match(await find('--cluster', 'prod', '--name', 'lost-0-0'), /ResponseComplete/u);
+    assert.equal((await cli.pipe(['audit', 'verify', '--offline'])).code, 0);
+  });
+
+  testSteps(() => cli, AUDIT_KUBE_STEPS, { kept: () => ({ apiServerLog: kube.auditLog }) });
+
+  test('policy explain gives each event the level that the API server gave it', async () => {
+    const args = [await save('policy.yaml', POLICY), '--event', kube.auditLog, '--json'];
+    const { stdout } = await cli.pipe(['audit', 'policy', 'explain', ...args]);
+    const levels = (await theirs()).map(({ level }) => level);
+    assert.deepEqual(
+      stdout
+        .trimEnd()
+        .split('\n')
+        .map((line) => read(line).level),
+      levels,
+    );
+    const { rules } = JSON.parse((await cli.pipe(['audit', 'policy', 'check', ...args])).stdout);
+    assert.deepEqual(
+      [rules[2].events, rules[3].recorded],
+      [2, levels.filter((level) => level === 'RequestResponse').length],
+    );
+  });
+
+  test('an import reads files as people save them, and names what it cannot read', async () => {
+    const line = (second: number) =>
+      JSON.stringify(
+        eventOf('chosen-by-a-client', { requestReceivedTimestamp: `2026-01-31T12:00:0${second}.000000Z` }),
+      );
+    const torn = await importing(await save('a.log', `\ufeff${line(1)}\r\n\r\n${line(2).slice(0, 50)}`));
+    assert.deepEqual([torn.code, torn.added, torn.unreadable], [8, 1, 1]);
+    assert.match(torn.stderr, /a\.log:3: not JSON/u);
+    const whole = await importing(await save('a.log.gz', gzipSync(`${line(1)}\n${line(2)}`)));
+    assert.deepEqual([whole.code, whole.compared, whole.added], [0, 2, 1]);
+    for (const [file, fault] of [
+      [await save('wide.log', Buffer.from(`\ufeff${line(3)}`, 'utf16le')), /is UTF-16/u],
+      [path.join(import.meta.dirname, 'fixtures/legacy-lines.txt'), /has the legacy format/u],
+    ] as const)
+      assert.match((await importing(file)).stderr, fault);
+  });
+
+  test('an event that does not reach the log is not called added', async () => {
+    const huge = eventOf('huge', { userAgent: 'x'.repeat(5 * 1024 * 1024) });
+    const { code, added, still_missing, stderr } = await importing(
+      await save('huge.log', JSON.stringify(huge)),
+      '--wait',
+      '1s',
+    );
+    assert.deepEqual([code, added, still_missing], [8, 0, 1]);
+    assert.match(stderr, /colonnade audit dead/u);
+  });
+});
+
+/** Their log holds what our values cannot: a client's lone surrogate for one. Both are brought into range alike. */
+function read(line: string): ValueObject {
+  return normalise(parseLoosely(line), 500) as ValueObject;
+}
+
+/** An event as text, without the annotations that audit-sink adds. */
+function shown(event: ValueObject): string {
+  const { annotations, ...rest } = event;
+  const {
+    'colonnade/normalised': _mark,
+    'colonnade/cluster': _cluster,
+    ...others
+  } = (annotations ?? {}) as ValueObject;
+  const kept = Object.keys(others).length > 0 ? { ...rest, annotations: others } : rest;
+  return canonicalText(kept);
+}

@@ -1,0 +1,22 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { installFromConda } from './conda.ts';
+import { writeKubeconfig } from './fake-webhook.ts';
+import type { Kube } from './kube.ts';
+
+/** Runs lines of shell, by default in the repository. Gives what they print on both streams, and throws if one fails. */
+export type Shell = (script: string, cwd?: string) => Promise<string>;
+
+/** A shell whose `kubectl` is the administrator of a test's API server, and knows no other cluster. */
+export async function kubectlFor({ url, ca, dir }: Pick<Kube, 'url' | 'ca' | 'dir'>): Promise<Shell> {
+  const HOME = await mkdtemp(path.join(dir, 'kubectl-'));
+  const cluster = { server: url, 'certificate-authority-data': Buffer.from(ca).toString('base64') };
+  const KUBECONFIG = await writeKubeconfig(HOME, cluster, { token: 'admin-token' });
+  const env = { HOME, KUBECONFIG, PATH: `${await installFromConda('kubectl')}:${process.env.PATH}` };
+  return async (script, cwd = path.join(import.meta.dirname, '../..')) => {
+    const { stdout, stderr } = await promisify(execFile)('/bin/sh', ['-ec', script], { env, cwd });
+    return stdout + stderr;
+  };
+}
