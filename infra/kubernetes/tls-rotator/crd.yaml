@@ -25,6 +25,10 @@ spec:
         - {name: Unchanged, type: integer, jsonPath: .status.targets.unchanged, priority: 1}
         - {name: Missing, type: integer, jsonPath: .status.targets.missing, priority: 1}
         - {name: Failed, type: integer, jsonPath: .status.targets.failed, priority: 1}
+        - {name: Contested, type: integer, jsonPath: .status.targets.contested, priority: 1}
+        - {name: Conflict, type: integer, jsonPath: .status.targets.conflict, priority: 1}
+        - {name: Served, type: string, jsonPath: '.status.conditions[?(@.type=="Served")].status', priority: 1}
+        - {name: Degraded, type: string, jsonPath: '.status.conditions[?(@.type=="Degraded")].status', priority: 1}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
@@ -33,7 +37,10 @@ spec:
           properties:
             spec:
               type: object
-              required: [sourceSecretRef, namespaces]
+              required: [sourceSecretRef]
+              x-kubernetes-validations:
+                - rule: "has(self.namespaces) || has(self.namespaceSelector)"
+                  message: set namespaces or namespaceSelector
               properties:
                 sourceSecretRef:
                   description: The Secret with tls.crt (fullchain), tls.key and the CA bundle. Its namespace has no default.
@@ -48,12 +55,61 @@ spec:
                   default: ingress-tls
                   pattern: "^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"
                 namespaces:
-                  description: Target namespaces. "*" means all of them, whatever stands beside it.
+                  description: Target namespaces. "*" means all. excludeNamespaces and namespaceSelector narrow the list.
                   type: array
                   minItems: 1
                   maxItems: 1024
                   x-kubernetes-list-type: set
                   items: {type: string, maxLength: 63, pattern: "^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$"}
+                excludeNamespaces:
+                  description: Namespaces that never get the Secret. A name may end in "*", such as kube-*.
+                  type: array
+                  maxItems: 1024
+                  items: {type: string, pattern: "^[a-z0-9][-a-z0-9]{0,62}[*]?$"}
+                namespaceSelector:
+                  description: A label selector. Only namespaces that match it get the Secret.
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  properties:
+                    matchLabels:
+                      type: object
+                      maxProperties: 64
+                      additionalProperties: {type: string, maxLength: 63}
+                    matchExpressions:
+                      type: array
+                      maxItems: 64
+                      items:
+                        type: object
+                        required: [key, operator]
+                        x-kubernetes-validations:
+                          - rule: "(self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) > 0)"
+                            message: In and NotIn need values; Exists and DoesNotExist take none
+                        properties:
+                          key: {type: string, maxLength: 317, pattern: "^([-a-z0-9.]+/)?[-A-Za-z0-9_.]+$"}
+                          operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
+                          values: {type: array, maxItems: 1024, items: {type: string, maxLength: 63}}
+                # No default for the object itself: tls-rotator 0.1.0 refuses a spec that has it.
+                verify:
+                  description: How tls-rotator checks which certificate each ingress host serves.
+                  type: object
+                  properties:
+                    enabled: {type: boolean, default: true}
+                    address:
+                      description: Connect here, instead of to the addresses in the status of each Ingress.
+                      type: string
+                      pattern: "^[A-Za-z0-9]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9])?$"
+                    port: {type: integer, minimum: 1, maximum: 65535, default: 443}
+                    hosts:
+                      description: Hosts without an Ingress, such as those of a Gateway.
+                      type: array
+                      maxItems: 1024
+                      items: {type: string, pattern: "^[A-Za-z0-9]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9])?$"}
+                    graceSeconds:
+                      description: How long a host may serve another certificate before Degraded is set.
+                      type: integer
+                      minimum: 0
+                      maximum: 86400
+                      default: 300
                 createIfMissing: {type: boolean, default: false}
                 deletionPolicy:
                   description: What becomes of Secrets that were made here, when their namespace leaves the list or this object goes.
@@ -64,8 +120,6 @@ spec:
                 apiServerOIDC:
                   type: object
                   x-kubernetes-validations:
-                    - rule: "!self.enabled || has(self.ssh)"
-                      message: enabled needs ssh
                     - rule: "!self.writeKey.enabled || self.writeKey.path != (self.reload.enabled ? self.reload.configPath : self.destCAPath)"
                       message: writeKey.path must not be the file of the CA
                   properties:
@@ -110,23 +164,23 @@ spec:
                               address: {type: string, pattern: "^[A-Za-z0-9]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9])?$"}
                     ssh:
                       type: object
-                      required: [keySecretRef, knownHostsSecretRef]
+                      default: {}
                       properties:
                         user: {type: string, default: root, pattern: "^[a-z_][a-z0-9_-]{0,31}$"}
                         port: {type: integer, minimum: 1, maximum: 65535, default: 22}
                         keySecretRef:
                           description: In the namespace of the rotator. OpenSSH, PEM or PKCS#8, without a passphrase.
                           type: object
-                          required: [name]
+                          default: {}
                           properties:
-                            name: {type: string, pattern: "^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"}
+                            name: {type: string, default: tls-rotator-ssh, pattern: "^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"}
                             key: {type: string, default: ssh-privatekey, pattern: "^[-._a-zA-Z0-9]{1,253}$"}
                         knownHostsSecretRef:
                           description: In the namespace of the rotator, as OpenSSH writes it.
                           type: object
-                          required: [name]
+                          default: {}
                           properties:
-                            name: {type: string, pattern: "^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"}
+                            name: {type: string, default: tls-rotator-known-hosts, pattern: "^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"}
                             key: {type: string, default: known_hosts, pattern: "^[-._a-zA-Z0-9]{1,253}$"}
                     apiServer:
                       type: object
@@ -199,8 +253,27 @@ spec:
                       phase: {type: string}
                       message: {type: string}
                       caHash: {type: string}
+                      fingerprint: {type: string}
                       startedAt: {type: string}
                       finishedAt: {type: string}
+                served:
+                  type: object
+                  properties:
+                    expected: {type: string}
+                    matching: {type: integer}
+                    other: {type: integer}
+                    unreachable: {type: integer}
+                    error: {type: string}
+                    hosts:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          namespace: {type: string}
+                          host: {type: string}
+                          address: {type: string}
+                          fingerprint: {type: string}
+                          error: {type: string}
                 trust:
                   type: object
                   properties:

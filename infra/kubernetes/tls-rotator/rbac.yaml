@@ -23,6 +23,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list]
+  # To check which certificate each host serves.
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    verbs: [list]
   # List and watch of one name: Kubernetes allows them where the field selector names it.
   - apiGroups: [""]
     resources: [secrets]

@@ -1,5 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { createServer } from 'node:tls';
+import { route } from '@colonnade/bus';
+import { tlsStatus } from '@colonnade/contracts';
 import { makeCa } from '../../../services/tls-rotator/test/pki.ts';
 import {
   applyManifests,
@@ -46,7 +51,15 @@ describe('commands that ask tls-rotator', { skip }, () => {
       }),
     );
     const spec = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };
-    await cluster.apply('common', { ...spec, namespaces: ['shop'] });
+    const ingress = owned.use(createServer(leaf, (socket) => socket.destroy()));
+    await once(ingress.listen(0, '127.0.0.1'), 'listening');
+    const verify = {
+      hosts: ['shop.test'],
+      address: '127.0.0.1',
+      port: (ingress.address() as AddressInfo).port,
+    };
+    await cluster.apply('common', { ...spec, namespaces: ['shop'], verify });
+    await cluster.until('common', 'Served', 'True Served');
     await cluster.apply('held', { ...spec, namespaces: ['bare', 'other'], paused: true });
     for (const [name, reason] of [
       ['common', 'True Rotated'],
@@ -91,5 +104,17 @@ describe('commands that ask tls-rotator', { skip }, () => {
     assert.equal(await missing(), false);
     const { code, stderr } = await cli.pipe(['tls', 'status']);
     assert.equal(code, 6, stderr);
+  });
+
+  test('status works with a rotator that does not know served certificates', async () => {
+    const older = { ...tlsStatus, request: tlsStatus.request.refine(({ served }) => served === undefined) };
+    const service = { name: 'tls-rotator', version: '0.1.0', description: 'stands in' } as const;
+    owned.use(
+      await (await bus.as('tls-rotator')).serve(service, [
+        route(older, async () => ({ leader: 'old', items: [] })),
+      ]),
+    );
+    const { code, stderr } = await cli.pipe(['tls', 'status']);
+    assert.equal(code, 0, stderr);
   });
 });

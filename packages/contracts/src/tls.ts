@@ -69,6 +69,22 @@ export const zTlsReport = z.strictObject({
   ),
   /** When old CAs are dropped; absent: not waited for. */
   drop_old_at: z.string().optional(),
+  /** SHA-256 of the certificates that were really shown. Only on request, because older callers refuse the field. */
+  served: z
+    .strictObject({
+      hosts: z.array(
+        z.strictObject({
+          namespace: z.string(),
+          host: z.string(),
+          address: z.string(),
+          fingerprint: z.string().optional(),
+          error: z.string().optional(),
+        }),
+      ),
+      hosts_left_off: int({ min: 0 }),
+      api_servers: z.array(z.strictObject({ node: z.string(), fingerprint: z.string() })),
+    })
+    .optional(),
 });
 export type TlsReport = z.infer<typeof zTlsReport>;
 
@@ -77,7 +93,7 @@ export const tlsStatus = defineEndpoint({
   subject: subjectOf('tls', 'status'),
   server: 'tls-rotator',
   callers: ['operator'],
-  request: z.strictObject({ name: zTlsName.optional() }),
+  request: z.strictObject({ name: zTlsName.optional(), served: z.boolean().optional() }),
   response: z.strictObject({
     /** Holder of the Lease; null: nobody leads now, so nothing is done. */
     leader: z.string().nullable(),

@@ -31,6 +31,7 @@ export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<numb
     .catch(undefinedIfNotFound);
   deps.sync.forget(metadata.uid);
   deps.roller.forget(metadata.uid);
+  deps.prover.forget(metadata.uid);
   await deps.recorder.removed(ingress);
   return deps.resyncMs;
 }

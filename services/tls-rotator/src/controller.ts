@@ -3,10 +3,12 @@ import { createKeyedQueue, type KeyedQueue } from './kube/queue.ts';
 import type { PassDeps } from './pass.ts';
 import { reconcile } from './reconcile.ts';
 import { backoffMs } from './rules/backoff.ts';
+import { isListed } from './secrets/selection.ts';
+import { createProver } from './served/prover.ts';
 import { judgeSpec, type Spec } from './spec.ts';
 import { startWatches, type Watches } from './watches.ts';
 
-export type ControllerDeps = Omit<PassDeps, 'watches' | 'stop'> & { silenceMs: number };
+export type ControllerDeps = Omit<PassDeps, 'watches' | 'prover' | 'stop'> & { silenceMs: number };
 
 export type Controller = AsyncDisposable & {
   /** Everything is looked at: we have become the leader. */
@@ -23,6 +25,7 @@ export function startController(deps: ControllerDeps): Controller {
   const { client, telemetry, resyncMs, silenceMs } = deps;
   const failures = new Map<string, number>();
   const queue: KeyedQueue = createKeyedQueue((name, stop) => runPass(name, stop), { workers: WORKERS });
+  const prover = createProver(client, resyncMs, queue.add);
   const all = () => [...watches.ingresses.entries()].map(([, ingress]) => ingress);
   const specs = () =>
     all().flatMap((ingress) => {
@@ -39,7 +42,7 @@ export function startController(deps: ControllerDeps): Controller {
       if (watches.ingresses.get(name) === undefined) telemetry.gone(name);
     },
     onNamespace(namespace) {
-      for (const { name, spec } of specs()) if (selects(spec, namespace)) queue.add(name);
+      for (const { name, spec } of specs()) if (isListed(spec, namespace)) queue.add(name);
     },
     onSecret(secretName, namespace) {
       for (const { name, spec } of specs()) if (concerns(spec, secretName, namespace)) queue.add(name);
@@ -53,7 +56,7 @@ export function startController(deps: ControllerDeps): Controller {
         watches,
         specs().map(({ spec }) => spec),
       );
-      const againMs = await reconcile(name, { ...deps, watches, stop });
+      const againMs = await reconcile(name, { ...deps, watches, prover, stop });
       failures.delete(name);
       if (watches.ingresses.get(name) !== undefined) queue.addAfter(name, againMs);
     } catch (thrown) {
@@ -77,6 +80,7 @@ export function startController(deps: ControllerDeps): Controller {
     watches,
     isSynced: () => watches.ingresses.isSynced() && watches.namespaces.isSynced(),
     async [Symbol.asyncDispose]() {
+      prover[Symbol.dispose]();
       await queue[Symbol.asyncDispose]();
       await watches[Symbol.asyncDispose]();
     },
@@ -90,12 +94,8 @@ async function watchNames(watches: Watches, specs: readonly Spec[]): Promise<voi
   await watches.keepOnly(names);
 }
 
-function selects({ namespaces }: Spec, namespace: string): boolean {
-  return namespaces.includes('*') || namespaces.includes(namespace);
-}
-
 function concerns(spec: Spec, secretName: string, namespace: string): boolean {
   const { sourceSecretRef: source } = spec;
   if (source.name === secretName && source.namespace === namespace) return true;
-  return spec.secretName === secretName && selects(spec, namespace);
+  return spec.secretName === secretName && isListed(spec, namespace);
 }

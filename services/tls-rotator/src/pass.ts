@@ -1,10 +1,11 @@
-import { toColonnadeError } from '@colonnade/contracts';
-import type { KubeClient } from './kube/client.ts';
+import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
+import { type KubeClient, RETRY } from './kube/client.ts';
 import type { NodeRoller } from './nodes/plan-node.ts';
 import { isBegun } from './nodes/status-rows.ts';
 import type { Recorder } from './record/recorder.ts';
 import { ownerOf, selectNamespaces } from './secrets/selection.ts';
 import type { SecretSync, SyncJob } from './secrets/sync.ts';
+import type { Prover } from './served/prover.ts';
 import { GRANT, type Source } from './source.ts';
 import { type Allowed, type IngressTls, judgeSpec, mayWorkOnNodes, type Spec } from './spec.ts';
 import type { Status } from './status.ts';
@@ -17,11 +18,14 @@ export type PassDeps = {
   watches: Watches;
   sync: SecretSync;
   roller: NodeRoller;
+  prover: Prover;
   allowed: Allowed;
   isLeader: () => boolean;
   telemetry: Telemetry;
   recorder: Recorder;
   resyncMs: number;
+  /** Of the rotator. */
+  namespace: string;
   /** The rotator is being ended. */
   stop: AbortSignal;
 };
@@ -72,7 +76,7 @@ export function trustSign({ facts }: Source): string {
 /**
  * What a sync of the Secrets of an IngressTLS has to know: which namespaces, whose they are, what is there.
  * @returns a text that says why, where the rotator may not list them
- * @throws ColonnadeError `unavailable`: they are not watched any more
+ * @throws ColonnadeError `unavailable`: they are not watched any more; `conflict`: the spec has changed
  */
 export async function syncJobFor(
   ingress: IngressTls,
@@ -89,14 +93,24 @@ export async function syncJobFor(
     return `Secrets ${secretName} may not be listed: ${GRANT}`;
   }
   const namespaces = [...watches.namespaces.entries()].map(([, facts]) => facts);
+  const labels = new Map(namespaces.map((facts) => [facts.name, facts.labels]));
   const claims = [...watches.ingresses.entries()].flatMap(([, other]) => claimOf(other, allowed) ?? []);
+  const selection = selectNamespaces({ ...spec, source: spec.sourceSecretRef }, namespaces);
+  // The spec may have changed during this pass. A namespace that has left it must not get the key.
+  const latest = watches.ingresses.get(ingress.metadata.name)?.metadata;
+  if (latest?.generation !== ingress.metadata.generation)
+    throw new ColonnadeError('conflict', 'the IngressTLS has changed meanwhile');
   return {
     owner: ingress.metadata.uid,
     secretName,
     createIfMissing: spec.createIfMissing,
     data: source.data,
-    selection: selectNamespaces({ ...spec, source: spec.sourceSecretRef }, namespaces),
-    isOurs: (namespace) => ownerOf(claims, secretName, namespace) === ingress.metadata.name,
+    selection,
+    rivalIn(namespace) {
+      const owner = ownerOf(claims, secretName, namespace, labels.get(namespace));
+      return owner === ingress.metadata.name ? undefined : owner;
+    },
+    retry: ingress.metadata.annotations?.[RETRY],
     targets: {
       get: (namespace) => secrets.get(`${namespace}/${secretName}`),
       note: (secret) => secrets.note(secret),

@@ -2,8 +2,9 @@ import { cleanUp, deleteAllOurs } from './clean-up.ts';
 import { FINALIZER, ingressTlsPath, MERGE_PATCH } from './kube/client.ts';
 import type { RollResult } from './nodes/plan-node.ts';
 import { isLeftBegun, type PassDeps, servedSince, syncJobFor, trustSign, watchChanges } from './pass.ts';
+import { withRemedy } from './remedies.ts';
 import { dropAt } from './rules/rollout.ts';
-import type { SyncResult } from './secrets/sync.ts';
+import type { SyncJob, SyncResult } from './secrets/sync.ts';
 import { readSource, type Source, type SourceResult } from './source.ts';
 import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
 import { nextConditions, nowInSeconds, type Status, sameStatus, statusPatch } from './status.ts';
@@ -38,20 +39,26 @@ async function pass(ingress: IngressTls, deps: PassDeps): Promise<Draft> {
   const nodes = await rollNodes(ingress, deps, { spec, found, source, served, status, isOutdated });
   const base: Draft = {
     paused: spec.paused,
+    verify: spec.verify,
     source: found,
     ...(nodes === undefined ? {} : { nodes, againMs: nodes.againMs }),
   };
   const { enabled } = spec.apiServerOIDC;
   if (!found.ok || spec.paused || (enabled && nodes?.state !== 'done')) return base;
   if (served === undefined && status.trust !== undefined) await forgetTrust(ingress, deps);
-  const secrets = await syncSecrets(ingress, spec, found.source, deps);
-  if ('denied' in secrets) return { ...base, ...secrets };
+  const job = await syncJobFor(ingress, spec, found.source, deps);
+  if (typeof job === 'string') return { ...base, denied: job };
+  const secrets = await syncSecrets(ingress, spec, job, deps);
+  const namespaces = job.selection.targets.filter((namespace) => job.rivalIn(namespace) === undefined);
+  const check = { spec, namespaces, expected: found.source.facts.leafFingerprint };
+  const proof = spec.verify.enabled ? deps.prover.latest(ingress, check) : undefined;
   const trust = trustAfter(spec, found.source, secrets, served);
   const retryMs = secrets.retryAtMs === undefined ? undefined : Math.max(100, secrets.retryAtMs - Date.now());
-  const waits = [base.againMs, retryMs, trust?.againMs].filter((ms) => ms !== undefined);
+  const waits = [base.againMs, retryMs, trust?.againMs, proof?.againMs].filter((ms) => ms !== undefined);
   return {
     ...base,
     secrets,
+    served: proof?.served,
     ...(trust === undefined ? {} : { trust }),
     ...(waits.length === 0 ? {} : { againMs: Math.min(...waits) }),
   };
@@ -77,7 +84,9 @@ async function rollNodes(
   const onProgress = async (nodes: RollResult) => {
     const latest = watches.ingresses.get(ingress.metadata.name) ?? ingress;
     // The API server that goes down may be the one we talk to: the next pass tells it.
-    await writeStatus(latest, { source: found, nodes }, deps).catch(() => undefined);
+    await writeStatus(latest, { source: found, nodes, paused: spec.paused, verify: spec.verify }, deps).catch(
+      () => undefined,
+    );
   };
   return roller.roll({
     ingress,
@@ -95,13 +104,11 @@ async function rollNodes(
 async function syncSecrets(
   ingress: IngressTls,
   spec: Spec,
-  source: Source,
+  job: SyncJob,
   deps: PassDeps,
-): Promise<SyncResult | { denied: string }> {
+): Promise<SyncResult> {
   const { sync, recorder } = deps;
   const { secretName } = spec;
-  const job = await syncJobFor(ingress, spec, source, deps);
-  if (typeof job === 'string') return { denied: job };
   const result = await sync.run(job);
   await recorder.secretsChanged(ingress, secretName, result.written);
   if (spec.deletionPolicy === 'Delete') {
@@ -154,7 +161,8 @@ async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): P
   const before = (ingress.status ?? {}) as Status;
   const generation = ingress.metadata.generation ?? 0;
   const { fields, verdicts } = judge(before, draft);
-  const conditions = nextConditions(before.conditions ?? [], verdicts, generation, nowInSeconds());
+  const advised = withRemedy(verdicts, ingress, deps.namespace);
+  const conditions = nextConditions(before.conditions ?? [], advised, generation, nowInSeconds());
   const after: Status = { ...fields, observedGeneration: generation, conditions };
   deps.telemetry.statusIs({ name: ingress.metadata.name, status: after });
   if (sameStatus(before, after)) return;

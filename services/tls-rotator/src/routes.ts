@@ -23,10 +23,12 @@ type RouteDeps = Pick<PassDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'rol
 export function createRoutes(deps: RouteDeps): Route[] {
   const { watches, leader } = deps;
   return [
-    route(tlsStatus, async ({ name }) => {
+    route(tlsStatus, async ({ name, served }) => {
       const all = [...watches.ingresses.entries()].map(([, ingress]) => ingress);
       const found = name === undefined ? all : [findIngress(deps, name)];
-      const items = found.map(reportOf).sort((a, b) => (a.name < b.name ? -1 : 1));
+      const items = found
+        .map((one) => ({ ...reportOf(one), ...(served ? { served: servedBy(one) } : {}) }))
+        .sort((a, b) => (a.name < b.name ? -1 : 1));
       return { leader: leader() ?? null, items };
     }),
     route(tlsPlan, async ({ name }) => planPass(findIngress(deps, name), deps)),
@@ -163,5 +165,18 @@ function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
       ...{ name, address, phase, message, ca_hash: caHash, finished_at: finishedAt },
     })),
     ...(trust?.dropOldAt === undefined ? {} : { drop_old_at: trust.dropOldAt }),
+  };
+}
+
+/** The certificates that the ingress hosts and the API servers showed. */
+function servedBy({ status = {} }: IngressTls): NonNullable<TlsReport['served']> {
+  const { served, nodes = [] } = status as Status;
+  const { hosts = [], matching = 0, other = 0, unreachable = 0 } = served ?? {};
+  return {
+    hosts: [...hosts],
+    hosts_left_off: matching + other + unreachable - hosts.length,
+    api_servers: nodes.flatMap(({ name, fingerprint }) =>
+      fingerprint === undefined ? [] : { node: name, fingerprint },
+    ),
   };
 }

@@ -18,7 +18,34 @@ const zHost = z.string().regex(/^[A-Za-z0-9]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9])?$
 const zUser = z.string().regex(/^[a-z_][a-z0-9_-]{0,31}$/u);
 const zPort = z.int().min(1).max(65_535);
 const zSeconds = (min: number, max: number) => z.int().min(min).max(max);
-const zKeyRef = (key: string) => z.strictObject({ name: zName, key: zDataKey.default(key) });
+const zKeyRef = (name: string, key: string) =>
+  z.strictObject({ name: zName.default(name), key: zDataKey.default(key) }).prefault({});
+
+const zSsh = z.strictObject({
+  user: zUser.default('root'),
+  port: zPort.default(22),
+  keySecretRef: zKeyRef('tls-rotator-ssh', 'ssh-privatekey'),
+  knownHostsSecretRef: zKeyRef('tls-rotator-known-hosts', 'known_hosts'),
+});
+
+const zRequirement = z.strictObject({
+  key: z.string(),
+  operator: z.enum(['In', 'NotIn', 'Exists', 'DoesNotExist']),
+  values: z.array(z.string()).optional(),
+});
+
+const zSelector = z.strictObject({
+  matchLabels: z.record(z.string(), z.string()).optional(),
+  matchExpressions: z.array(zRequirement).optional(),
+});
+
+const zVerify = z.strictObject({
+  enabled: z.boolean().default(true),
+  address: zHost.optional(),
+  port: zPort.default(443),
+  hosts: z.array(zHost).default([]),
+  graceSeconds: zSeconds(0, 86_400).default(300),
+});
 
 const zNodes = z
   .strictObject({
@@ -70,21 +97,14 @@ const zOidc = z
       .prefault({}),
     dropOldCAAfterSeconds: zSeconds(0, 31_536_000).default(86_400),
     nodes: zNodes.prefault({ matchLabels: { 'node-role.kubernetes.io/control-plane': '' } }),
-    ssh: z
-      .strictObject({
-        user: zUser.default('root'),
-        port: zPort.default(22),
-        keySecretRef: zKeyRef('ssh-privatekey'),
-        knownHostsSecretRef: zKeyRef('known_hosts'),
-      })
-      .optional(),
+    ssh: zSsh.optional(),
     apiServer: z
       .strictObject({ port: zPort.default(6443), serverName: zHost.default('kubernetes.default.svc') })
       .prefault({}),
     restart: zRestart.prefault({}),
     reload: zReload.prefault({}),
   })
-  .refine(({ enabled, ssh }) => !enabled || ssh !== undefined, 'enabled needs ssh');
+  .transform((oidc) => (oidc.enabled ? { ...oidc, ssh: oidc.ssh ?? zSsh.parse({}) } : oidc));
 
 const zSpec = z.strictObject({
   sourceSecretRef: z.strictObject({ namespace: zNamespace, name: zName }),
@@ -92,7 +112,12 @@ const zSpec = z.strictObject({
   namespaces: z
     .array(z.union([z.literal('*'), zNamespace]))
     .min(1)
-    .max(1024),
+    .max(1024)
+    // The CRD lets it be left out only beside a selector.
+    .default(['*']),
+  excludeNamespaces: z.array(z.string()).optional(),
+  namespaceSelector: zSelector.optional(),
+  verify: zVerify.prefault({}),
   createIfMissing: z.boolean().default(false),
   deletionPolicy: z.enum(['Retain', 'Delete']).default('Retain'),
   paused: z.boolean().default(false),

@@ -1,6 +1,6 @@
 import type { Counts, Failure } from './secrets/sync.ts';
 
-export const CONDITIONS = ['Ready', 'SecretsSynced', 'APIServersRotated', 'Degraded'] as const;
+export const CONDITIONS = ['Ready', 'SecretsSynced', 'APIServersRotated', 'Degraded', 'Served'] as const;
 export type ConditionType = (typeof CONDITIONS)[number];
 export type Condition = {
   type: ConditionType;
@@ -35,8 +35,32 @@ export type NodeStatus = {
   message?: string;
   /** SHA-256 of the file on the node. */
   caHash?: string;
+  /** SHA-256 of the certificate that the node's API server showed. */
+  fingerprint?: string;
   startedAt?: string;
   finishedAt?: string;
+};
+
+/** What one address showed for one ingress host: the SHA-256 of its certificate, or why it showed none. */
+export type ServedHost = {
+  namespace: string;
+  host: string;
+  address: string;
+  fingerprint?: string;
+  error?: string;
+};
+
+/** The result of connecting to the ingress hosts. */
+export type Served = {
+  /** SHA-256 of the source's certificate at that time. */
+  expected: string;
+  matching: number;
+  other: number;
+  unreachable: number;
+  /** The first hundred: those with another certificate, then unreachable ones, then the rest. */
+  hosts: readonly ServedHost[];
+  /** Why hosts may be missing. */
+  error?: string;
 };
 
 export type Status = {
@@ -45,6 +69,7 @@ export type Status = {
   targets?: Counts;
   failures?: readonly Failure[];
   nodes?: readonly NodeStatus[];
+  served?: Served;
   /** Which source every Secret holds, since when, and when old CAs are dropped. */
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string };
   /** A rollout that stopped: it begins again when the source, the spec or the annotation `retry` changes. */

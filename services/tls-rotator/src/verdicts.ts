@@ -1,7 +1,9 @@
 import type { RollResult } from './nodes/plan-node.ts';
 import type { SyncResult } from './secrets/sync.ts';
+import { overdueVerdict, servedVerdict } from './served/verdict.ts';
 import type { SourceResult } from './source.ts';
-import type { ConditionType, Status, Verdict } from './status.ts';
+import type { Spec } from './spec.ts';
+import type { ConditionType, Served, Status, Verdict } from './status.ts';
 
 /** What one pass found and did, as far as it came. */
 export type Draft = {
@@ -10,6 +12,8 @@ export type Draft = {
   source?: SourceResult;
   nodes?: RollResult;
   secrets?: SyncResult;
+  verify?: Spec['verify'];
+  served?: Served | undefined;
   /** Why the Secrets could not even be looked at. */
   denied?: string;
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string; againMs?: number };
@@ -24,7 +28,7 @@ export const EXPIRY_WARNING_MS = 21 * 24 * 60 * 60_000;
 
 /** The status of a pass, of which what it did not come to stays as it was, and what the conditions say. */
 export function judge(before: Status, draft: Draft): { fields: Status; verdicts: Verdicts } {
-  const { refused, source, nodes, secrets, trust } = draft;
+  const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
   const facts = source?.ok ? source.source.facts : undefined;
   const fields: Status = {
     ...pick(before, ['source', 'targets', 'failures', 'nodes', 'trust']),
@@ -42,6 +46,8 @@ export function judge(before: Status, draft: Draft): { fields: Status; verdicts:
     fields.trust = kept;
   }
   if (refused === undefined && nodes === undefined && source !== undefined) delete fields.nodes;
+  if (served !== undefined && verify?.enabled !== false) fields.served = served;
+  const proof = servedVerdict(fields);
   const synced = secretsVerdict(draft);
   const rotated = nodesVerdict(draft);
   return {
@@ -50,7 +56,8 @@ export function judge(before: Status, draft: Draft): { fields: Status; verdicts:
       Ready: readyVerdict(draft, synced, rotated),
       SecretsSynced: synced,
       APIServersRotated: rotated,
-      Degraded: degradedVerdict(draft),
+      Degraded: degradedVerdict(draft, verify && overdueVerdict(before, proof, verify.graceSeconds)),
+      Served: proof,
     },
   };
 }
@@ -100,11 +107,15 @@ function readyVerdict({ paused }: Draft, synced: Verdict, rotated: Verdict): Ver
 }
 
 /** Something a person has to look at, as against something that takes its time. */
-function degradedVerdict({ refused, source, nodes, secrets, denied }: Draft): Verdict {
+function degradedVerdict(
+  { refused, source, nodes, secrets, denied }: Draft,
+  unserved: Verdict | undefined,
+): Verdict {
   if (refused !== undefined) return { status: 'True', ...refused };
   if (source !== undefined && !source.ok)
     return { status: 'True', reason: source.reason, message: source.message };
   if (nodes?.state === 'stopped') return { status: 'True', reason: nodes.reason, message: nodes.message };
+  if (nodes?.obstacle !== undefined) return { status: 'True', ...nodes.obstacle };
   if (denied !== undefined) return { status: 'True', reason: 'NotPermitted', message: denied };
   const counts = secrets?.counts;
   if (counts !== undefined && counts.failed + counts.contested + counts.conflict > 0)
@@ -113,6 +124,7 @@ function degradedVerdict({ refused, source, nodes, secrets, denied }: Draft): Ve
       reason: 'TargetsNotEqual',
       message: `${secrets?.failures[0]?.namespace}: ${secrets?.failures[0]?.reason}`,
     };
+  if (unserved !== undefined) return unserved;
   if (source?.ok && source.source.facts.notAfterMs - Date.now() < EXPIRY_WARNING_MS)
     return {
       status: 'True',

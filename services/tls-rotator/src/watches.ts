@@ -40,6 +40,7 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
     path: '/api/v1/namespaces',
     keep: (object) => ({
       name: object.metadata.name,
+      labels: object.metadata.labels,
       terminating:
         object.metadata.deletionTimestamp !== undefined ||
         (object as Namespace).status?.phase === 'Terminating',

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { appendFile, readFile } from 'node:fs/promises';
+import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
+import { kubectlFor } from '../../../test/support/kubectl.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ControlPlane, startControlPlane } from './control-plane.ts';
 import { runTool } from './pki.ts';
@@ -52,6 +53,51 @@ describe('a control plane of one API server, which is the one the rotator talks 
     await until('False RollingOut', /it is the only node: its restart needs restart\.allowDowntime/u);
     assert.equal(await pid(), before);
     assert.equal(await plane.caOn(node), plane.first['ca.crt']);
+  });
+
+  test('that needs a person is Degraded, with an Event and the command that ends it', async () => {
+    const { cluster } = plane;
+    const shell = await kubectlFor({
+      url: `https://${node.address}:6443`,
+      ca: plane.plane.ca,
+      dir: node.dir,
+    });
+    const degraded = async (reason: string, pattern: RegExp) => {
+      const message = await cluster.until('common', 'Degraded', `True ${reason}`, pattern);
+      await cluster.untilEvent(new RegExp(`Warning ${reason} .*${pattern.source}`, 'u'));
+      return message.slice(message.lastIndexOf(': kubectl ') + 2);
+    };
+    const onlyNode = () => degraded('DowntimeNotAllowed', /only node/u);
+    const allow = await onlyNode();
+    assert.match(await shell(`${allow} --dry-run=server -o yaml`), /allowDowntime: true/u);
+
+    await cluster.change('common', { apiServerOIDC: { apiServer: { serverName: 'elsewhere' } } });
+    await degraded('APIServerNameWrong', /not for elsewhere .* but for .*kubernetes\.default\.svc/u);
+    await cluster.change('common', { apiServerOIDC: { apiServer: null } });
+
+    await cluster.setSecret('colonnade', { known_hosts: '# none' }, 'tls-rotator-known-hosts');
+    const pin = await degraded('HostKeyRefused', /no host key/u);
+    const config = await readFile(node.file('sshd_config'), 'utf8');
+    const configure = async (lines: string) => {
+      await writeFile(node.file('sshd_config'), lines + config);
+      await node.exec('sh', '-c', 'kill -HUP $(pgrep -o -x sshd)');
+    };
+    await configure('AllowTcpForwarding no\n');
+    await writeFile(node.file('FILE'), plane.plane.knownHosts);
+    await shell(pin, node.dir);
+    await degraded('ForwardingRefused', /sshd refuses forwarding/u);
+    // From here on, every login prints a line first.
+    await writeFile(node.file('etc/ssh/sshrc'), 'echo Welcome\n');
+    await configure('');
+    await onlyNode();
+
+    await node.exec('mv', '/etc/cron.d', '/etc/cron.away');
+    const retry = await degraded('RolloutStopped', /neither systemd nor cron/u);
+    assert.equal(await plane.caOn(node), plane.first['ca.crt']);
+    await node.exec('mv', '/etc/cron.away', '/etc/cron.d');
+    await shell(retry);
+    await onlyNode();
+    assert.equal((await cluster.untilEvent(/APIServerNameWrong/u)).length, 1, 'one Event for one cause');
   });
 
   test('is rotated while every connection to it drops, and the rest follows once it is back', async () => {

@@ -12,7 +12,7 @@ import { type Child, startChild } from '@colonnade/embedded/servers';
 import { freePort } from '../../../test/support/free-port.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { isReady } from '../src/nodes/api-server.ts';
+import { inspectApiServer } from '../src/nodes/api-server.ts';
 import { connectSsh } from '../src/ssh/connect.ts';
 import type { SshTarget } from '../src/ssh/connection.ts';
 import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
@@ -50,13 +50,18 @@ describe('a node that is known by the authority of its host certificate', { skip
   });
 
   /** A new certificate of the host, and an sshd that shows it. */
-  const certify = async (args: readonly string[] = ['-n', HOST], shows = true) => {
+  const certify = async (args: readonly string[] = ['-n', HOST], shows = true, forwarding = 'local') => {
     runTool('ssh-keygen', '-q', '-s', file('authority'), '-h', '-I', 'node', ...args, file('host.pub'));
     const lines = [
       ...[`Port ${port}`, `ListenAddress ${HOST}`, `HostKey ${file('host')}`],
       ...(shows ? [`HostCertificate ${file('host-cert.pub')}`] : []),
       ...[`AuthorizedKeysFile ${file('user.pub')}`, 'StrictModes no', 'UsePAM no', 'PidFile none'],
-      ...['PasswordAuthentication no', 'PermitRootLogin prohibit-password', 'AllowTcpForwarding local', ''],
+      ...[
+        'PasswordAuthentication no',
+        'PermitRootLogin prohibit-password',
+        `AllowTcpForwarding ${forwarding}`,
+        '',
+      ],
     ];
     await writeFile(file('sshd_config'), lines.join('\n'));
     await sshd?.stop();
@@ -110,13 +115,29 @@ describe('a node that is known by the authority of its host certificate', { skip
       ca: cluster.cert,
       authorization: undefined,
     };
-    assert.equal(await isReady(ssh, probe), true);
-    assert.equal(await isReady(ssh, { ...probe, serverName: 'elsewhere' }), false);
-    assert.equal(await isReady(ssh, { ...probe, port: await freePort() }), false, 'nobody listens there');
+    assert.equal((await inspectApiServer(ssh, probe)).ready, true);
+    const { obstacle } = await inspectApiServer(ssh, { ...probe, serverName: 'elsewhere' });
+    assert.match(obstacle?.message ?? '', /not for elsewhere .* but for DNS:kubernetes\.default\.svc/u);
+    const stranger = await inspectApiServer(ssh, { ...probe, ca: makeCa(dir.path, 'other').cert });
+    assert.equal(stranger.obstacle?.reason, 'APIServerNotTrusted');
+    assert.deepEqual(await inspectApiServer(ssh, { ...probe, port: await freePort() }), {
+      ready: false,
+      obstacle: undefined,
+    });
     const streams = () =>
       runTool('ps', '--ppid', String(process.pid), '-o', 'args=').match(/ssh -F none .* -W /gu);
     await waitFor('the streams to end', () => streams() === null);
     server.close();
+  });
+
+  test('says so if sshd refuses forwarding', async () => {
+    await certify(undefined, true, 'no');
+    await using ssh = await connectSsh(await target());
+    const probe = { port, serverName: 'node', ca: undefined, authorization: undefined };
+    await waitFor(
+      'the reason',
+      async () => (await inspectApiServer(ssh, probe)).obstacle?.reason === 'ForwardingRefused',
+    );
   });
 
   const refusals: readonly [string, readonly string[], boolean, () => Promise<string>, RegExp][] = [

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
@@ -10,6 +11,8 @@ export type Authority = Issued & {
 };
 type IssueOptions = {
   names?: readonly string[];
+  /** The private key, PEM. Default: a new one on P-256. */
+  key?: string;
   /** `openssl` times: YYYYMMDDHHMMSSZ. */
   notBefore?: string;
   notAfter?: string;
@@ -53,9 +56,10 @@ export function expiringCa(dir: string, days: number): string {
 }
 
 function authority(dir: string, files: { certFile: string; keyFile: string }): Authority {
-  const signed = (name: string, extensions: string, { notBefore, notAfter }: IssueOptions) => {
+  const signed = (name: string, extensions: string, { notBefore, notAfter, key }: IssueOptions) => {
     const own = place(dir, name);
-    newKey(own.keyFile);
+    if (key === undefined) newKey(own.keyFile);
+    else writeFileSync(own.keyFile, key);
     const [request, config] = [`${own.certFile}.csr`, `${own.certFile}.ext`];
     writeFileSync(config, extensions);
     openssl('req', '-new', '-key', own.keyFile, '-subj', `/CN=${name}`, '-out', request);
@@ -154,4 +158,9 @@ export function runTool(program: string, ...args: string[]): string {
 
 function openssl(...args: string[]): void {
   runTool('openssl', ...args);
+}
+
+/** SHA-256 of the first certificate of a PEM text, as a status shows it. */
+export function fingerprintOf(pem: string): string {
+  return new X509Certificate(pem).fingerprint256.replaceAll(':', '').toLowerCase();
 }

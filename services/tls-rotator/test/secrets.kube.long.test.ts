@@ -260,7 +260,8 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     await refused({ namespaces: [] });
     await refused({ namespaces: ['Not A Name'] });
     await refused({ sourceSecretRef: { name: 'x' } });
-    await refused({ apiServerOIDC: { enabled: true } });
+    await refused({ namespaces: undefined });
+    await refused({ namespaceSelector: { matchExpressions: [{ key: 'a', operator: 'NotIn' }] } });
     await refused({ apiServerOIDC: { enabled: true, ssh, destCAPath: '/etc/kubernetes/../passwd' } });
     await refused({ apiServerOIDC: { enabled: true, ssh, destCAPath: '/etc/kubernetes/$(id)' } });
     await refused({ apiServerOIDC: { enabled: true, ssh: { ...ssh, user: 'root; id' } } });

@@ -229,6 +229,28 @@ export function createCluster(call: Call) {
       const { status = {} } = (await must(call, 'GET', `${GROUP}/${name}`)) as { status?: Status };
       return { conditions: [], ...status };
     },
+    /** Waits for a condition, such as `True Rotated`, whose message matches. @returns the message */
+    async until(name: string, type: string, expected: string, pattern = /^/u): Promise<string> {
+      const look = async () => {
+        const found = (await this.status(name)).conditions.find((c) => c.type === type);
+        const isIt = `${found?.status} ${found?.reason}` === expected && pattern.test(found?.message ?? '');
+        if (isIt && (await this.condition(name, type)) === expected) return found;
+        throw new Error(JSON.stringify(found));
+      };
+      return (await waitFor(`${type} ${expected}`, look, { limitMs: 120_000, everyMs: 200 })).message;
+    },
+    /** Waits for a Kubernetes Event that matches, as `reportingComponent type reason message`. @returns all that match */
+    untilEvent(pattern: RegExp): Promise<string[]> {
+      const look = async () => {
+        const { items } = await must(call, 'GET', '/api/v1/namespaces/default/events');
+        const lines = (items as Json[]).map((e) =>
+          [e.reportingComponent, e.type, e.reason, e.message].join(' '),
+        );
+        const found = lines.filter((line) => pattern.test(line));
+        return found.length > 0 ? found : undefined;
+      };
+      return waitFor(`an Event ${pattern}`, look, { limitMs: 60_000, everyMs: 200 });
+    },
     async condition(name: string, type: string): Promise<string> {
       const { conditions, observedGeneration } = await this.status(name);
       const found = conditions.find((c) => c.type === type);

@@ -109,7 +109,7 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
     async sync(data: TargetData): Promise<{ ms: number }> {
       const startedMs = performance.now();
       const { counts } = await sync.run({
-        ...{ owner: 'bench', secretName: SECRET, createIfMissing: false, data, isOurs: () => true },
+        ...{ owner: 'bench', secretName: SECRET, createIfMissing: false, data, rivalIn: () => undefined },
         selection: { targets: names, terminating: [], absent: [] },
         targets: {
           get: (namespace) => views.get(namespace),

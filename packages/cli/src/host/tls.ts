@@ -1,4 +1,11 @@
-import { startCall, type TlsReport, type TlsStep, tlsPlan, tlsStatus } from '@colonnade/contracts';
+import {
+  startCall,
+  type TlsReport,
+  type TlsStep,
+  tlsPlan,
+  tlsStatus,
+  toColonnadeError,
+} from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -51,12 +58,19 @@ export const TLS = [
     args: { name: { help: 'name of an IngressTLS', optional: true } },
     examples: [
       ['tls status', 'all of them, one line each'],
-      ['tls status common-tls', 'one: conditions, counts, nodes'],
+      ['tls status common-tls', 'conditions, and the certificate that each host and API server serves'],
       ['colonnade tls status --json | jq .items[].targets', 'for a program'],
     ],
     async run(session, { args: { name } }) {
       await using inspector = await session.inspector();
-      const found = await inspector.ask(tlsStatus, name === undefined ? {} : { name }, startCall(STATUS_MS));
+      const which = name === undefined ? {} : { name };
+      const found = await inspector
+        .ask(tlsStatus, { ...which, served: true }, startCall(STATUS_MS))
+        .catch((thrown) => {
+          // An older tls-rotator does not know `served`.
+          if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+          return inspector.ask(tlsStatus, which, startCall(STATUS_MS));
+        });
       const { leader, items } = found;
       const { out } = session;
       if (session.json) await out.json(fromPlain(found));
@@ -92,6 +106,10 @@ async function showAll(out: Output, items: readonly TlsReport[]): Promise<void> 
     { title: 'EXPIRES', of: ({ source }) => source.not_after ?? '-' },
     { title: 'SECRETS', of: countsOf },
     { title: 'NODES', of: ({ nodes }) => nodesOf(nodes) },
+    {
+      title: 'SERVED',
+      of: ({ conditions }) => conditions.find(({ type }) => type === 'Served')?.status ?? '-',
+    },
     { title: 'MESSAGE', of: (one) => readyOf(one)?.message || '-' },
   ]);
   await table.add(items);
@@ -119,6 +137,7 @@ async function showOne(out: Output, one: TlsReport): Promise<void> {
     ...one.failures.map(({ namespace, reason }) => [`  ${namespace}`, reason] as const),
     ['old CAs go', one.drop_old_at ?? '-'],
   ]);
+  await showHosts(out, one);
   if (one.nodes.length === 0) return;
   await out.line('');
   const table = out.table<TlsReport['nodes'][number]>([
@@ -127,7 +146,30 @@ async function showOne(out: Output, one: TlsReport): Promise<void> {
     { title: 'PHASE', of: ({ phase }) => phase },
     { title: 'FINISHED', of: ({ finished_at }) => finished_at || '-' },
     { title: 'CA', of: ({ ca_hash }) => ca_hash.slice(0, 12) || '-' },
+    {
+      title: 'SERVES',
+      of: ({ name }) =>
+        one.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
+    },
     { title: 'MESSAGE', of: ({ message }) => message || '-' },
   ]);
   await table.add(one.nodes);
+}
+
+async function showHosts(out: Output, { served, source }: TlsReport): Promise<void> {
+  if (served === undefined || served.hosts.length === 0) return;
+  await out.line('');
+  const table = out.table<(typeof served.hosts)[number]>([
+    { title: 'HOST', of: ({ host }) => host },
+    { title: 'NAMESPACE', of: ({ namespace }) => namespace || '-' },
+    { title: 'ADDRESS', of: ({ address }) => address || '-' },
+    { title: 'SERVES', of: ({ fingerprint }) => fingerprint?.slice(0, 12) ?? '-' },
+    {
+      title: 'RESULT',
+      of: ({ fingerprint, error }) =>
+        error ?? (fingerprint === source.fingerprint ? 'the source' : 'another certificate'),
+    },
+  ]);
+  await table.add(served.hosts);
+  if (served.hosts_left_off > 0) out.note(`${served.hosts_left_off} more hosts`);
 }

@@ -12,7 +12,8 @@ export const TLS_STEPS: readonly Step[] = [
   {
     command: 'tls status',
     args: () => ['common'],
-    shows: /source +ingress\/ingress-tls[\s\S]*Ready +True since [\s\S]*secrets +1 unchanged/,
+    shows:
+      /source +ingress\/ingress-tls[\s\S]*Ready +True since [\s\S]*secrets +1 unchanged[\s\S]*shop\.test +- +127\.0\.0\.1 +[0-9a-f]{12} +the source/,
     reads: true,
   },
   {

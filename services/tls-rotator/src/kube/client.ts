@@ -1,6 +1,7 @@
 import https from 'node:https';
 import { ColonnadeError, type ErrorCode, toColonnadeError } from '@colonnade/contracts';
 import { KubeConfig } from '@kubernetes/client-node';
+import manifest from '../../package.json' with { type: 'json' };
 
 type KubeRequest = {
   query?: Readonly<Record<string, string>>;
@@ -38,6 +39,8 @@ const CODES: Readonly<Record<number, ErrorCode>> = {
   422: 'unprocessable',
   429: 'rate_limited',
 };
+/** The rotator's name in `managedFields`. GitOps tools are configured with it, so it must not change. */
+export const FIELD_MANAGER = 'colonnade-tls-rotator';
 const REQUEST_TIMEOUT_MS = 15_000;
 /** Tokens of a Pod are renewed on disk; the client looks there when asked. */
 const CREDENTIALS_MS = 30_000;
@@ -106,10 +109,13 @@ type Response = import('node:http').IncomingMessage;
 
 function send({ options, agent }: Access, url: string, method: string, how: KubeRequest): Promise<Response> {
   const { query, body, type = 'application/json', signal, timeoutMs = REQUEST_TIMEOUT_MS } = how;
-  const search = query === undefined ? '' : `?${new URLSearchParams(query)}`;
+  const parameters = new URLSearchParams(query);
+  if (method === 'POST' || method === 'PATCH') parameters.set('fieldManager', FIELD_MANAGER);
+  const search = parameters.size === 0 ? '' : `?${parameters}`;
   const headers: Record<string, string> = {
     accept: 'application/json',
     ...(options.headers as Record<string, string>),
+    'user-agent': `${FIELD_MANAGER}/${manifest.version}`,
   };
   const payload = body === undefined ? undefined : JSON.stringify(body);
   if (payload !== undefined) headers['content-type'] = type;
@@ -165,7 +171,7 @@ function parseAnswer<T>(text: string, path: string): T {
   }
 }
 
-/** A Status of Kubernetes. Of what concerns Secrets only the fields at fault are told, never a value. */
+/** The body of an error of Kubernetes. */
 export type KubeStatus = {
   reason?: string;
   message?: string;
@@ -183,14 +189,25 @@ function statusError(method: string, path: string, status: number, text: string)
   return kubeError(`${method} ${path}`, status, answer);
 }
 
-/** What an answer of this status means. */
+/** PEM, base64 and lists of bytes: the forms in which an admission message can repeat a key. */
+const KEY_MATERIAL =
+  /-----BEGIN [\s\S]*?(?:-----END [A-Z ]+-----|$)|[A-Za-z0-9+/]{32,}=*|(?:(?:0x)?[\da-f]{1,3},? ){16,}/gu;
+
+/** Why a request for a Secret was refused. Validation errors can quote any value, so they only name the fields. */
+function secretRefusal(status: number, { message = '', details }: KubeStatus): string {
+  const isPolicy = status === 403 || /denied (?:the )?request|failed calling webhook/u.test(message);
+  if (isPolicy) return message.replaceAll(KEY_MATERIAL, '*******');
+  const causes = (details?.causes ?? []).map(({ field = '', reason = '' }) => `${field} ${reason}`.trim());
+  return causes.slice(0, 4).join(', ');
+}
+
+/** The error for an HTTP status of the API server, with its reason. */
 export function kubeError(what: string, status: number, answer: KubeStatus): ColonnadeError {
   const code = CODES[status] ?? 'unavailable';
-  const causes = (answer.details?.causes ?? []).map(({ field, reason }) =>
-    `${field ?? '?'} ${reason ?? ''}`.trim(),
+  const told = (what.includes('/secrets') ? secretRefusal(status, answer) : (answer.message ?? '')).slice(
+    0,
+    300,
   );
-  const isSecret = what.includes('/secrets');
-  const told = isSecret ? causes.slice(0, 4).join(', ') : (answer.message ?? '').slice(0, 300);
   const detail = [answer.reason, told].filter((part) => part !== undefined && part !== '').join(': ');
   return new ColonnadeError(code, `${what}: ${status}${detail === '' ? '' : ` ${detail}`}`);
 }
@@ -214,6 +231,7 @@ export type ObjectMeta = {
   finalizers?: readonly string[];
   annotations?: Readonly<Record<string, string>>;
   labels?: Readonly<Record<string, string>>;
+  managedFields?: readonly { manager?: string; fieldsV1?: Readonly<Record<string, object>> }[];
 };
 
 export type KubeObject = { kind?: string; apiVersion?: string; metadata: ObjectMeta };

@@ -1,6 +1,8 @@
 import { type IncomingMessage, request } from 'node:http';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { readLoadedHash } from '../rules/auth-config.ts';
+import { hashOf } from '../rules/certificates.ts';
+import type { Refusal } from '../spec.ts';
 import type { Ssh } from '../ssh/connection.ts';
 
 export type ReadyProbe = {
@@ -17,13 +19,51 @@ const PROBE_MS = 5000;
 const METRICS_MS = 20_000;
 const MAX_LINE = 64 * 1024;
 
+export type ApiServerState = {
+  ready: boolean;
+  /** SHA-256 of the certificate that it showed. */
+  fingerprint?: string;
+  /** Why it cannot be asked until somebody acts. */
+  obstacle?: Refusal | undefined;
+};
+
 /**
- * Whether the node's own API server says that it is ready: asked on its own port through the SSH connection, past every
- * balancer. Our token is only sent to who has a certificate of the cluster's authority.
+ * Asks the node's own API server whether it is ready: through the SSH connection, past every load balancer. The token
+ * is sent only to a server with a certificate of the cluster's CA.
  */
-export async function isReady(ssh: Ssh, probe: ReadyProbe): Promise<boolean> {
-  const read = async (response: IncomingMessage) => response.statusCode === 200;
-  return (await ask(ssh, probe, { path: '/readyz', timeoutMs: PROBE_MS, read })) ?? false;
+export function inspectApiServer(ssh: Ssh, probe: ReadyProbe): Promise<ApiServerState> {
+  const read = async ({ statusCode }: IncomingMessage, fingerprint: string) => ({
+    ready: statusCode === 200,
+    fingerprint,
+  });
+  return ask(ssh, probe, { path: '/readyz', timeoutMs: PROBE_MS, read }).catch((error: TlsError) => ({
+    ready: false,
+    obstacle: obstacleOf(error, ssh, probe),
+  }));
+}
+
+type TlsError = Error & { code?: string; cert?: { subjectaltname?: string } };
+
+function obstacleOf(
+  { code = '', cert, message }: TlsError,
+  ssh: Ssh,
+  { serverName }: ReadyProbe,
+): Refusal | undefined {
+  if (ssh.refusesForwarding())
+    return {
+      reason: 'ForwardingRefused',
+      message: 'sshd refuses forwarding, so its API server cannot be asked',
+    };
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return {
+      reason: 'APIServerNameWrong',
+      message: `its certificate is not for ${serverName} (apiServer.serverName), but for ${cert?.subjectaltname}`,
+    };
+  if (!/CERT|UNABLE_TO_VERIFY/u.test(code)) return undefined;
+  return {
+    reason: 'APIServerNotTrusted',
+    message: `the certificate of its API server is refused: ${message}`,
+  };
 }
 
 /**
@@ -32,7 +72,7 @@ export async function isReady(ssh: Ssh, probe: ReadyProbe): Promise<boolean> {
  * @returns undefined: it does not answer, does not let us, or tells of none
  */
 export function loadedConfig(ssh: Ssh, probe: ReadyProbe): Promise<string | undefined> {
-  return ask(ssh, probe, { path: '/metrics', timeoutMs: METRICS_MS, read: findHash });
+  return ask(ssh, probe, { path: '/metrics', timeoutMs: METRICS_MS, read: findHash }).catch(() => undefined);
 }
 
 async function findHash(response: IncomingMessage): Promise<string | undefined> {
@@ -50,26 +90,33 @@ async function findHash(response: IncomingMessage): Promise<string | undefined> 
   return undefined;
 }
 
-type Question<T> = { path: string; timeoutMs: number; read: (response: IncomingMessage) => Promise<T> };
+type Question<T> = {
+  path: string;
+  timeoutMs: number;
+  read: (response: IncomingMessage, fingerprint: string) => Promise<T>;
+};
 
-/** @returns undefined: no answer in time, or one that broke off */
+/** @throws Error: no connection, no answer in time, or an answer that broke off */
 async function ask<T>(
   ssh: Ssh,
   { port, ca, serverName, authorization }: ReadyProbe,
   { path, timeoutMs, read }: Question<T>,
-): Promise<T | undefined> {
+): Promise<T> {
   let socket: TLSSocket | undefined;
-  const { promise, resolve } = Promise.withResolvers<undefined>();
-  const none = () => resolve(undefined);
-  const timer = setTimeout(none, timeoutMs);
+  const { promise, reject } = Promise.withResolvers<never>();
+  const timer = setTimeout(() => reject(new Error('no answer in time')), timeoutMs);
   const answer = async () => {
     const channel = await ssh.forward(port);
     socket = connectTls({ socket: channel, servername: serverName, ...(ca === undefined ? {} : { ca }) });
+    let fingerprint = '';
+    socket.once('secureConnect', () => {
+      fingerprint = hashOf(socket?.getPeerCertificate().raw ?? '');
+    });
     const response = await send(socket, { path, serverName, authorization });
-    return await read(response);
+    return await read(response, fingerprint);
   };
   try {
-    return (await Promise.race([answer().catch(none), promise])) as T | undefined;
+    return await Promise.race([answer(), promise]);
   } finally {
     clearTimeout(timer);
     socket?.destroy();

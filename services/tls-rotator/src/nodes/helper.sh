@@ -110,6 +110,10 @@ is_armed() {
   tr '\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null | grep -qF "$restorer"
 }
 
+has_cron() {
+  [ -d /etc/cron.d ] && command -v cron >/dev/null
+}
+
 look() {
   if [ -e "$ca" ]; then echo "ca $(sum "$ca") $(age_ms "$ca")"; fi
   [ "$key" = - ] || echo "key $(sum "$key")"
@@ -119,6 +123,7 @@ look() {
   else echo "manifest missing 0"; fi
   processes
   if is_armed; then echo armed; fi
+  [ -d /run/systemd/system ] || has_cron || echo no-timer
   if [ -e "$journal" ]; then echo "journal $(base64 -w 0 <"$journal")"; fi
   echo end
 }
@@ -180,7 +185,7 @@ WantedBy=multi-user.target
 UNIT
     systemctl daemon-reload
     systemctl enable colonnade-tls-restore.service
-  elif [ -d /etc/cron.d ] && command -v cron >/dev/null; then
+  elif has_cron; then
     printf '@reboot root /bin/sh %s %s %s\n' "$restorer" "$home" "$manifest" | replace "$cron" 0644
   else
     fail 'neither systemd nor cron: nothing would bring the manifest back after a reboot'

@@ -12,9 +12,10 @@ import { hashOf } from '../rules/certificates.ts';
 import { whyUnread } from '../rules/manifest.ts';
 import { type Journal, NO_FILE, type NodeFacts } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-machine.ts';
-import { type Allowed, isAllowedFile, type OidcSpec, requireAddress } from '../spec.ts';
+import { type Allowed, isAllowedFile, type OidcSpec, type Refusal, requireAddress } from '../spec.ts';
 import type { SshTarget } from '../ssh/connection.ts';
 import { parseKnownHosts } from '../ssh/known-hosts.ts';
+import type { ApiServerState } from './api-server.ts';
 import { type NodeSeen, type PlanJob, planFor } from './plan-node.ts';
 import { type Access, type NodeAddress, type NodeSession, pathsOf } from './session.ts';
 
@@ -89,10 +90,9 @@ async function readField(
 }
 
 /** A node as it was seen at the beginning of a pass. */
-export type NodeLook = {
+export type NodeLook = ApiServerState & {
   node: NodeAddress;
   session: NodeSession;
-  ready: boolean;
   /** Undefined: it cannot be looked at, and `fault` says why. */
   facts: NodeFacts | undefined;
   fault: string | undefined;
@@ -103,7 +103,7 @@ export type NodeLook = {
   loaded: string | undefined;
 };
 
-type Seen = NodeSeen & Pick<NodeLook, 'access' | 'ready' | 'loaded'>;
+type Seen = NodeSeen & ApiServerState & Pick<NodeLook, 'access' | 'loaded'>;
 
 /** Work that was begun is finished on the file it was begun with: what is kept beside the journal is of that one. */
 async function lookAt(
@@ -133,12 +133,13 @@ async function lookAt(
     );
   const trusted =
     facts.journal === undefined ? present : await trustedBefore(session, access, facts.journal, present);
-  const ready = await session.ready(access);
-  const loaded = ready && (reload.enabled || apply === 'reload') ? await session.loaded(access) : undefined;
+  const server = await session.inspect(access);
+  const loaded =
+    server.ready && (reload.enabled || apply === 'reload') ? await session.loaded(access) : undefined;
   // What was begun is finished, whatever the manifest says by now.
   const manifest = facts.journal === undefined ? await session.readManifest(access) : '';
   const unread = whyUnread(manifest, access.paths.ca);
-  return { access, facts, present, trusted, ready, loaded, begunWith, unread };
+  return { access, facts, present, trusted, ...server, loaded, begunWith, unread };
 }
 
 /**
@@ -176,10 +177,18 @@ export async function lookAtAll(
       const seen = await lookAt(session, access, oidc, allowed);
       return { node, session, ...seen, fault: undefined, plan: planFor(job, seen) };
     } catch (thrown) {
-      const fault = toColonnadeError(thrown).message;
+      const error = toColonnadeError(thrown);
       const nothing = { facts: undefined, ready: false, loaded: undefined, plan: undefined };
-      return { node, session, access, fault, ...nothing };
+      return { node, session, access, fault: error.message, obstacle: obstacleOf(error), ...nothing };
     }
   };
   return Promise.all(nodes.map(sessionOf).map(look));
+}
+
+/** Why a node cannot be looked at until somebody acts; undefined: the error may pass by itself. */
+function obstacleOf({ code, message, retryable }: ColonnadeError): Refusal | undefined {
+  if (retryable || code === 'internal') return undefined;
+  if (code === 'unauthorized' || message.includes('SSH key')) return { reason: 'SSHKeyRefused', message };
+  const isHostKey = code === 'forbidden' && /host (?:key|certificate)|pinned/u.test(message);
+  return { reason: isHostKey ? 'HostKeyRefused' : 'NodeUnusable', message };
 }

@@ -6,7 +6,7 @@ import type { Journal, NodeFacts } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-machine.ts';
 import { bundleFor, type TrustFacts } from '../rules/rollout.ts';
 import type { Source } from '../source.ts';
-import { caFileOf, type IngressTls, type OidcSpec } from '../spec.ts';
+import { caFileOf, type IngressTls, type OidcSpec, type Refusal } from '../spec.ts';
 import type { NodeStatus, Status } from '../status.ts';
 
 export type RollJob = {
@@ -37,6 +37,8 @@ export type RollResult = {
   message: string;
   nodes: readonly NodeStatus[];
   stopped?: NonNullable<Status['stopped']>;
+  /** What somebody must mend before the rollout goes on by itself. */
+  obstacle?: Refusal;
   /** Something is begun and not finished. */
   unfinished: boolean;
   /** Look again after so long, milliseconds. */

@@ -40,6 +40,7 @@ function stepOf(look: NodeLook, looks: readonly NodeLook[], oidc: OidcSpec): Nod
   const step = (does: NodeStep['does'], why: string): NodeStep => ({ name: node.name, does, why });
   if (facts === undefined || plan === undefined) return step('unreachable', fault ?? '');
   if (isDone(look)) return step('done', '');
+  if (look.obstacle !== undefined) return step('wait', look.obstacle.message);
   if (isUnfinished(facts)) return step('finish', 'work on it was begun and not ended');
   const views = looks.map((l) => ({ name: l.node.name, ready: l.ready }));
   const action = nextAction(facts, plan, {

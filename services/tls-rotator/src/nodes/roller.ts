@@ -9,6 +9,7 @@ import type { NodeStatus, Status } from '../status.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type DriveJob, type DriveResult, driveNode } from './drive-node.ts';
 import { lookAtAll, type NodeLook } from './look.ts';
+import { findObstacle, withObstacle } from './obstacles.ts';
 import { type NodeRoller, type RollJob, type RollResult, retryOf, stopSign, trustOf } from './plan-node.ts';
 import { isDone, planNodes } from './preview.ts';
 import { createNodeSession, type NodeSession } from './session.ts';
@@ -29,6 +30,8 @@ type RollerDeps = {
 /** What is remembered of one IngressTLS between passes. */
 type Memory = {
   sessions: Map<string, NodeSession>;
+  /** See `findObstacle`. */
+  downSince: Map<string, number>;
   /** Everything was right at that time, for what the sign stands for. */
   settled: { sign: string; atMs: number } | undefined;
 };
@@ -41,7 +44,7 @@ export function createNodeRoller(deps: RollerDeps): NodeRoller {
   return {
     async roll(job) {
       const { uid } = job.ingress.metadata;
-      const memory = memories.get(uid) ?? { sessions: new Map(), settled: undefined };
+      const memory = memories.get(uid) ?? { sessions: new Map(), downSince: new Map(), settled: undefined };
       memories.set(uid, memory);
       const sign = signOf(job);
       const { settled } = memory;
@@ -82,10 +85,13 @@ async function rollOnce(deps: RollerDeps, job: RollJob, memory: Memory): Promise
   try {
     looks = await lookAtAll(deps, job, (node) => sessionFor(memory, node));
   } catch (thrown) {
-    return refusal(toColonnadeError(thrown), job);
+    // The Secrets for SSH and the Nodes are not watched.
+    return { ...refusal(toColonnadeError(thrown), job), againMs: 5 * deps.pollMs };
   }
   const book = createNodeBook(job.status.nodes ?? [], looks);
-  return workOnOne(deps, { ...job, looks, book });
+  const obstacle = findObstacle(looks, memory.downSince, job.oidc.restart.readyTimeoutSeconds * 1000);
+  const onProgress = (result: RollResult) => job.onProgress(withObstacle(result, obstacle));
+  return withObstacle(await workOnOne(deps, { ...job, onProgress, looks, book }), obstacle);
 }
 
 /** A node that has got another address is another one to talk to. */
@@ -142,8 +148,8 @@ function wentBackBefore({ facts, plan }: NodeLook, { stopped }: Status): boolean
   return stopped !== undefined || facts.journal.target !== plan?.target;
 }
 
-function messageOf({ node }: NodeLook, result: DriveResult): string {
-  return result.end === 'waiting' ? `${node.name}: ${result.message}` : '';
+function messageOf({ node, obstacle }: NodeLook, result: DriveResult): string {
+  return result.end === 'waiting' ? `${node.name}: ${obstacle?.message ?? result.message}` : '';
 }
 
 function waiting({ pollMs }: RollerDeps, book: NodeBook, message: string, unfinished: boolean): RollResult {
@@ -200,7 +206,8 @@ function driveJob(deps: RollerDeps, work: Work, look: NodeLook): DriveJob {
         gateReload: gateFor(name, views, true),
       };
     },
-    async onPhase(phase, message, facts) {
+    async onPhase(phase, said, facts) {
+      const message = look.obstacle?.message ?? said;
       if (!book.note(name, phase, message, facts)) return;
       await work.onProgress(waiting(deps, book, message === '' ? name : `${name}: ${message}`, true));
     },

@@ -4,12 +4,14 @@ import { NO_FILE, type NodeFacts, type NodeProcess, parseJournal } from '../rule
 import { caFileOf, type OidcSpec } from '../spec.ts';
 import { connectSsh } from '../ssh/connect.ts';
 import type { Ssh, SshTarget } from '../ssh/connection.ts';
-import { isReady, loadedConfig, type ReadyProbe } from './api-server.ts';
+import { type ApiServerState, inspectApiServer, loadedConfig, type ReadyProbe } from './api-server.ts';
 
 /** Paths on a node; the helper gets them as arguments. */
 type NodePaths = { manifest: string; ca: string; key: string | undefined };
 
 const HELPER = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
+/** The login shell may print something first, from `.bashrc` for example. The helper's output follows this line. */
+const OUTPUT_BEGINS = 'colonnade-output-begins\n';
 const STEP_MS = 30_000;
 
 type Verb =
@@ -46,7 +48,7 @@ async function runHelper(
   const words = [
     '/bin/sh',
     '-c',
-    HELPER,
+    `echo ${OUTPUT_BEGINS}${HELPER}`,
     'colonnade',
     verb,
     paths.manifest,
@@ -56,8 +58,10 @@ async function runHelper(
   ];
   const command = [...(user === 'root' ? [] : ['sudo', '-n', '--']), ...words].map(quote).join(' ');
   const { code, stdout, stderr } = await ssh.run(command, input, STEP_MS);
-  if (code === 0) return stdout;
-  const said = stderr.trim().split('\n').at(-1)?.slice(0, 300) ?? '';
+  const begins = stdout.indexOf(OUTPUT_BEGINS);
+  if (code === 0 && begins >= 0) return stdout.slice(begins + OUTPUT_BEGINS.length);
+  // A forced command prints its reason instead of running the helper.
+  const said = (begins < 0 ? stdout + stderr : stderr).trim().split('\n').at(-1)?.slice(0, 300) ?? '';
   throw new ColonnadeError('unprocessable', `${verb}: exit code ${code}${said === '' ? '' : `: ${said}`}`);
 }
 
@@ -87,7 +91,15 @@ export function parseLook(text: string): NodeFacts {
     else if (word === 'journal') journal = parseJournal(Buffer.from(first, 'base64').toString('utf8'));
   }
   if (manifest === undefined) throw new ColonnadeError('unprocessable', 'look: its output is not whole');
-  return { ca, keyHash, manifest, processes, armed, journal };
+  return {
+    ca,
+    keyHash,
+    manifest,
+    processes,
+    armed,
+    journal,
+    ...(lines.includes('no-timer') ? { lacksTimer: true } : {}),
+  };
 }
 
 export type NodeAddress = { name: string; address: string };
@@ -109,6 +121,7 @@ export type NodeSession = AsyncDisposable & {
   readManifest(access: Access): Promise<string>;
   /** What was there before work on it was begun, as it is kept beside the journal. */
   readPrevious(access: Access): Promise<string>;
+  inspect(access: Access): Promise<ApiServerState>;
   ready(access: Access): Promise<boolean>;
   /** SHA-256 of the authentication configuration its API server says it runs with; undefined: it tells of none. */
   loaded(access: Access): Promise<string | undefined>;
@@ -129,8 +142,9 @@ export function createNodeSession(node: NodeAddress): NodeSession {
   let sign = '';
   const connected = async (access: Access): Promise<Ssh> => {
     // Another key or other pins: whoever was let in by the old ones is not kept.
+    // A corrected sshd_config holds only for new connections.
     const now = JSON.stringify(access.ssh);
-    if (ssh?.isOpen() && sign === now) return ssh;
+    if (ssh?.isOpen() && sign === now && !ssh.refusesForwarding()) return ssh;
     await ssh?.[Symbol.asyncDispose]();
     ssh = await connectSsh({ ...access.ssh, host: node.address });
     sign = now;
@@ -138,19 +152,19 @@ export function createNodeSession(node: NodeAddress): NodeSession {
   };
   const helper = async (access: Access, step: { verb: Verb; args?: readonly string[]; input?: string }) =>
     runHelper(await connected(access), access.paths, { ...step, user: access.ssh.user });
+  const inspect = (access: Access) =>
+    connected(access).then(
+      (open) => inspectApiServer(open, access.probe),
+      () => ({ ready: false }),
+    );
   return {
     node,
+    inspect,
     look: async (access) => parseLook(await helper(access, { verb: 'look' })),
     readCa: (access) => helper(access, { verb: 'read-ca' }),
     readManifest: (access) => helper(access, { verb: 'read-manifest' }),
     readPrevious: (access) => helper(access, { verb: 'read-previous' }),
-    async ready(access) {
-      try {
-        return await isReady(await connected(access), access.probe);
-      } catch {
-        return false;
-      }
-    },
+    ready: async (access) => (await inspect(access)).ready,
     async loaded(access) {
       try {
         return await loadedConfig(await connected(access), access.probe);

@@ -35,12 +35,21 @@ export function createNodeBook(before: readonly NodeStatus[], looks: readonly No
   };
 }
 
-function firstRow(before: readonly NodeStatus[], { node, facts, fault }: NodeLook): NodeStatus {
-  const old = before.find((row) => row.name === node.name && row.address === node.address);
-  if (facts === undefined) return { ...(old ?? node), ...node, phase: 'Unreachable', message: fault ?? '' };
-  const { message: _, ...kept } = old ?? { ...node, phase: 'Pending' as const };
+function firstRow(before: readonly NodeStatus[], { node, facts, fault, fingerprint }: NodeLook): NodeStatus {
+  const old: NodeStatus = before.find((row) => row.name === node.name && row.address === node.address) ?? {
+    ...node,
+    phase: 'Pending',
+  };
+  const { message: _message, fingerprint: _fingerprint, ...kept } = old;
+  if (facts === undefined) return { ...kept, phase: 'Unreachable', message: fault ?? '' };
   const phase = kept.phase === 'Unreachable' ? 'Pending' : kept.phase;
-  const row = { ...kept, ...node, phase, caHash: hashOnNode(facts) };
+  const row = {
+    ...kept,
+    ...node,
+    phase,
+    caHash: hashOnNode(facts),
+    ...(fingerprint === undefined ? {} : { fingerprint }),
+  };
   // Whoever ended it was gone before it could be told.
   return isBegun(row) && !isUnfinished(facts)
     ? { ...row, phase: 'Pending', finishedAt: nowInSeconds() }

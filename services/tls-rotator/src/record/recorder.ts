@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import type { AuditOutcome, AuditRecorder } from '@colonnade/audit';
 import {
   buildTlsEvent,
@@ -9,7 +10,7 @@ import {
   zCloudEvent,
 } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
-import { GROUP, type KubeClient, VERSION } from '../kube/client.ts';
+import { FIELD_MANAGER, GROUP, type KubeClient, VERSION } from '../kube/client.ts';
 import type { IngressTls } from '../spec.ts';
 import { type ConditionType, type NodeStatus, nowInSeconds, type Status } from '../status.ts';
 import type { Spool } from './spool.ts';
@@ -107,6 +108,8 @@ async function kubeEvent(
     involvedObject: { kind: 'IngressTLS', apiVersion: `${GROUP}/${VERSION}`, name, uid },
     ...{ type, reason, message: message.slice(0, 1000), firstTimestamp: now, lastTimestamp: now, count: 1 },
     source: { component: 'tls-rotator' },
+    reportingComponent: FIELD_MANAGER,
+    reportingInstance: hostname(),
   };
   await client
     .request('POST', '/api/v1/namespaces/default/events', { body })
@@ -129,11 +132,29 @@ export function notesOf(before: Status, after: Status): Note[] {
   if (written > 0 && is('SecretsSynced')?.status === 'True')
     tell('SecretsSynced', `${written} Secrets written`, 'tls.secrets_synced');
   const [old, now] = [was('Degraded'), is('Degraded')];
-  if (now?.status === 'True' && now.reason !== old?.reason)
+  if (now?.status === 'True' && (now.reason !== old?.reason || causeOf(now.message) !== causeOf(old.message)))
     notes.push({ type: 'Warning', reason: now.reason, message: now.message, ...eventFor(now.reason) });
+  for (const message of newFailures(before, after))
+    if (!now?.message.startsWith(message))
+      notes.push({ type: 'Warning', reason: 'TargetsNotEqual', message });
   if (now?.status === 'False' && is('Ready')?.status === 'True' && wasDegraded(before))
     tell('Recovered', 'everything is as it should be', 'tls.recovered');
   return notes;
+}
+
+/** A message without the time of the next try, which changes while the cause stays. */
+function causeOf(message: string): string {
+  return message.replace(/; the next try is at \S+Z/u, '');
+}
+
+/** Failures with a new cause. `Degraded` shows only the first failure, so the others need Events of their own. */
+function newFailures({ failures: old = [] }: Status, { failures = [] }: Status): string[] {
+  return failures
+    .filter(
+      ({ namespace, reason }) =>
+        !old.some((one) => one.namespace === namespace && causeOf(one.reason) === causeOf(reason)),
+    )
+    .map(({ namespace, reason }) => `${namespace}: ${reason}`);
 }
 
 /** Whether somebody had to act since everything was last as it should be. */

@@ -13,6 +13,8 @@ export type NodeFacts = {
   processes: readonly NodeProcess[];
   /** Whether a restorer would bring the manifest back now, without us and after a reboot. */
   armed: boolean;
+  /** The node has neither systemd nor cron, so no restorer can be armed. */
+  lacksTimer?: true;
   journal: Journal | undefined;
 };
 

@@ -91,10 +91,13 @@ function withoutJournal(facts: NodeFacts, plan: NodePlan, around: Surroundings):
   const gate = apply === 'reload' ? around.gateReload : around.gate;
   if (apply === 'restart' && plan.unread !== undefined)
     return { do: 'fail', step: 'look', reason: plan.unread };
+  if (apply === 'restart' && facts.lacksTimer) return { do: 'fail', step: 'look', reason: NO_TIMER };
   if (gate !== undefined) return { do: 'wait', phase: 'Waiting', reason: gate };
   return { do: 'begin', journal: freshJournal(facts, plan, { previous: ca?.hash ?? NO_FILE, apply }) };
 }
 
+const NO_TIMER =
+  'it has neither systemd nor cron, so nothing would bring the manifest back after a reboot. Install cron';
 const NO_PROOF =
   'its API server does not tell the hash of its authentication configuration: it is older than Kubernetes 1.34, or runs without --authentication-config, or the rotator may not read /metrics; reload.restartWithoutMetric restarts it instead';
 

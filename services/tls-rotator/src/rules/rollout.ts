@@ -21,6 +21,8 @@ export function pickNode(nodes: readonly NodeView[]): NodeView | undefined {
   return nodes.find((n) => n.unfinished) ?? nodes.find((n) => !n.done && !n.unreachable);
 }
 
+export const ONLY_NODE = 'it is the only node: its restart needs restart.allowDowntime';
+
 /**
  * Why the API server of a node must not go down now: every other one has to be ready.
  * @returns undefined: it may
@@ -31,8 +33,7 @@ export function gateFor(
   allowDowntime: boolean,
 ): string | undefined {
   const others = nodes.filter((n) => n.name !== name);
-  if (others.length === 0)
-    return allowDowntime ? undefined : 'it is the only node: its restart needs restart.allowDowntime';
+  if (others.length === 0) return allowDowntime ? undefined : ONLY_NODE;
   const down = others.filter((n) => !n.ready).map((n) => n.name);
   if (down.length === 0) return undefined;
   return `waiting for the API server of ${down.join(', ')}`;

@@ -1,4 +1,30 @@
-export type NamespaceFacts = { name: string; terminating: boolean };
+import type { Spec } from '../spec.ts';
+
+type Labels = Readonly<Record<string, string>>;
+export type NamespaceFacts = { name: string; terminating: boolean; labels?: Labels | undefined };
+
+/** The fields of a spec that choose namespaces. A namespace must pass all of them. */
+type Choice = Pick<Spec, 'namespaces' | 'excludeNamespaces' | 'namespaceSelector'>;
+
+/** Whether a namespace is listed and not excluded, whatever its labels are. */
+export function isListed({ namespaces, excludeNamespaces = [] }: Choice, name: string): boolean {
+  const fits = (entry: string) =>
+    entry.endsWith('*') ? name.startsWith(entry.slice(0, -1)) : entry === name;
+  return namespaces.some(fits) && !excludeNamespaces.some(fits);
+}
+
+/** Whether labels satisfy the label selector, by the rules of Kubernetes. */
+function hasLabels({ namespaceSelector = {} }: Choice, labels: Labels = {}): boolean {
+  const { matchLabels = {}, matchExpressions = [] } = namespaceSelector;
+  return (
+    Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
+    matchExpressions.every(({ key, operator, values = [] }) => {
+      const exists = Object.hasOwn(labels, key);
+      const isIn = values.some((value) => labels[key] === value);
+      return { In: isIn, NotIn: !isIn, Exists: exists, DoesNotExist: !exists }[operator];
+    })
+  );
+}
 
 export type Selection = {
   /** Namespaces whose Secret is kept equal, sorted. */
@@ -9,34 +35,38 @@ export type Selection = {
   absent: readonly string[];
 };
 
-/**
- * Which namespaces a spec means: `*` wins over all else. The source itself is never a target of its own.
- */
+/** The namespaces that a spec chooses. The source itself is never a target. */
 export function selectNamespaces(
-  spec: { namespaces: readonly string[]; secretName: string; source: { namespace: string; name: string } },
+  spec: Choice & { secretName: string; source: { namespace: string; name: string } },
   existing: readonly NamespaceFacts[],
 ): Selection {
   const all = new Map(existing.map((n) => [n.name, n]));
   const wanted = spec.namespaces.includes('*') ? [...all.keys()] : [...new Set(spec.namespaces)];
   const isSource = (name: string) => name === spec.source.namespace && spec.secretName === spec.source.name;
-  const named = wanted.filter((name) => !isSource(name)).sort();
+  const named = wanted.filter((name) => !isSource(name) && isListed(spec, name)).sort();
+  const chosen = named.filter((name) => hasLabels(spec, all.get(name)?.labels));
   return {
-    targets: named.filter((name) => all.get(name)?.terminating === false),
-    terminating: named.filter((name) => all.get(name)?.terminating === true),
+    targets: chosen.filter((name) => all.get(name)?.terminating === false),
+    terminating: chosen.filter((name) => all.get(name)?.terminating === true),
     absent: named.filter((name) => !all.has(name)),
   };
 }
 
-type Claim = { name: string; createdAtMs: number; secretName: string; namespaces: readonly string[] };
+type Claim = Choice & { name: string; createdAtMs: number; secretName: string };
 
 /**
  * Of several IngressTLS that want the same Secret, the one made first has it; of two made in the same second the one
  * whose name comes first.
  * @returns whose the target is, undefined: nobody claims it
  */
-export function ownerOf(claims: readonly Claim[], secretName: string, namespace: string): string | undefined {
+export function ownerOf(
+  claims: readonly Claim[],
+  secretName: string,
+  namespace: string,
+  labels?: Labels,
+): string | undefined {
   const wanting = claims.filter(
-    (c) => c.secretName === secretName && (c.namespaces.includes('*') || c.namespaces.includes(namespace)),
+    (c) => c.secretName === secretName && isListed(c, namespace) && hasLabels(c, labels),
   );
   const [first] = wanting.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1));
   return first?.name;

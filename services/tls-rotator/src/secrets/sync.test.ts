@@ -36,7 +36,7 @@ function clusterOf(types: Readonly<Record<string, string>>) {
     createIfMissing: true,
     data: { 'tls.crt': 'Yw==', 'tls.key': 'aw==' },
     selection: { targets: Object.keys(types), terminating: [], absent: [] },
-    isOurs: () => true,
+    rivalIn: () => undefined,
     targets: {
       get: (namespace) => views.get(namespace),
       note: (secret) => void views.set(secret.metadata.namespace as string, viewOf(secret)),

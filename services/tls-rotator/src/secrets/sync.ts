@@ -3,6 +3,7 @@ import { backoffMs } from '../rules/backoff.ts';
 import { type Contest, isContested, NO_CONTEST, noteFight, type Selection } from './selection.ts';
 import {
   dataHash,
+  immutableReason,
   type TargetData,
   type TargetView,
   TLS_TYPE,
@@ -23,7 +24,7 @@ export type Counts = Record<(typeof COUNTED)[number], number>;
 export type Failure = { namespace: string; reason: string };
 export type SyncResult = {
   counts: Counts;
-  /** The first few. */
+  /** The first twenty: failed targets, then contested ones, then conflicts. */
   failures: readonly Failure[];
   /** When the next target that failed or is contested is tried again, milliseconds since 1970. */
   retryAtMs: number | undefined;
@@ -39,8 +40,10 @@ export type SyncJob = {
   createIfMissing: boolean;
   data: TargetData;
   selection: Selection;
-  /** Whose the target is: another's are left alone. */
-  isOurs: (namespace: string) => boolean;
+  /** The older IngressTLS that manages this target, if there is one. Then the target is left alone. */
+  rivalIn: (namespace: string) => string | undefined;
+  /** The annotation `retry`. A new value ends the pauses of failed and contested targets. */
+  retry?: string | undefined;
   targets: { get(namespace: string): TargetView | undefined; note(secret: Secret): void };
 };
 
@@ -69,14 +72,23 @@ type Tally = ReturnType<typeof createTally>;
 
 function createTally(job: SyncJob) {
   const counts = Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
-  const failures: Failure[] = [];
+  const failures: Record<'failed' | 'contested' | 'conflict', Failure[]> = {
+    failed: [],
+    contested: [],
+    conflict: [],
+  };
   const written: { namespace: string; outcome: 'updated' | 'created' }[] = [];
   let retryAtMs: number | undefined;
   // A namespace that is named and not there has no Secret either.
   counts.missing += job.selection.absent.length;
-  const fail = (namespace: string, reason: string) => {
-    if (failures.length < SHOWN_FAILURES) failures.push({ namespace, reason });
+  const fail = (kind: keyof typeof failures, namespace: string, reason: string) => {
+    counts[kind] += 1;
+    failures[kind].push({ namespace, reason });
   };
+  const shown = () =>
+    Object.values(failures)
+      .flatMap((ofKind) => ofKind.toSorted((a, b) => (a.namespace < b.namespace ? -1 : 1)))
+      .slice(0, SHOWN_FAILURES);
   return {
     add(namespace: string, result: Exclude<WriteResult, { outcome: 'failed' }>) {
       counts[result.outcome] += 1;
@@ -84,30 +96,38 @@ function createTally(job: SyncJob) {
         written.push({ namespace, outcome: result.outcome });
     },
     failed(namespace: string, { reason, retryAtMs: atMs }: Pick<Attempt, 'reason' | 'retryAtMs'>) {
-      counts.failed += 1;
       retryAtMs = Math.min(retryAtMs ?? atMs, atMs);
-      fail(namespace, `${reason}; the next try is at ${new Date(atMs).toISOString()}`);
+      fail('failed', namespace, `${reason}; the next try is at ${new Date(atMs).toISOString()}`);
     },
     count(outcome: keyof Counts) {
       counts[outcome] += 1;
     },
     contested(namespace: string, untilMs: number) {
-      counts.contested += 1;
       retryAtMs = Math.min(retryAtMs ?? untilMs, untilMs);
-      fail(namespace, 'contested: somebody else keeps changing it');
+      const who = job.targets.get(namespace)?.writers.join(', ') || 'somebody else';
+      fail(
+        'contested',
+        namespace,
+        `contested: ${who} keeps changing it; the next try is at ${new Date(untilMs).toISOString()}`,
+      );
     },
-    conflict(namespace: string) {
-      counts.conflict += 1;
-      fail(namespace, 'another IngressTLS, made earlier, has this Secret');
+    conflict(namespace: string, rival: string) {
+      fail('conflict', namespace, `the older IngressTLS ${rival} manages this Secret`);
     },
-    result: (): SyncResult => ({ counts, failures, retryAtMs, written, otherType: otherTypeOf(job) }),
+    result: (): SyncResult => ({
+      counts,
+      failures: shown(),
+      retryAtMs,
+      written,
+      otherType: otherTypeOf(job),
+    }),
   };
 }
 
-function otherTypeOf({ selection, targets, isOurs }: SyncJob): SyncResult['otherType'] {
+function otherTypeOf({ selection, targets, rivalIn }: SyncJob): SyncResult['otherType'] {
   return selection.targets.flatMap((namespace) => {
     const { type = TLS_TYPE } = targets.get(namespace) ?? {};
-    return type === TLS_TYPE || !isOurs(namespace) ? [] : [{ namespace, type }];
+    return type === TLS_TYPE || rivalIn(namespace) !== undefined ? [] : [{ namespace, type }];
   });
 }
 
@@ -152,10 +172,11 @@ function planSync(job: SyncJob, memory: ReadonlyMap<string, Memory> | undefined)
   };
   for (const namespace of job.selection.targets) {
     const seen = job.targets.get(namespace);
-    if (!job.isOurs(namespace)) tally.conflict(namespace);
+    const rival = job.rivalIn(namespace);
+    if (rival !== undefined) tally.conflict(namespace, rival);
     else if (isSettled(job, { namespace, wanted, mine: memory?.get(namespace), tally })) continue;
     else if (seen?.immutable)
-      tally.failed(namespace, { reason: 'the Secret is immutable', retryAtMs: Date.now() });
+      tally.failed(namespace, { reason: immutableReason(namespace, job.secretName), retryAtMs: Date.now() });
     else if (seen !== undefined) change(namespace, 'update');
     else if (job.createIfMissing) change(namespace, 'create');
     else tally.count('missing');
@@ -182,13 +203,17 @@ export type SecretSync = {
 
 /** Brings every target of an IngressTLS to the source's fields, a few at a time. */
 export function createSecretSync(client: KubeClient, watcher: SyncWatcher, writers: number): SecretSync {
-  const memories = new Map<string, Map<string, Memory>>();
+  const memories = new Map<string, { retry: SyncJob['retry']; memory: Map<string, Memory> }>();
+  const recall = ({ owner, retry }: SyncJob) => {
+    const kept = memories.get(owner);
+    return kept?.retry === retry ? kept?.memory : undefined;
+  };
   return {
     forget: (owner) => void memories.delete(owner),
-    plan: (job) => planSync(job, memories.get(job.owner)),
+    plan: (job) => planSync(job, recall(job)),
     async run(job) {
-      const memory = memories.get(job.owner) ?? new Map<string, Memory>();
-      memories.set(job.owner, memory);
+      const memory = recall(job) ?? new Map<string, Memory>();
+      memories.set(job.owner, { retry: job.retry, memory });
       const tally = createTally(job);
       const wanted = dataHash(job.data);
       const queue = job.selection.targets.values();
@@ -216,7 +241,8 @@ type One = {
 async function syncOne(client: KubeClient, job: SyncJob, one: One): Promise<void> {
   const { namespace, wanted, memory, tally, watcher } = one;
   const { secretName } = job;
-  if (!job.isOurs(namespace)) return tally.conflict(namespace);
+  const rival = job.rivalIn(namespace);
+  if (rival !== undefined) return tally.conflict(namespace, rival);
   const seen = job.targets.get(namespace);
   const contests = { changed: NO_CONTEST, deleted: NO_CONTEST };
   const mine: Memory = memory.get(namespace) ?? { contests, written: undefined, failure: undefined };

@@ -1,6 +1,7 @@
 import { toColonnadeError } from '@colonnade/contracts';
 import {
   CREATED_FOR,
+  FIELD_MANAGER,
   type KubeClient,
   MERGE_PATCH,
   type Secret,
@@ -20,6 +21,8 @@ export type TargetView = {
   type: string;
   /** UID of the IngressTLS it was made for; undefined: somebody else made it. */
   createdFor: string | undefined;
+  /** The other field managers of `tls.crt` and `tls.key`. */
+  writers: readonly string[];
 };
 
 export const TLS_TYPE = 'kubernetes.io/tls';
@@ -36,7 +39,16 @@ export function viewOf(secret: Secret): TargetView {
     immutable: immutable === true,
     type: type ?? 'Opaque',
     createdFor: metadata.annotations?.[CREATED_FOR],
+    writers: (metadata.managedFields ?? []).flatMap(({ manager = FIELD_MANAGER, fieldsV1 }) => {
+      const fields = { ...fieldsV1?.['f:data'], ...fieldsV1?.['f:stringData'] };
+      return manager !== FIELD_MANAGER && ('f:tls.crt' in fields || 'f:tls.key' in fields) ? [manager] : [];
+    }),
   };
+}
+
+/** The failure of an immutable target, with the command that ends it. */
+export function immutableReason(namespace: string, secretName: string): string {
+  return `the Secret is immutable: delete it (kubectl -n ${namespace} delete secret ${secretName}), then create it again or set createIfMissing`;
 }
 
 /** Equal for equal fields. */
@@ -73,12 +85,15 @@ export async function writeTarget(client: KubeClient, job: WriteJob): Promise<Wr
   let { seen } = job;
   for (let tries = 1; ; tries += 1) {
     if (seen?.hash === wanted) return { outcome: 'unchanged' };
-    if (seen?.immutable) return { outcome: 'failed', reason: 'the Secret is immutable' };
+    if (seen?.immutable) return { outcome: 'failed', reason: immutableReason(job.namespace, job.secretName) };
     if (seen === undefined && !job.createIfMissing) return { outcome: 'missing' };
     try {
       return seen === undefined ? await create(client, job) : await patch(client, job, seen);
     } catch (thrown) {
       const error = toColonnadeError(thrown);
+      // An admission webhook that is down may guard this namespace only. The others must not wait for it.
+      if (error.message.includes('failed calling webhook'))
+        return { outcome: 'failed', reason: error.message };
       if (error.retryable || error.code === 'unauthorized' || error.code === 'internal') throw error;
       if ((error.code !== 'conflict' && error.code !== 'not_found') || tries === TRIES)
         return { outcome: 'failed', reason: error.message };

@@ -4,6 +4,8 @@ import { collect, readSshKey, type Ssh, type SshResult, type SshTarget } from '.
 import { checkHostKey, hasOnlyAuthority, pinnedTypes } from './known-hosts.ts';
 import { connectOpenSsh } from './openssh.ts';
 
+/** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED of RFC 4254. */
+const PROHIBITED = 1;
 const CONNECT_MS = 15_000;
 /** For each type of key the ways to sign with it; SHA-1 is none. */
 const ALGORITHMS: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = {
@@ -60,10 +62,16 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
   await promise;
   // An error later closes the connection; whoever waits on it is told by that.
   client.on('error', () => {});
+  let isProhibited = false;
   return {
     isOpen: () => open,
+    refusesForwarding: () => isProhibited,
     run: (command, input, timeoutMs) => runCommand(client, { command, input, timeoutMs, where }),
-    forward: (to) => forward(client, to, where),
+    forward: (to) =>
+      forward(client, to, where).catch((error: Error) => {
+        isProhibited = (error.cause as { reason?: number } | undefined)?.reason === PROHIBITED;
+        throw error;
+      }),
     async [Symbol.asyncDispose]() {
       client.end();
       client.destroy();

@@ -18,6 +18,8 @@ export type Ssh = AsyncDisposable & {
   run(command: string, input: string, timeoutMs: number): Promise<SshResult>;
   /** A stream to a port of the node itself. @throws ColonnadeError `unavailable` */
   forward(port: number): Promise<Duplex>;
+  /** Whether sshd has refused a `forward` because of its configuration. */
+  refusesForwarding(): boolean;
   isOpen(): boolean;
 };
 

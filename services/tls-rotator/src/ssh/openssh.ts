@@ -56,7 +56,12 @@ export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promis
     await Promise.all(['key', 'known_hosts'].map((name) => rm(path.join(dir, name), { force: true })));
     // Without the one that holds the connection there is none, and no new one is made.
     const through = (args: readonly string[]) => start(['-o', 'ProxyCommand=false', ...args]);
+    let isProhibited = false;
+    master.stderr.on('data', (said: Buffer) => {
+      isProhibited ||= said.includes('administratively prohibited');
+    });
     return {
+      refusesForwarding: () => isProhibited,
       isOpen: () => master.exitCode === null && master.signalCode === null,
       run: (command, input, timeoutMs) =>
         runChild(through([host, command]), { input, timeoutMs, where, giveUp: () => master.kill() }),

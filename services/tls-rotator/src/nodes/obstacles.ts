@@ -1,0 +1,36 @@
+import { isUnfinished } from '../rules/node-machine.ts';
+import { ONLY_NODE } from '../rules/rollout.ts';
+import type { Refusal } from '../spec.ts';
+import type { NodeLook } from './look.ts';
+import type { RollResult } from './plan-node.ts';
+
+/**
+ * The first node that needs a person. A node that is only down may be rebooting, so it gets `patienceMs` first.
+ * @param downSince when each node was first seen down, milliseconds since 1970; this function keeps it current
+ */
+export function findObstacle(
+  looks: readonly NodeLook[],
+  downSince: Map<string, number>,
+  patienceMs: number,
+): Refusal | undefined {
+  const found = looks.flatMap(({ node: { name }, ready, facts, fault, obstacle }) => {
+    const isOurRestart = facts !== undefined && isUnfinished(facts);
+    const sinceMs = downSince.get(name) ?? Date.now();
+    if (ready || isOurRestart) downSince.delete(name);
+    else downSince.set(name, sinceMs);
+    if (obstacle !== undefined) return { ...obstacle, message: `${name}: ${obstacle.message}` };
+    if (!downSince.has(name) || Date.now() - sinceMs < patienceMs) return [];
+    return { reason: 'NodeDown', message: `${name}: ${fault ?? 'its API server is not ready'}` };
+  });
+  return found[0];
+}
+
+/** Marks a rollout that waits for a person, not for time to pass. */
+export function withObstacle(result: RollResult, obstacle: Refusal | undefined): RollResult {
+  const { state, message } = result;
+  if (state !== 'working') return result;
+  if (obstacle !== undefined) return { ...result, obstacle };
+  return message.endsWith(ONLY_NODE)
+    ? { ...result, obstacle: { reason: 'DowntimeNotAllowed', message } }
+    : result;
+}

@@ -1,0 +1,66 @@
+import { RETRY } from './kube/client.ts';
+import type { IngressTls, Spec } from './spec.ts';
+import type { ConditionType, Verdict } from './status.ts';
+
+type Verdicts = Record<ConditionType, Verdict>;
+
+/** Leaves room for the command in the 1,000 characters of an Event. */
+const MAX_CAUSE = 600;
+
+/**
+ * Adds to the message of `Degraded` the command that ends it.
+ * @param namespace of the rotator
+ */
+export function withRemedy(verdicts: Verdicts, ingress: IngressTls, namespace: string): Verdicts {
+  const { Degraded, SecretsSynced } = verdicts;
+  if (Degraded.status !== 'True') return verdicts;
+  const { reason } = Degraded.reason === 'TargetsNotEqual' ? SecretsSynced : Degraded;
+  const message = `${Degraded.message?.slice(0, MAX_CAUSE)}. ${remedyFor(reason, ingress, namespace)}`;
+  return { ...verdicts, Degraded: { ...Degraded, message } };
+}
+
+function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, namespace: string): string {
+  // The API server has filled in the defaults of the CRD.
+  const { sourceSecretRef: source, secretName, apiServerOIDC: oidc } = spec as Partial<Spec>;
+  const retry = `kubectl annotate ingresstls ${name} ${RETRY}="$(date)" --overwrite`;
+  const edit = `kubectl edit ingresstls ${name}`;
+  const store = (ref: { name: string; key: string } | undefined) =>
+    `kubectl -n ${namespace} create secret generic ${ref?.name} --from-file=${ref?.key}=FILE --dry-run=client -o yaml | kubectl replace -f -`;
+  const create = `kubectl -n ${source?.namespace} create secret generic ${source?.name} --type=kubernetes.io/tls --from-file=tls.crt --from-file=tls.key --from-file=${oidc?.caKey ?? 'ca.crt'}`;
+  switch (reason) {
+    case 'SourceMissing':
+      return `Create it: ${create}`;
+    case 'SourceIncomplete':
+    case 'SourceInvalid':
+    case 'ExpiresSoon':
+    case 'ChainIncomplete':
+    case 'CABundleExpired':
+      return `Have its issuer renew the source, or replace it: ${create} --dry-run=client -o yaml | kubectl replace -f -`;
+    case 'SourceForbidden':
+    case 'NotPermitted':
+      return `Add the name: kubectl edit clusterrole colonnade-tls-rotator && ${retry}`;
+    case 'NotAllowed':
+      return `Allow it (kubectl -n ${namespace} edit deployment/tls-rotator role/tls-rotator), or change the spec: ${edit}`;
+    case 'SpecInvalid':
+    case 'APIServerNameWrong':
+      return `Correct the spec: ${edit}`;
+    case 'Conflict':
+      return `Add the namespace to excludeNamespaces: ${edit}`;
+    case 'Contested':
+      return `Stop the other writer, then run: ${retry}`;
+    case 'OtherSecretType':
+      return `With createIfMissing, this is enough: kubectl -n NAMESPACE delete secret ${secretName}`;
+    case 'OtherCertificate':
+      return `Read the log of the ingress controller, or restart it. Then run: ${retry}`;
+    case 'HostKeyRefused':
+      return `Store the verified host keys of all nodes: ${store(oidc?.ssh?.knownHostsSecretRef)}`;
+    case 'SSHKeyRefused':
+      return `Add the public key to authorized_keys on the node, or store another key: ${store(oidc?.ssh?.keySecretRef)}`;
+    case 'ForwardingRefused':
+      return 'Set "AllowTcpForwarding local" in its sshd_config, then run there: systemctl reload sshd';
+    case 'DowntimeNotAllowed':
+      return `Allow it: kubectl patch ingresstls ${name} --type=merge -p '{"spec":{"apiServerOIDC":{"restart":{"allowDowntime":true}}}}'`;
+    default:
+      return `Mend the cause, then run: ${retry}`;
+  }
+}

@@ -1,0 +1,121 @@
+import { isIP } from 'node:net';
+import { connect } from 'node:tls';
+import { toColonnadeError } from '@colonnade/contracts';
+import type { KubeClient, KubeList, KubeObject } from '../kube/client.ts';
+import { hashOf } from '../rules/certificates.ts';
+import type { Spec } from '../spec.ts';
+import type { Served, ServedHost } from '../status.ts';
+
+/** Which hosts to check: those whose Ingress uses a Secret in `namespaces`, or the source itself. */
+export type HostCheck = { spec: Spec; namespaces: readonly string[]; expected: string };
+
+type Ingress = KubeObject & {
+  spec?: {
+    tls?: readonly { hosts?: readonly string[]; secretName?: string }[];
+    rules?: readonly { host?: string }[];
+  };
+  status?: { loadBalancer?: { ingress?: readonly { ip?: string; hostname?: string }[] } };
+};
+
+const HANDSHAKE_MS = 5000;
+const AT_ONCE = 16;
+const MAX_CHECKED = 5000;
+const MAX_SHOWN = 100;
+
+/** Connects to each ingress host and compares its certificate with the source. Failures are part of the result. */
+export async function checkHosts(client: KubeClient, check: HostCheck, stop: AbortSignal): Promise<Served> {
+  const {
+    spec: { verify },
+    expected,
+  } = check;
+  const wanted: ServedHost[] = verify.hosts.map((host) => ({
+    namespace: '',
+    host,
+    address: verify.address ?? host,
+  }));
+  let error: string | undefined;
+  try {
+    for await (const host of listHosts(client, check, stop)) wanted.push(host);
+  } catch (thrown) {
+    const { code, message } = toColonnadeError(thrown);
+    error = code === 'forbidden' ? 'Ingresses may not be listed: kubectl apply -f rbac.yaml' : message;
+  }
+  if (wanted.length > MAX_CHECKED) error = `only ${MAX_CHECKED} of ${wanted.length} hosts are checked`;
+  const hosts = wanted.slice(0, MAX_CHECKED);
+  const queue = hosts.values();
+  const work = async () => {
+    for (const host of queue) if (!stop.aborted) Object.assign(host, await handshake(host, verify.port));
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, work));
+  const {
+    other = [],
+    unreachable = [],
+    matching = [],
+  } = Object.groupBy(hosts, ({ fingerprint }) => {
+    if (fingerprint === undefined) return 'unreachable';
+    return fingerprint === expected ? 'matching' : 'other';
+  });
+  return {
+    ...{ expected, matching: matching.length, other: other.length, unreachable: unreachable.length },
+    hosts: [...other, ...unreachable, ...matching].slice(0, MAX_SHOWN),
+    ...(error === undefined ? {} : { error }),
+  };
+}
+
+async function* listHosts(
+  client: KubeClient,
+  { spec, namespaces }: HostCheck,
+  signal: AbortSignal,
+): AsyncGenerator<ServedHost> {
+  const { sourceSecretRef: source, secretName, verify } = spec;
+  const secrets = new Set([
+    `${source.namespace}/${source.name}`,
+    ...namespaces.map((name) => `${name}/${secretName}`),
+  ]);
+  let next = '';
+  do {
+    const page = await client.request<KubeList<Ingress>>('GET', '/apis/networking.k8s.io/v1/ingresses', {
+      query: { limit: '500', continue: next },
+      signal,
+    });
+    for (const ingress of page.items) yield* hostsOf(ingress, secrets, verify.address);
+    next = page.metadata.continue ?? '';
+  } while (next !== '');
+}
+
+/** The address comes from the ingress controller, never from the DNS of a host: any tenant can write any host. */
+function hostsOf(
+  { metadata, spec, status }: Ingress,
+  secrets: ReadonlySet<string>,
+  fixed: string | undefined,
+): ServedHost[] {
+  const { namespace = '' } = metadata;
+  const ofRules = (spec?.rules ?? []).flatMap(({ host }) => host ?? []);
+  const names = (spec?.tls ?? []).flatMap(({ secretName, hosts = ofRules }) =>
+    secrets.has(`${namespace}/${secretName}`) ? hosts : [],
+  );
+  const published = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, hostname }) => ip ?? hostname ?? []);
+  const addresses = fixed === undefined && published.length > 0 ? published : [fixed ?? ''];
+  return [...new Set(names)].flatMap((host) => addresses.map((address) => ({ namespace, host, address })));
+}
+
+/** Nothing is sent after the handshake, so the certificate need not be trusted. */
+async function handshake(
+  { host, address }: ServedHost,
+  port: number,
+): Promise<Pick<ServedHost, 'fingerprint' | 'error'>> {
+  if (address === '') return { error: 'the Ingress has no address in its status: set spec.verify.address' };
+  const servername = isIP(host) === 0 ? host.replace('*', 'wildcard') : '';
+  const socket = connect({ host: address, port, servername, rejectUnauthorized: false });
+  const timer = setTimeout(() => socket.destroy(new Error('no answer')), HANDSHAKE_MS);
+  try {
+    await new Promise((resolve, reject) => socket.on('secureConnect', resolve).on('error', reject));
+    return { fingerprint: hashOf(socket.getPeerCertificate().raw) };
+  } catch (thrown) {
+    const { code, message } = thrown as NodeJS.ErrnoException;
+    return { error: `port ${port}: ${code ?? message}` };
+  } finally {
+    clearTimeout(timer);
+    socket.destroy();
+  }
+}

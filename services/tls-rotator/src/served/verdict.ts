@@ -1,0 +1,27 @@
+import type { Status, Verdict } from '../status.ts';
+
+/** The condition `Served`. A host that cannot be reached proves nothing, so it makes the condition `Unknown`. */
+export function servedVerdict({ served, source }: Status): Verdict {
+  if (served === undefined || served.expected !== source?.fingerprint)
+    return { status: 'Unknown', reason: 'NotChecked' };
+  const [first] = served.hosts;
+  const where = [first?.host, first?.address].filter(Boolean).join(' at ');
+  if (served.other > 0) {
+    const message = `${where} serves the certificate ${first?.fingerprint}, not that of the source`;
+    return { status: 'False', reason: 'OtherCertificate', message };
+  }
+  if (served.unreachable > 0)
+    return { status: 'Unknown', reason: 'HostsUnreachable', message: `${where}: ${first?.error}` };
+  if (served.error !== undefined) return { status: 'Unknown', reason: 'NotChecked', message: served.error };
+  return first === undefined
+    ? { status: 'Unknown', reason: 'NoHosts' }
+    : { status: 'True', reason: 'Served' };
+}
+
+/** `Degraded`, once a host has served another certificate for longer than an ingress controller needs to reload. */
+export function overdueVerdict(before: Status, served: Verdict, graceSeconds: number): Verdict | undefined {
+  const old = before.conditions?.find(({ type }) => type === 'Served');
+  const sinceMs = old?.status === 'False' ? Date.parse(old.lastTransitionTime) : Date.now();
+  if (served.status !== 'False' || Date.now() - sinceMs < graceSeconds * 1000) return undefined;
+  return { ...served, status: 'True' };
+}

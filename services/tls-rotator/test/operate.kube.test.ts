@@ -1,0 +1,271 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { createSecureContext, createServer } from 'node:tls';
+import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { type Kube, startKube } from '../../../test/support/kube.ts';
+import { kubectlFor, type Shell } from '../../../test/support/kubectl.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { fingerprintOf, makeCa } from './pki.ts';
+import { makeSourceKinds } from './source-kinds.ts';
+import {
+  type Cluster,
+  createCluster,
+  type Json,
+  must,
+  type Rotator,
+  restrictedKubeconfig,
+  startRotator,
+} from './support.ts';
+
+const LIMIT = { limitMs: 60_000, everyMs: 100 };
+const SPEC = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };
+const MANUAL = await readFile(new URL('../../../docs/tls-rotation.md', import.meta.url), 'utf8');
+
+/** The code blocks of the manual, from a heading on. */
+function blocksAfter(heading: string): string[] {
+  return [...MANUAL.slice(MANUAL.indexOf(heading)).matchAll(/```\w*\n(.*?)```/gsu)].map(
+    ([, text = '']) => text,
+  );
+}
+
+describe('tls-rotator from installation to removal, with kubectl and the manual', {
+  skip: await skipWithoutKube(),
+}, () => {
+  const owned = new AsyncDisposableStack();
+  let kube: Kube;
+  let shell: Shell;
+  let cluster: Cluster;
+  let rotator: Rotator;
+  before(async () => {
+    kube = owned.use(await startKube());
+    shell = await kubectlFor(kube);
+    cluster = createCluster(kube.call);
+    await shell(blocksAfter('## A first rotation')[0] ?? 'false');
+    await waitFor(
+      'the CRD',
+      () => must(kube.call, 'GET', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses'),
+      LIMIT,
+    );
+    for (const name of ['ingress', 'shop', 'blog']) await cluster.namespace(name);
+    rotator = owned.use(
+      await startRotator(await restrictedKubeconfig(kube, kube.dir), { LEASE_MS: '15000' }),
+    );
+    await cluster.apply('common', { ...SPEC, namespaces: ['shop'], deletionPolicy: 'Delete' });
+  });
+  after(() => owned.disposeAsync());
+
+  const degraded = (reason: string, pattern?: RegExp) =>
+    cluster.until('common', 'Degraded', `True ${reason}`, pattern);
+  const follow = (message: string) => shell(message.slice(message.lastIndexOf(': kubectl ') + 2), kube.dir);
+  const ready = () => cluster.until('common', 'Ready', 'True Rotated');
+  const label = (namespace: string, labels: Json) =>
+    cluster.merge(`/api/v1/namespaces/${namespace}`, { metadata: { labels } });
+  const untilHolds = (leaf: string) =>
+    waitFor(
+      'the certificate',
+      async () => (await cluster.textsOf('shop'))?.['tls.crt']?.startsWith(leaf),
+      LIMIT,
+    );
+  const untilKeyIn = (...expected: string[]) =>
+    waitFor(
+      'the targets',
+      async () => {
+        const { items } = await must(kube.call, 'GET', '/api/v1/secrets');
+        const found = (items as { metadata: Json }[]).map(({ metadata }) => metadata.namespace);
+        assert.deepEqual(found.sort(), [...expected, 'ingress'].sort());
+        return true;
+      },
+      LIMIT,
+    );
+
+  test('the manifests are admitted without a warning under the restricted Pod Security Standard', async () => {
+    await label('colonnade', { 'pod-security.kubernetes.io/warn': 'restricted' });
+    assert.match(
+      await shell('kubectl apply -k infra/kubernetes/tls-rotator --warnings-as-errors'),
+      /deployment.* created/u,
+    );
+  });
+
+  test('the commands that Degraded names create and replace the source', async () => {
+    const ca = makeCa(kube.dir, 'first');
+    const leaf = ca.issue('ingress');
+    for (const [reason, key] of [
+      ['SourceMissing', ca.key],
+      ['SourceInvalid', leaf.key],
+    ] as const) {
+      for (const [name, text] of Object.entries({ 'tls.crt': leaf.cert, 'tls.key': key, 'ca.crt': ca.cert }))
+        await writeFile(path.join(kube.dir, name), text);
+      await follow(await degraded(reason));
+    }
+    await untilHolds(leaf.cert);
+  });
+
+  test('sources of ten kinds arrive in a form that OpenSSL and Go read', async (t) => {
+    for (const [name, { texts, type, leaf }] of Object.entries(makeSourceKinds(kube.dir)))
+      await t.test(name, async () => {
+        await cluster.remove(cluster.secretPath('ingress'));
+        await cluster.secret('ingress', texts, { type });
+        await untilHolds(leaf);
+        await ready();
+        const {
+          'tls.crt': cert = '',
+          'tls.key': key = '',
+          ...others
+        } = (await cluster.textsOf('shop')) ?? {};
+        assert.deepEqual(others, {});
+        assert.equal(cert.split(/^-----BEGIN /mu).length, texts['tls.crt']?.split('-----BEGIN ').length);
+        createSecureContext({ cert, key });
+        await writeFile(path.join(kube.dir, 'tls.crt'), cert);
+        await writeFile(path.join(kube.dir, 'tls.key'), key);
+        await shell(
+          'kubectl create secret tls read-by-go --cert tls.crt --key tls.key --dry-run=client',
+          kube.dir,
+        );
+      });
+  });
+
+  test('exclusions and labels decide where the key goes', async () => {
+    await shell(
+      `kubectl patch ingresstls common --type=merge -p '${blocksAfter('## Choose namespaces')[0]}'`,
+    );
+    await untilKeyIn('blog', 'colonnade', 'default', 'shop');
+    for (const name of ['shop', 'kube-public']) await label(name, { tls: 'shared' });
+    const matchExpressions = [{ key: 'stage', operator: 'NotIn', values: ['test'] }];
+    await cluster.change('common', {
+      namespaces: null,
+      namespaceSelector: { matchLabels: { tls: 'shared' }, matchExpressions },
+    });
+    await untilKeyIn('shop');
+    await label('blog', { tls: 'shared' });
+    await untilKeyIn('blog', 'shop');
+    await label('blog', { stage: 'test' });
+    await untilKeyIn('shop');
+  });
+
+  test('a host that still serves another certificate is named, until it reloads', async () => {
+    const old = makeCa(kube.dir, 'old');
+    let context = createSecureContext(old);
+    await using server = createServer(
+      { SNICallback: (name, done) => done(null, name === 'shop.test' ? context : undefined) },
+      (socket) => socket.destroy(),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    await shell(
+      "kubectl -n shop create ingress web --rule='shop.test/*=web:80,tls=ingress-tls' --rule='own.test/*=web:80,tls=own'",
+    );
+    await cluster.change('common', { verify: { port, graceSeconds: 1 } });
+    await cluster.until('common', 'Served', 'Unknown HostsUnreachable', /no address/u);
+    const status = { loadBalancer: { ingress: [{ ip: '127.0.0.1' }] } };
+    await cluster.merge('/apis/networking.k8s.io/v1/namespaces/shop/ingresses/web/status', { status });
+    const message = await degraded(
+      'OtherCertificate',
+      new RegExp(`^shop.test at 127.0.0.1 .*${fingerprintOf(old.cert)}`, 'u'),
+    );
+    const { 'tls.crt': cert = '', 'tls.key': key } = (await cluster.textsOf('shop')) ?? {};
+    context = createSecureContext({ cert, key });
+    await follow(message);
+    await cluster.until('common', 'Served', 'True Served');
+    const host = {
+      namespace: 'shop',
+      host: 'shop.test',
+      address: '127.0.0.1',
+      fingerprint: fingerprintOf(cert),
+    };
+    assert.deepEqual((await cluster.status('common')).served?.hosts, [host]);
+    await cluster.change('common', { verify: { enabled: false } });
+    await cluster.until('common', 'Served', 'Unknown NotChecked');
+  });
+
+  test('a GitOps tool and the rotator name each other', async () => {
+    const where = `${cluster.secretPath('shop')}?fieldManager=argocd-controller`;
+    const secret = { apiVersion: 'v1', kind: 'Secret', data: { 'tls.crt': 'eA==' } };
+    const apply = (more: string) =>
+      must(kube.call, 'PATCH', where + more, secret, 'application/apply-patch+yaml');
+    await assert.rejects(apply(''), /conflict with \\"colonnade-tls-rotator/u);
+    for (let fights = 0; fights < 3; fights += 1) {
+      await apply('&force=true');
+      await untilHolds('-----BEGIN');
+    }
+    await apply('&force=true');
+    await degraded(
+      'TargetsNotEqual',
+      /^shop: contested: argocd-controller keeps changing it; the next try is at 2/u,
+    );
+  });
+
+  test('a quota and an admission policy give their reasons, each in one Event, and no key', async () => {
+    const admission = '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolic';
+    const metadata = { name: 'owner' };
+    const resourceRules = [
+      { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['secrets'] },
+    ];
+    const validations = [
+      {
+        expression: "request.namespace != 'team-b'",
+        messageExpression: "'needs an owner: ' + string(object.data['tls.key'])",
+      },
+    ];
+    await must(kube.call, 'POST', `${admission}ies`, {
+      metadata,
+      spec: { matchConstraints: { resourceRules }, validations },
+    });
+    await must(kube.call, 'POST', `${admission}ybindings`, {
+      metadata,
+      spec: { policyName: 'owner', validationActions: ['Deny'] },
+    });
+    for (const name of ['team-a', 'team-b']) await cluster.namespace(name);
+    const [quotas, hard] = ['/api/v1/namespaces/team-a/resourcequotas', { 'count/secrets': '0' }];
+    await must(kube.call, 'POST', quotas, { metadata, spec: { hard } });
+    await cluster.merge(`${quotas}/owner/status`, { status: { hard, used: hard } });
+    for (const name of ['team-a', 'team-b']) {
+      const dryRun = () =>
+        kube.call('POST', `/api/v1/namespaces/${name}/secrets?dryRun=All`, { body: { metadata } });
+      await waitFor('the refusal', async () => (await dryRun()).status >= 400, LIMIT);
+      await label(name, { tls: 'shared' });
+    }
+    await cluster.until(
+      'common',
+      'SecretsSynced',
+      'False TargetsFailed',
+      /^team-a: .*exceeded quota: owner/u,
+    );
+    const events = await cluster.untilEvent(
+      /^colonnade-tls-rotator Warning .*team-b: .*needs an owner: \*{7};/u,
+    );
+    assert.equal(events.length, 1);
+    const message = await degraded('TargetsNotEqual', /exceeded quota/u);
+    for (const where of [`${quotas}/owner`, `${admission}ybindings/owner`]) await cluster.remove(where);
+    await follow(message);
+    await ready();
+  });
+
+  test('a conflict names the older IngressTLS, and kubectl shows its count', async () => {
+    await cluster.apply('younger', { ...SPEC, namespaces: ['shop', 'blog'] });
+    await cluster.until('younger', 'Ready', 'False Conflict', /^shop: the older IngressTLS common /u);
+    assert.match(
+      await shell('kubectl get ingresstls younger -o wide'),
+      /FAILED +CONTESTED +CONFLICT .*\n.* 0 +0 +1 /u,
+    );
+  });
+
+  test('the uninstall section leaves only retained Secrets, also if the rotator went first', async () => {
+    const [uninstall = 'false', release = 'false'] = blocksAfter('## Uninstall');
+    await shell(uninstall.split('\n')[0] ?? 'false');
+    await cluster.apply('left', { ...SPEC, namespaces: ['blog'] });
+    await cluster.until('left', 'Ready', 'True Rotated');
+    await rotator[Symbol.asyncDispose]();
+    await shell(release + uninstall);
+    assert.doesNotMatch(
+      await shell(
+        'kubectl get -A -o name crd,deploy,sa,lease,role,rolebinding,clusterrole,clusterrolebinding',
+      ),
+      /tls/u,
+    );
+    await untilKeyIn('blog');
+  });
+});
