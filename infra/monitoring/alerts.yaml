@@ -93,8 +93,29 @@ groups:
         annotations:
           summary: "The rotation of {{ $labels.ingresstls }} waits for a person."
           runbook: docs/troubleshooting.md#tls-rotation
+      - alert: TlsRotationStuck
+        expr: colonnade_tls_condition{type="Ready"} == 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.ingresstls }} has been paused or unfinished for an hour."
+          runbook: docs/tls-rotation.md#status
+      - alert: NoTlsRotator
+        # Only where one has run: tls-rotator is optional.
+        expr: count(last_over_time(colonnade_tls_leader[1d])) unless sum(colonnade_tls_leader) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No tls-rotator leads, so no certificate is rotated."
+          runbook: docs/troubleshooting.md#tls-rotation
   - name: colonnade-audit
     rules:
+      - alert: KubernetesDropsAuditEvents
+        expr: increase(apiserver_audit_error_total{plugin!="log"}[1h]) > 0 or (apiserver_audit_error_total{plugin!="log"} > 0 unless apiserver_audit_error_total offset 1h)
+        labels: { severity: critical }
+        annotations:
+          summary: "The kube-apiserver {{ $labels.instance }} has dropped audit events. Import its own log."
+          runbook: docs/audit.md#fill-a-gap
       - alert: AuditRecordLost
         expr: increase(colonnade_audit_dropped_total[15m]) > 0
         labels: { severity: critical }

@@ -24,3 +24,14 @@ tests:
         eval_time: 22m
         exp_samples: [{ labels: '{}', value: 1 }]
       - { expr: 'ALERTS{alertname="HookFails"}', eval_time: 50m, exp_samples: [] }
+  - name: a rotator that is gone, a rotation that does not end, and the first dropped audit events alert
+    interval: 1m
+    input_series:
+      - { series: colonnade_tls_leader, values: 1+0x50 stale }
+      - { series: 'colonnade_tls_condition{type="Ready"}', values: 0+0x70 }
+      - { series: 'apiserver_audit_error_total{plugin="webhook"}', values: _x50 717+0x20 }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertname=~".*Tls.*|Kubernetes.*",alertstate="firing"}', eval_time: 40m, exp_samples: [] }
+      - expr: count(ALERTS{alertname=~".*Tls.*|Kubernetes.*",alertstate="firing"})
+        eval_time: 65m
+        exp_samples: [{ labels: '{}', value: 3 }]

@@ -1,5 +1,4 @@
-# Two replicas: one leads, the other takes over. The image needs Node.js 24 and, as its working directory, this repository with
-# its packages: npx pnpm@12.21.0 install --frozen-lockfile --prod. Nodes with host certificates also need openssh-client.
+# Two replicas: one leads, the other takes over. The image comes from the Dockerfile of this repository.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -13,6 +12,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: tls-rotator}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8085"}
     spec:
       serviceAccountName: tls-rotator
       terminationGracePeriodSeconds: 30
@@ -41,6 +41,7 @@ spec:
             - {name: OPS_HOST, value: 0.0.0.0}
           ports:
             - {name: ops, containerPort: 8085}
+          startupProbe: {httpGet: {path: /healthz, port: ops}, periodSeconds: 2, failureThreshold: 90}
           livenessProbe: {httpGet: {path: /healthz, port: ops}}
           readinessProbe: {httpGet: {path: /readyz, port: ops}}
           resources:

@@ -31,7 +31,8 @@ export function readUserNkey(seed: string): UserNkey {
 
 /** Signs the server's nonce; the seed never leaves the process. @throws ColonnadeError `misconfigured` */
 export function authenticateWith(seed: string): ReturnType<typeof nkeyAuthenticator> {
-  return nkeyAuthenticator(Buffer.from(readUserNkey(seed).seed));
+  // A variable from a Kubernetes Secret keeps the line end of its file.
+  return nkeyAuthenticator(Buffer.from(readUserNkey(seed.trim()).seed));
 }
 
 /** What `renderNatsConfig` takes. */

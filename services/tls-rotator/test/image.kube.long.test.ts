@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict';
+import { copyFile, mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { renderProductionNatsConfig } from '@colonnade/bus';
+import { findNatsServer, startChild, startNats } from '@colonnade/embedded/servers';
+import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { freePort } from '../../../test/support/free-port.ts';
+import { buildImage, skipWithoutImage } from '../../../test/support/image.ts';
+import { type Kube, startKube } from '../../../test/support/kube.ts';
+import { kubectlFor, type Shell } from '../../../test/support/kubectl.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { makeCa } from './pki.ts';
+import { createCluster } from './support.ts';
+
+const COLONNADE = `${process.execPath} packages/cli/src/main.ts`;
+const LIMIT = { limitMs: 120_000, everyMs: 500 };
+const skip = skipWithoutImage() || (await skipWithoutKube());
+
+/** What a kubelet makes of the Deployment: command, user, variables, volumes, and the service account. */
+async function containerOf(kube: Kube, shell: Shell) {
+  const { spec } = JSON.parse(await shell('kubectl -n colonnade get deployment tls-rotator -o json')).spec
+    .template;
+  const [{ command, env: variables, volumeMounts, livenessProbe, readinessProbe }] = spec.containers;
+  const user = `${spec.securityContext.runAsUser}:${spec.securityContext.fsGroup}`;
+  const secret = async (name: string, key: string) =>
+    (await createCluster(kube.call).textsOf('colonnade', name))?.[key] ?? '';
+  const fields: Record<string, string> = {
+    'metadata.name': 'tls-rotator-1',
+    'metadata.namespace': 'colonnade',
+  };
+  const env: Record<string, string> = {
+    KUBERNETES_SERVICE_HOST: '127.0.0.1',
+    KUBERNETES_SERVICE_PORT: new URL(kube.url).port,
+  };
+  for (const { name, value, valueFrom: from } of variables)
+    env[name] =
+      value ??
+      fields[from.fieldRef?.fieldPath] ??
+      (await secret(from.secretKeyRef.name, from.secretKeyRef.key));
+  const mounts: Record<string, string> = {};
+  const mount = async (at: string, files: Record<string, string>) => {
+    const dir = await mkdtemp(path.join(kube.dir, 'volume-'));
+    for (const [name, text] of Object.entries(files)) await writeFile(path.join(dir, name), text);
+    await shell(`chown -R ${user} ${dir}`);
+    mounts[at] = dir;
+  };
+  for (const { name, mountPath } of volumeMounts) {
+    const { secretName, items = [] } =
+      spec.volumes.find((one: { name: string }) => one.name === name).secret ?? {};
+    const files: Record<string, string> = {};
+    for (const item of items) files[item.path] = await secret(secretName, item.key);
+    await mount(mountPath, files);
+  }
+  const token = (await shell(`kubectl -n colonnade create token ${spec.serviceAccountName}`)).trim();
+  await mount('/var/run/secrets/kubernetes.io/serviceaccount', { token, 'ca.crt': kube.ca });
+  return { command, user, env, mounts, probes: [livenessProbe.httpGet.path, readinessProbe.httpGet.path] };
+}
+
+test('the Deployment starts from the image, rotates a Secret and answers over NATS', { skip }, async () => {
+  await using image = await buildImage();
+  await using kube = await startKube();
+  const { dir } = kube;
+  const [shell, cluster, ca] = [await kubectlFor(kube), createCluster(kube.call), makeCa(dir, 'ca')];
+  const leaf = ca.issue('server');
+  await copyFile(leaf.certFile, `${dir}/tls.crt`);
+  await copyFile(leaf.keyFile, `${dir}/tls.key`);
+  await shell(`${COLONNADE} bus creds --dir ${dir}
+    kubectl apply -f infra/kubernetes/tls-rotator/namespace.yaml
+    kubectl -n colonnade create secret generic tls-rotator-nats --from-file=nkey-seed=${dir}/tls-rotator.nk --from-file=ca.crt=${ca.certFile}
+    kubectl apply -k infra/kubernetes/tls-rotator`);
+  const configText = renderProductionNatsConfig()
+    .replaceAll('/etc/colonnade/nats/', `${dir}/`)
+    .replace(/store_dir: .*/u, '')
+    .replace(/max_file_store: \d+/u, 'max_file_store: 67108864');
+  await using nats = await startNats({
+    binary: (await findNatsServer({ report() {} })).path,
+    dir,
+    configText,
+  });
+  const container = await containerOf(kube, shell);
+  const port = await freePort();
+  // The container shares the network of this machine, so every address is on loopback.
+  Object.assign(container.env, { NATS_URL: nats.url, OPS_HOST: '127.0.0.1', OPS_PORT: `${port}` });
+  const logFile = path.join(dir, 'pod.log');
+  await using _pod = await startChild({ ...image.container(container), logFile });
+  for (const probe of container.probes) {
+    const isUp = async () => (await fetch(`http://127.0.0.1:${port}${probe}`)).ok;
+    await waitFor(probe, isUp, LIMIT).catch(async () => assert.fail(await readFile(logFile, 'utf8')));
+  }
+  await cluster.namespace('dapp-ingress');
+  await cluster.secret('dapp-ingress', { 'tls.crt': leaf.cert, 'tls.key': leaf.key });
+  const sourceSecretRef = { namespace: 'dapp-ingress', name: 'ingress-tls' };
+  await cluster.apply('common', { sourceSecretRef, namespaces: ['default'], createIfMissing: true });
+  await cluster.until('common', 'Ready', 'True Rotated');
+  assert.equal((await cluster.textsOf('default'))?.['tls.crt'], leaf.cert);
+  const operator = `COLONNADE_NATS_URL=${nats.url} COLONNADE_NATS_NKEY_FILE=${dir}/operator.nk COLONNADE_NATS_CA_FILE=${ca.certFile}`;
+  assert.match(
+    await waitFor('its status', () => shell(`${operator} ${COLONNADE} tls status`), LIMIT),
+    /common +True/u,
+  );
+});
