@@ -44,14 +44,22 @@ const EVENTS = [
 
 const REACH: Readonly<Record<BusUser, Reach>> = {
   'pillar-api': {
-    asks: ['kms.*.api', 'kms.open.workload', 'kms.keys-list', 'kms.jwks', 'merger.explain', 'hooks.*'],
+    asks: [
+      'kms.*.api',
+      'kms.open.workload',
+      'kms.keys-list',
+      'kms.jwks',
+      'merger.explain',
+      'hooks.*',
+      'audit-log.search',
+      'tls.status',
+    ],
     events: ['pillar.created', 'task.state_changed', 'estate.imported'],
     streams: [
       'say that a task lives',
       'an event of a service',
       'read which tasks live',
-      'see EVENTS',
-      'see AUDIT',
+      ...STREAMS.map((stream) => `see ${stream}`),
     ],
   },
   'pillar-merger': {

@@ -3,9 +3,11 @@ import {
   AUDIT_ANCHOR_STREAM,
   type AUDIT_DEAD_STREAM,
   type AuditAnchor,
+  type Call,
   CONSUMERS,
   type DeadLetter,
   decode,
+  type Endpoint,
   type EVENTS_DEAD_STREAM,
   STREAMS,
   zAuditAnchor,
@@ -14,7 +16,7 @@ import {
 import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
 import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
-import type { Bus } from './bus.ts';
+import type { z } from 'zod';
 import { type BusOptions, openConnection } from './connect.ts';
 import { isNotFound } from './not-found.ts';
 import { request } from './request.ts';
@@ -71,7 +73,11 @@ export type Inspector = AsyncDisposable & {
   consumers(): Promise<ConsumerLag[]>;
   anchors(): Promise<AuditAnchor[]>;
   /** Asks an endpoint that the operator may ask. @throws ColonnadeError as `request` of a bus */
-  ask: Bus['request'];
+  ask<Req extends z.ZodType, Res extends z.ZodType>(
+    endpoint: Endpoint<Req, Res>,
+    message: z.output<Req>,
+    call: Call,
+  ): Promise<z.output<Res>>;
   /** What a backend of the audit could never take, or what of services' events was refused; oldest first. */
   deadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
 };
@@ -97,6 +103,16 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
     deadLetters: (stream) => readDeadLetters(connection, stream),
     [Symbol.asyncDispose]: () => connection.close(),
   };
+}
+
+/** Services, streams and readers at one moment. It takes a second. @throws ColonnadeError `bus_unavailable` */
+export async function survey(connection: NatsConnection) {
+  const [services, streams, consumers] = await Promise.all([
+    listServices(connection),
+    listStreams(connection),
+    lookAtConsumers(connection),
+  ]);
+  return { services, streams, consumers };
 }
 
 async function listServices(connection: NatsConnection): Promise<ServiceInstance[]> {

@@ -23,6 +23,7 @@ import { KEYS } from './resources/keys.ts';
 import { MASTERS } from './resources/masters.ts';
 import { MEMBERSHIPS } from './resources/memberships.ts';
 import { MINIONS } from './resources/minions.ts';
+import { OVERVIEW } from './resources/overview.ts';
 import { pillarEdit } from './resources/pillar-edit.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
@@ -43,6 +44,7 @@ export const COMMANDS: readonly Command[] = [
   ...[auditFind, auditReplay, auditTail, auditVerify, ...DEAD_LETTERS],
   ...[auditImport, ...AUDIT_POLICY],
   ...[busCreds, ...PROFILES, status, ...STORES, ...TLS],
+  ...OVERVIEW,
   ...[changes, ...COLLECTIONS, explain, exportCommand, ...GENERATIONS, ...HISTORY, ...HOOKS, importCommand],
   ...[...KEYS, ...MASTERS, ...MINIONS, ...PILLARS, pillarEdit, ...PILLAR_VALUES, scopeRestore, ...SERVICES],
   ...[...TASKS, ...TEMPLATES, ...TOKENS, completion],

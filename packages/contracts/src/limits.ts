@@ -66,6 +66,18 @@ export const LIMITS = {
   previewChanges: 200,
   /** Versions read to restore a scope or to explain the past. */
   scopeVersions: 20_000,
+  /** Searches of the audit log that one audit-sink runs at once. */
+  auditSearches: 8,
+  /** Time after which a search of the audit log ends its page. */
+  auditSearchMs: 1000,
+  /** Characters of each text in a result of that search. */
+  auditSearchChars: 256,
+  /** Time before the end of a certificate or token from which health reports it. */
+  healthWarningMs: 14 * 86_400_000,
+  /** Messages waiting for one reader from which health reports them. */
+  healthBacklog: 10_000,
+  /** Latest runs of each event in which health looks for a failed hook. */
+  healthHookRuns: 50,
   /** Differences shown between two values. */
   diffChanges: 1000,
   /** Size of the differences shown between two values. */

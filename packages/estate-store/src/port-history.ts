@@ -31,8 +31,11 @@ export type Retention = {
 };
 
 export interface HistoryStore {
-  /** Oldest first; with a page those after a tick, at most `limit`. */
-  listVersions(pid: string, page?: { after: number; limit: number }): Promise<readonly PillarVersion[]>;
+  /** Oldest first, or newest first; with a page those that follow a tick in that order, at most `limit`. */
+  listVersions(
+    pid: string,
+    page?: { after: number | undefined; limit: number; newestFirst?: boolean },
+  ): Promise<readonly PillarVersion[]>;
   /** One version of a pillar; without a tick its newest, which says of a deleted one how it was deleted. */
   getVersion(pid: string, tick?: number): Promise<PillarVersion | undefined>;
   /** The newest version of a pillar that is older than a tick. */

@@ -20,7 +20,7 @@ test('every route is a request for a resource, but for those that concern nobody
 const QUESTIONS = ['POST /pillars/list', 'POST /pillars/search', 'POST /explain/preview'];
 /** What reads, and shows a secret, a credential, who has one, or the whole estate. */
 const READS_WITH_FLOOR = [
-  ...['GET /tokens', 'GET /revocations', 'GET /export'],
+  ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /audit'],
   ...['GET /identity/pillars', 'GET /identity/minions/:id/pillars'],
 ];
 

@@ -4,7 +4,7 @@ import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { policyLines } from '../policies/explain.ts';
-import { asList, asObject, readAll, showLines, targetText, textOf } from '../terminal/answers.ts';
+import { asList, asObject, readAll, showLines, targetText, textOf, valueText } from '../terminal/answers.ts';
 import { formatOfFile, readValue } from '../terminal/input.ts';
 import { given, listIfGiven, momentOf, queryOf } from '../terminal/option-values.ts';
 
@@ -25,6 +25,7 @@ export const explain = defineCommand({
       repeat: true,
       help: 'suppose it is a member of this collection, and of no other; several times, in order',
     },
+    layers: { help: 'also the value, user and time of each scope' },
     'omit-values': { help: 'no values: then a pillar with large ones fits an answer, up to some 20000 keys' },
   },
   examples: [
@@ -39,7 +40,14 @@ export const explain = defineCommand({
     const master = options.master ?? (await findMaster(session.api(), minion));
     const at = options.at === undefined ? undefined : momentOf('at', options.at);
     const values = options['omit-values'] ? 'omit' : undefined;
-    const asked = { master, minion_id: minion, pillarenv, values, at };
+    const asked = {
+      master,
+      minion_id: minion,
+      pillarenv,
+      values,
+      at,
+      layers: options.layers ? 'show' : undefined,
+    };
     const changes = file === undefined ? undefined : await readChanges(file);
     const supposed = given({ changes, collections: listIfGiven(collection) });
     const api = session.api();
@@ -95,7 +103,7 @@ function keyLines(key: ValueObject, last: boolean): string[] {
   const origins = [winner, ...asList(overrode)].map(asObject);
   const below = merge === undefined ? 'over' : 'with';
   const lines = [
-    ...origins.map((origin, i) => `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}`),
+    ...origins.map((origin, i) => `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}${layerText(origin)}`),
     ...asList(paths).map((one) => pathLine(asObject(one), origins)),
   ];
   return [
@@ -113,4 +121,9 @@ function pidText({ pid, change, version }: ValueObject): string {
   if (version !== undefined) return `${textOf(pid)} clock ${textOf(version)}`;
   if (change === undefined) return textOf(pid);
   return pid === null ? '(not saved)' : `${textOf(pid)} (not saved)`;
+}
+
+function layerText(origin: ValueObject): string {
+  if (origin.by === undefined) return '';
+  return `  ${textOf(origin.by)} ${textOf(origin.at)}${origin.value === undefined ? '' : `  ${valueText(origin)}`}`;
 }

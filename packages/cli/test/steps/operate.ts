@@ -58,6 +58,13 @@ export const OPERATE_STEPS: readonly Step[] = [
     json: 'lines',
   },
   {
+    command: 'audit list',
+    args: () => ['--kind', 'change', '--resource', 'pillars', '--since', '1h'],
+    shows: /create +pillars +root/,
+    reads: true,
+  },
+  { command: 'health', args: () => [], shows: /problems +\d/, reads: true },
+  {
     command: 'audit tail',
     args: () => ['--lines', '3', '--once', '--verb', 'create', '--user', 'bootstrap-admin'],
     shows: /bootstrap-admin {2}create/,

@@ -5,7 +5,7 @@ import { LIMITS } from '../limits.ts';
 import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zSupposedCollections } from '../merger.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zExplainedPolicies } from '../policies.ts';
-import { secretField, zTimeAsked } from './common.ts';
+import { secretField, secretIfMarked, zTime, zTimeAsked } from './common.ts';
 import { zPast, zTickText } from './history.ts';
 import { operation } from './operation.ts';
 import { zPillarCreate } from './pillars.ts';
@@ -16,6 +16,7 @@ const zAsked = z.strictObject({
   pillarenv: zPillarenvRequest.optional(),
   /** `omit`: every value is null, so that a pillar of any size can be explained. */
   values: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
+  layers: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
 });
 
 /** `GET /explain` */
@@ -25,8 +26,13 @@ export const zExplainQuery = zAsked.extend({
 });
 
 const zOriginThen = zOrigin.extend({
-  /** With `at`: the clock of the version that stood there. */
+  /** With `at` or `layers`: the clock of the version that stood there. */
   version: int().optional(),
+  /** With `layers`: who wrote that version and when, and its value unless that is omitted or purged. */
+  by: z.string().optional(),
+  at: zTime.optional(),
+  is_secret: z.boolean().optional(),
+  value: secretField(zValue, secretIfMarked).optional(),
 });
 
 /** `GET /explain` and `POST /explain/preview`: what the merger says, and of the past what pillar-api adds. */

@@ -68,6 +68,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   jti: 'Refuse this one token.',
   version: 'Version of the key.',
   once: 'Answer what there is, and end.',
+  layers: '`show`: add value, user and time to the winner and to each pillar it overrode.',
   values: '`omit`: show no values.',
   changes:
     'Unsaved changes: `op` (`set` or `delete`), a target and a name as in `POST /pillars`, `value`, `is_secret`.',

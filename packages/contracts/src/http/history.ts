@@ -174,8 +174,11 @@ export const HISTORY_OPERATIONS = [
     summary: 'Lists the versions of a pillar, the oldest first. Removed values are null',
     permission: 'estate:read',
     scope: 'target',
-    query: zPageQuery,
+    query: zPageQuery.extend({
+      order: z.enum(['oldest', 'newest'], 'must be "oldest" or "newest"').optional(),
+    }),
     answer: zPillarVersions,
+    fields: { order: '`newest`: the newest version first.' },
     example: { params: { pid: '$motd' }, query: { limit: '10' } },
   }),
   operation('GET /pillars/:pid/versions/:tick', {

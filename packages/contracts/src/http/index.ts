@@ -12,6 +12,7 @@ export * from './masters.ts';
 export * from './minions.ts';
 export * from './operation.ts';
 export * from './operations.ts';
+export * from './overview.ts';
 export * from './pillars.ts';
 export * from './roles.ts';
 export * from './search.ts';

@@ -8,6 +8,7 @@ import { INVENTORY_OPERATIONS } from './inventories.ts';
 import { KEY_OPERATIONS } from './keys.ts';
 import { MASTER_OPERATIONS } from './masters.ts';
 import { MINION_OPERATIONS } from './minions.ts';
+import { OVERVIEW_OPERATIONS } from './overview.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
@@ -35,6 +36,7 @@ export const OPERATIONS = [
   ...KEY_OPERATIONS,
   ...SELF_OPERATIONS,
   ...EXPLAIN_OPERATIONS,
+  ...OVERVIEW_OPERATIONS,
   ...HOOK_OPERATIONS,
 ] as const;
 

@@ -5,6 +5,7 @@ export const PERMISSIONS = [
   'self:read',
   'estate:read',
   'metrics:read',
+  'audit:read',
   'pillar:write',
   'pillar:salt-control',
   'pillar:purge-history',

@@ -35,7 +35,13 @@ export function createReads(
     searchPillars: (search, page) => readMoment((rows) => searchPillars(rows, search, page)),
     listVersions: (pid, page) =>
       read((rows) =>
-        rows.find('versions', { where: { pid, tick: { above: page?.after } }, limit: page?.limit }),
+        page?.newestFirst
+          ? rows.find('versions', {
+              where: { pid, tick: { below: page.after } },
+              order: 'last',
+              limit: page.limit,
+            })
+          : rows.find('versions', { where: { pid, tick: { above: page?.after } }, limit: page?.limit }),
       ),
     getVersion: (pid, tick) =>
       read(async (rows) => {

@@ -9,6 +9,7 @@ import { keyRoutes } from './keys.ts';
 import { masterRoutes } from './masters.ts';
 import { minionMoveRoutes } from './minion-move.ts';
 import { minionRoutes } from './minions.ts';
+import { overviewRoutes } from './overview.ts';
 import type { Parts } from './parts.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
@@ -48,6 +49,7 @@ export function allRoutes(parts: Parts): readonly Route[] {
     ...revocationRoutes(parts),
     ...keyRoutes(parts),
     ...selfRoutes(parts),
+    ...overviewRoutes(parts),
     ...explainRoutes(parts),
     ...hookRoutes(parts),
   ];

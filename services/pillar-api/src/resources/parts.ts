@@ -17,7 +17,7 @@ import type { Events } from '../telemetry.ts';
 export type Parts = {
   estate: Estate;
   kms: Kms;
-  bus: Pick<Bus, 'request' | 'publishDurable' | 'isConnected'>;
+  bus: Pick<Bus, 'request' | 'survey' | 'publishDurable' | 'isConnected'>;
   /** Of each service, for its events. */
   eventRates: Rates;
   events: Pick<Events, 'serviceEvent' | 'inventoryFailed'>;

@@ -23,7 +23,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       const { after, limit } = pageOptions(query);
       const { rows, next } = await fillPage(
         { after: readTick(after), limit },
-        (page) => readVersions(estate.store, pid, page),
+        (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
         (version) => isVisible(version),
         ({ tick }) => tick,
         shownValue,
@@ -103,10 +103,10 @@ function noPillar(): ColonnadeError {
 async function readVersions(
   store: Pick<EstateStore, 'listVersions'>,
   pid: string,
-  page: { after: number | undefined; limit: number },
+  page: { after: number | undefined; limit: number; newestFirst: boolean },
 ) {
   // One more than the page, which only says whether there is a next one.
-  const found = await store.listVersions(pid, { after: page.after ?? 0, limit: page.limit + 1 });
+  const found = await store.listVersions(pid, { ...page, limit: page.limit + 1 });
   const rows = found.slice(0, page.limit);
   return { rows, next: found.length > page.limit ? rows.at(-1)?.tick : undefined };
 }
@@ -129,7 +129,8 @@ export async function findVersion(
   throw new ColonnadeError('unprocessable', `${field}: the pillar has no version of this clock`, { field });
 }
 
-function viewVersion(version: PillarVersion) {
+/** A version as answers show it: a secret masked, a purged value as null. */
+export function viewVersion(version: PillarVersion) {
   return {
     op: version.op,
     tgt_type: version.tgtType,
