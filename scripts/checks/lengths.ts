@@ -17,7 +17,7 @@ export async function checkLengths(root: string, files: readonly string[]): Prom
 }
 
 function isSource(file: string): boolean {
-  return /\.(ts|mts|mjs|js|py|sh|lua)$/.test(file) && !/\.generated\./.test(file);
+  return /\.(ts|tsx|css|mts|mjs|js|py|sh|lua)$/.test(file) && !/\.generated\./.test(file);
 }
 
 function isTest(file: string): boolean {

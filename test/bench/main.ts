@@ -9,6 +9,7 @@ import { auditHttp } from './figures/audit-http.ts';
 import { auditMemory } from './figures/audit-memory.ts';
 import { auditPolicy } from './figures/audit-policy.ts';
 import { capacity } from './figures/capacity.ts';
+import { webConsole } from './figures/console.ts';
 import { generations } from './figures/generations.ts';
 import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
@@ -40,6 +41,7 @@ const figures: readonly Figure[] = [
     hooks,
     generations,
     identity,
+    webConsole,
     rewrap,
     tls,
   ],

@@ -15,6 +15,10 @@ test('the image has every service and the command line, and does not run as root
   assert.equal(run({ command: ['id', '-un'] }).stdout, 'colonnade\n');
   assert.match(run({ command: ['touch', 'x'] }).stderr, /Read-only/u);
   assert.match(run().stdout, /pillar/u);
+  const build =
+    "for (const { name } of await (await import('./packages/console/src/index.ts')).buildConsole()) console.log(name)";
+  const built = run({ command: ['node', '--input-type=module', '--eval', build] });
+  assert.match(built.stdout, /main\.js/u, `the console is built without writing: ${built.stderr}`);
   for (const service of SERVICES) {
     const { status, stderr } = run({ command: ['node', `services/${service}/src/main.ts`] });
     assert.equal(status, 78, `${service} loads, and misses its settings: ${stderr}`);

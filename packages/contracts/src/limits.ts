@@ -66,6 +66,8 @@ export const LIMITS = {
   previewChanges: 200,
   /** Versions read to restore a scope or to explain the past. */
   scopeVersions: 20_000,
+  /** Time for which the sign-in link of `npm start` works. */
+  consoleCodeMs: 3_600_000,
   /** Searches of the audit log that one audit-sink runs at once. */
   auditSearches: 8,
   /** Time after which a search of the audit log ends its page. */

@@ -265,6 +265,7 @@ function apiEnv(storePath: string, secrets: InstallationSecrets, httpPort: numbe
   return {
     STORE_PATH: storePath,
     BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile,
+    CONSOLE_CODE_FILE: secrets.consoleCodeFile,
     HTTP_HOST: '127.0.0.1',
     HTTP_PORT: String(httpPort),
   };

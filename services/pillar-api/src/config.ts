@@ -40,6 +40,9 @@ export const settings = {
   bootstrapTokenFile: optionalSetting('BOOTSTRAP_TOKEN_FILE', filePath, {
     help: 'File (0600) with the first admin token',
   }),
+  consoleCodeFile: optionalSetting('CONSOLE_CODE_FILE', filePath, {
+    help: 'For `npm start`: file (0600) with a code that signs in to the console once, from this host, as the first admin',
+  }),
   metricsAnonymous: setting('METRICS_ANONYMOUS', trueOrFalse, {
     default: 'false',
     help: 'Show /metrics without a token',

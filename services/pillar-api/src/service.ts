@@ -18,6 +18,7 @@ import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
 import { startSweeping } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
+import { serveConsole } from './console/serve.ts';
 import { createChanges } from './estate/changes/changes.ts';
 import { createEstate } from './estate/estate.ts';
 import { type Relay, startRelay } from './estate/outbox-relay.ts';
@@ -115,6 +116,7 @@ export async function createPillarApi(
     events,
     requestBudgetMs: config.requestBudgetMs,
   });
+  serveConsole(app, config);
   stack.defer(() => app.close());
   // Before the app: it waits for open answers to end.
   stack.use(changes);
