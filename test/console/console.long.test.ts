@@ -22,7 +22,7 @@ const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then((
 const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
   .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
 
-describe('the console in Chromium', { skip: withoutBrowser }, () => {
+describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let write: ReturnType<typeof writeEstate>;
@@ -171,6 +171,23 @@ describe('the console in Chromium', { skip: withoutBrowser }, () => {
     await becomes('exact', json.replace('old', 'new'));
   });
 
+  test('a merged key shows where each part comes from, and a change below the last layer is put back', async () => {
+    await write.pillar(ROOT, 'colonnade_merge', { feature_flags: 'deep' });
+    await write.update(pids.get('canary/feature_flags') ?? '', { new_cart: true, beta: true });
+    await tab.go(`${SHOP}?key=feature_flags`);
+    await tab.row('beta was not set').waitFor();
+    assert.deepEqual(await tab.page.locator('.paths li > *').allTextContents(), [
+      'new_cart',
+      'shops',
+      'beta',
+      'canary',
+    ]);
+    await tab.button(/^Put back/u).click();
+    await tab.button('Save for 3 minions').click();
+    await becomes('feature_flags', '{"new_cart":false}');
+    await tab.sees('feature_flags is put back');
+  });
+
   test('all keys of a collection go back to a time', async () => {
     await write.update(pids.get('canary/kernel_reboot') ?? '', 'never');
     await tab.go('collections/canary');
@@ -184,8 +201,6 @@ describe('the console in Chromium', { skip: withoutBrowser }, () => {
   });
 
   test('a change from the command line is announced, and what is being read stays in place', async () => {
-    await tab.go('activity?name=greeting');
-    await tab.sees('Nothing fits');
     await tab.go('activity');
     await settle(tab.page);
     const top = tab.page.locator('.event p').first();

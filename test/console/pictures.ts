@@ -33,6 +33,7 @@ await tab.signIn(world.stack.secrets.adminToken);
 for (const [name, show] of Object.entries(scenesOf(tab, pids))) {
   if (wanted.length > 0 && !wanted.includes(name)) continue;
   await show();
+  await page.mouse.move(0, 0);
   for (const look of ['light', 'dark', 'phone'] as const) {
     await page.emulateMedia({ colorScheme: look === 'dark' ? 'dark' : 'light' });
     await page.setViewportSize(look === 'phone' ? PHONE : DESKTOP);

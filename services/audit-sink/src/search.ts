@@ -16,7 +16,7 @@ const REVEALS: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal'
 
 /** Answers pillar-api's searches of the log file. */
 export function searchRoute({ logPath, logFormat }: Pick<AuditSinkConfig, 'logPath' | 'logFormat'>): Route {
-  return route(auditSearch, async ({ limit, after, kind, audit_id: auditID, ...query }, call) => {
+  return route(auditSearch, async ({ limit, after, kind, audit_id: auditID, name, ...query }, call) => {
     if (logPath === '-' || logFormat !== 'json') {
       const how = 'audit-sink needs a file as AUDIT_LOG_PATH, and AUDIT_LOG_FORMAT=json';
       throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
@@ -26,7 +26,7 @@ export function searchRoute({ logPath, logFormat }: Pick<AuditSinkConfig, 'logPa
       if (!FINISHED.has(event.stage) || !matches(event)) return undefined;
       const entry = summarise(event);
       const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
-      return isWanted ? entry : undefined;
+      return isWanted && (name ?? entry.name) === entry.name ? entry : undefined;
     };
     const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
     const budgetMs = Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2);
@@ -38,7 +38,8 @@ export function searchRoute({ logPath, logFormat }: Pick<AuditSinkConfig, 'logPa
 function summarise(event: ParsedEvent): AuditEntry {
   const { objectRef: object, responseStatus: response } = event;
   const code = Number(fieldOf(response, 'code'));
-  const created = /^\/pillars\/([^/]+)$/u.exec(textOf(event.annotations, 'colonnade/location'))?.[1];
+  // A request that creates something has its id only in the answer.
+  const created = textOf(event.annotations, 'colonnade/location').split('/').at(-1) ?? '';
   const entry = {
     audit_id: textOf(event, 'auditID'),
     at: textOf(event, 'stageTimestamp'),
@@ -48,8 +49,8 @@ function summarise(event: ParsedEvent): AuditEntry {
     uri: textOf(event, 'requestURI'),
     resource: [textOf(object, 'resource'), textOf(object, 'subresource')].filter(Boolean).join('/'),
     namespace: textOf(object, 'namespace'),
-    name: textOf(object, 'name'),
-    uid: created ?? textOf(object, 'uid'),
+    name: textOf(object, 'name') || created,
+    uid: textOf(object, 'uid') || created,
     status: Number.isSafeInteger(code) && code > 0 ? code : 0,
     reason: textOf(response, 'reason'),
   };
@@ -62,7 +63,7 @@ function kindOf({ status, verb, resource, uri }: Omit<AuditEntry, 'kind'>): Audi
   // What a service asks of another over the bus is part of a request that has its own record.
   if (!uri.startsWith('/')) return 'read';
   if (REVEALS.has(resource)) return 'reveal';
-  return WRITES.has(verb) ? 'change' : 'read';
+  return WRITES.has(verb) && !/^\/import\?(?:.*&)?dry_run=true(?:&|$)/u.test(uri) ? 'change' : 'read';
 }
 
 function fieldOf(object: unknown, key: string): unknown {

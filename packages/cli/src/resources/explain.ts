@@ -103,7 +103,10 @@ function keyLines(key: ValueObject, last: boolean): string[] {
   const origins = [winner, ...asList(overrode)].map(asObject);
   const below = merge === undefined ? 'over' : 'with';
   const lines = [
-    ...origins.map((origin, i) => `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}${layerText(origin)}`),
+    ...origins.map(
+      (origin, i) =>
+        `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}${layerText(origin)}`,
+    ),
     ...asList(paths).map((one) => pathLine(asObject(one), origins)),
   ];
   return [

@@ -68,11 +68,13 @@ async function findPillars(
     (cursor) => call('POST /pillars/search', { body: { ...by, cursor, limit: 30n }, signal }),
     1,
   );
-  return pillars.map((pillar) => ({
-    icon: pillar.is_secret ? 'lock' : 'key',
-    kind: `key of ${describeScope(pillar.pillarenv).short}`,
-    name: pillar.name,
-    note: showBriefly(pillar),
-    link: linkTo(['pillars', pillar.pid]),
-  }));
+  return pillars
+    .sort((a, b) => a.name.localeCompare(b.name))
+    .map((pillar) => ({
+      icon: pillar.is_secret ? 'lock' : 'key',
+      kind: `key of ${describeScope(pillar.pillarenv).short}`,
+      name: pillar.name,
+      note: showBriefly(pillar),
+      link: linkTo(['pillars', pillar.pid]),
+    }));
 }

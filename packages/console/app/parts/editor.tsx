@@ -51,7 +51,9 @@ function Form({ opened, draft, onClose, onSaved, onPreview }: EditorProps & { op
       onClose();
     } catch (thrown) {
       if (!hasStatus(thrown, 412)) throw thrown;
-      setPillar(await call('GET /pillars/:pid', { params: { pid } }));
+      const newer = await call('GET /pillars/:pid', { params: { pid } });
+      if (newer.is_secret !== isSecret) throw new Error(`${name} was sealed or unsealed meanwhile`);
+      setPillar(newer);
     }
   };
   const preview = onPreview && !isSecret && (

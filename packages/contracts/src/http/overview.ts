@@ -76,7 +76,7 @@ export const OVERVIEW_OPERATIONS = [
     }),
   }),
   operation('GET /pillars/:pid/impact', {
-    summary: 'Counts the minions that a pillar reaches, and those that have the same key in a later scope',
+    summary: 'Counts the minions that a pillar reaches, and those for which a later scope replaces it',
     permission: 'estate:read',
     scope: 'estate',
     answer: z.strictObject({

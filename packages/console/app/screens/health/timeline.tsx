@@ -94,11 +94,12 @@ function Lane({
   const summary = nearest
     ? `${next ? 'Next' : 'Last'} ${noun} ${formatWhen(nearest.at)}`
     : marks
-      ? `No ${noun}s`
+      ? 'Nothing to show'
       : 'Not known';
   const inSight = sorted.filter(
     ({ at }) => Date.parse(at) > Date.now() - DAY_MS && Date.parse(at) < Date.now() + AHEAD_MS,
   );
+  const named = inSight.findLast(({ hasFailed }) => hasFailed) ?? nearest;
   return (
     <div class="lane">
       <b>
@@ -113,7 +114,7 @@ function Lane({
             title={`${mark.text}, ${formatExact(mark.at)}`}
           >
             {mark.hasFailed && <Icon name="failed" />}
-            {mark === nearest && <span>{mark.text}</span>}
+            {mark === named && <span>{mark.text}</span>}
           </i>
         ))}
       </div>

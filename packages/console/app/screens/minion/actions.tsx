@@ -58,12 +58,12 @@ export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Vers
 }
 
 /** What takes back the last change of a key: the version before, or removing a new pillar that hides another. */
-function reverseLastChange({ change, layers }: KeyRow, versions: Version[]): Reversal | undefined {
+function reverseLastChange({ change, layers, isMerged }: KeyRow, versions: Version[]): Reversal | undefined {
   const index = versions.findIndex(({ clock }) => clock === layers[0]?.version);
   const [seen, wanted] = change ? [change, change.previous] : [versions[index], versions[index + 1]];
   const pid = (change ?? layers[0])?.pid;
   if (!pid || seen === undefined || seen.op === 'move') return undefined;
-  const inherited = layers.find((layer) => layer.pid !== pid);
+  const inherited = isMerged ? undefined : layers.find((layer) => layer.pid !== pid);
   if (seen.op === 'create' || wanted?.op === 'delete')
     return change && inherited && { pid, seen, wanted: undefined, inherited };
   return wanted && canRestore(seen, wanted) ? { pid, seen, wanted, inherited } : undefined;

@@ -15,6 +15,9 @@ export type KeyRow = {
   shown: Holder | undefined;
   /** The winner first. */
   layers: Layer[];
+  /** The layers are merged, and `paths` says which gives each nested key. */
+  isMerged?: boolean;
+  paths?: Key['paths'];
   /** Why the key stands on top, and what to say beside its value. */
   tone?: 'fresh' | 'past' | 'draft';
   note?: string;
@@ -31,7 +34,8 @@ export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
     // A rename or a move also takes the key away from where it was.
     for (const place of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
       const row = rows.get(place.name) ?? missingRow(place.name);
-      if (changed.has(row.name) || rankOf(place) < Math.max(0, rankOf(row.layers[0]))) continue;
+      const lowest = row.isMerged ? 0 : Math.max(0, rankOf(row.layers[0]));
+      if (changed.has(row.name) || rankOf(place) < lowest) continue;
       changed.set(row.name, { ...row, change, tone: 'fresh', note: describeChange(row, change) });
     }
   }
@@ -51,22 +55,25 @@ export function rowsBesideNow(other: Pillars, now: Pillars, tone: 'past' | 'draf
   return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
 }
 
-function describeChange({ shown, layers }: KeyRow, change: Change): string {
+function describeChange({ shown, layers, isMerged }: KeyRow, change: Change): string {
   const { op, previous } = change;
   if (op === 'move') return previous?.name === change.name ? 'moved' : 'renamed';
   if (previous === undefined && op !== 'create') return 'changed';
+  if (isMerged) return op === 'update' && previous ? contrast(change, 'was', previous) : 'one layer changed';
   const before = previous === undefined || previous.op === 'delete' ? layers[1] : previous;
   return before === undefined ? 'new' : contrast(shown ?? {}, 'was', before);
 }
 
 function rowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
   return new Map(
-    keys.map(({ name, value, is_secret, purged, winner, overrode }) => [
+    keys.map(({ name, value, is_secret, purged, winner, overrode, merge, paths }) => [
       name,
       {
         name,
         shown: { value: hasValues ? value : undefined, is_secret, purged },
         layers: [winner, ...overrode],
+        isMerged: merge !== undefined,
+        paths,
       },
     ]),
   );
@@ -76,17 +83,21 @@ function missingRow(name: string): KeyRow {
   return { name, shown: undefined, layers: [] };
 }
 
-function versionOf({ layers: [winner] }: KeyRow): string {
-  return `${winner?.pid} ${winner?.version}`;
+function versionOf({ layers, isMerged }: KeyRow): string {
+  return layers
+    .slice(0, isMerged ? undefined : 1)
+    .map(({ pid, version }) => `${pid} ${version}`)
+    .join();
 }
 
 /** What a scope does for a key. `gone`: the key was deleted there lately. */
 export function roleOf(
-  { layers, change }: KeyRow,
+  { layers, change, isMerged }: KeyRow,
   scope: string,
-): 'won' | 'over' | 'draft' | 'gone' | 'unset' {
+): 'won' | 'merged' | 'over' | 'draft' | 'gone' | 'unset' {
   const index = layers.findIndex(({ pillarenv }) => pillarenv === scope);
   if (index === -1) return change?.op === 'delete' && change.pillarenv === scope ? 'gone' : 'unset';
   if (layers[index]?.change !== undefined) return 'draft';
+  if (isMerged) return 'merged';
   return index === 0 ? 'won' : 'over';
 }

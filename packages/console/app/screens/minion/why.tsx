@@ -14,7 +14,14 @@ import { type KeyRow, roleOf } from './rows.ts';
 
 const VERSIONS_SHOWN = 6;
 const LINES_SHOWN = 14;
-const ROLE_WORDS = { won: 'in force', over: 'overridden', draft: 'not saved', gone: 'deleted', unset: '' };
+const ROLE_WORDS = {
+  won: 'in force',
+  merged: 'merged',
+  over: 'overridden',
+  draft: 'not saved',
+  gone: 'deleted',
+  unset: '',
+};
 const VERBS: Partial<Record<Version['op'], string>> = {
   delete: 'Deleted from',
   move: 'Moved or renamed in',
@@ -61,6 +68,7 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
           <Stratum key={scope} row={row} scope={scope} />
         ))}
       </ol>
+      {row.paths && <Paths paths={row.paths} />}
       {pid && (
         <h3>
           History in {describeScope(cause.pillarenv).short}{' '}
@@ -77,6 +85,8 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
   const { shown, tone = '' } = row;
   const [winner] = row.layers;
   if (shown === undefined) return <p class="big faint">not set</p>;
+  if (row.isMerged && (shown.is_secret || shown.value === undefined))
+    return <p class="faint">Open a layer to see its part of the value.</p>;
   // Only the present value of a secret can be revealed.
   if (shown.is_secret && winner?.pid && tone !== 'past')
     return <Secret key={winner.version} pid={winner.pid} />;
@@ -132,5 +142,21 @@ function History({ versions, shown }: { versions: Version[]; shown: number | und
         </li>
       ))}
     </ol>
+  );
+}
+
+function Paths({ paths }: { paths: NonNullable<KeyRow['paths']> }) {
+  return (
+    <>
+      <h3>Nested keys</h3>
+      <ul class="paths">
+        {paths.map(({ path, from }) => (
+          <li key={JSON.stringify(path)}>
+            <span class="mono">{path.join(':') || '(the whole value)'}</span>
+            <b>{from.map((scope) => describeScope(scope).short).join(' + ')}</b>
+          </li>
+        ))}
+      </ul>
+    </>
   );
 }
