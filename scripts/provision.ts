@@ -5,6 +5,7 @@ import { connectBus, type StreamChange, type StreamSettings } from '../packages/
 import { ColonnadeError, mergerAclRules } from '../packages/contracts/src/index.ts';
 import {
   filePath,
+  oneOf,
   optionalSetting,
   plainText,
   readConfig,
@@ -20,7 +21,8 @@ const usage = `node scripts/provision.ts COMMAND
   streams              makes or updates the NATS streams and their consumers, as the user "provisioner"
                        environment: NATS_URL, NATS_NKEY_SEED_FILE (or NATS_NKEY_SEED), NATS_CA_FILE,
                        EVENTS_MAX_MIB (new: 1024), AUDIT_MAX_MIB (new: 4096), NATS_REPLICAS (new: 1; 3 in a cluster),
-                       AUDIT_WEBHOOK (true where audit-sink has a webhook; new: false)
+                       AUDIT_WEBHOOK (true where audit-sink has a webhook; new: false),
+                       KMS_STATE (stream: adds the streams for the state of crypto-kms)
                        A setting that is not given stays as it is. Only these options remove something:
     --replicas N         fewer copies of each stream
     --events-max-mib N   less space for EVENTS
@@ -80,6 +82,7 @@ async function makeStreams(): Promise<void> {
     eventsMib: optionalSetting('EVENTS_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of EVENTS' }),
     auditMib: optionalSetting('AUDIT_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of AUDIT' }),
     webhook: optionalSetting('AUDIT_WEBHOOK', trueOrFalse, { help: 'keep records for a webhook' }),
+    kmsState: optionalSetting('KMS_STATE', oneOf(['folder', 'stream']), { help: 'as for crypto-kms' }),
     replicas: optionalSetting('NATS_REPLICAS', wholeNumber({ min: 1, max: 5 }), {
       help: 'copies of each stream',
     }),
@@ -99,6 +102,7 @@ async function makeStreams(): Promise<void> {
     maxEventsBytes: config.eventsMib && config.eventsMib * MIB,
     maxAuditBytes: config.auditMib && config.auditMib * MIB,
     auditWebhook: config.webhook,
+    kmsState: config.kmsState === 'stream',
     replicas: config.replicas,
   });
   for (const { text } of plan.changes) process.stdout.write(`${text}\n`);

@@ -13,8 +13,10 @@ import {
   EVENTS_DEAD_STREAM,
   EVENTS_STREAM,
   inboxPrefix,
+  KMS_SNAPSHOT_SUBJECT,
+  KMS_STATE_STREAM,
+  POSSIBLE_STREAMS,
   SERVICE_EVENTS_STREAM,
-  STREAMS,
   subjectOf,
   TASK_STATES_STREAM,
   taskStateSubject,
@@ -71,7 +73,11 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'estate.register-minion',
     ],
   },
-  'crypto-kms': { asks: [], events: ['key.rotated'], streams: ['read which tasks live'] },
+  'crypto-kms': {
+    asks: [],
+    events: ['key.rotated'],
+    streams: ['read which tasks live', 'read the keys', 'write the keys'],
+  },
   'audit-sink': {
     asks: [],
     events: ['audit.alert'],
@@ -93,12 +99,12 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'read anchors',
       'read dead letters',
       'read refused events',
-      ...STREAMS.map((stream) => `see ${stream}`),
+      ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
     ],
   },
   provisioner: {
     asks: [],
-    streams: STREAMS.flatMap((stream) => [`see ${stream}`, `make ${stream}`, `change ${stream}`]),
+    streams: POSSIBLE_STREAMS.flatMap((stream) => [`see ${stream}`, `make ${stream}`, `change ${stream}`]),
   },
 };
 
@@ -106,6 +112,8 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
 const ACTS: Readonly<Record<string, string>> = {
   'say that a task lives': taskStateSubject('t1'),
   'read which tasks live': `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}`,
+  'read the keys': `$JS.API.DIRECT.GET.${KMS_STATE_STREAM}`,
+  'write the keys': KMS_SNAPSHOT_SUBJECT,
   'read anchors': `$JS.API.DIRECT.GET.${AUDIT_ANCHOR_STREAM}`,
   'read dead letters': `$JS.API.DIRECT.GET.${AUDIT_DEAD_STREAM}`,
   'read refused events': `$JS.API.DIRECT.GET.${EVENTS_DEAD_STREAM}`,
@@ -123,7 +131,7 @@ const ACTS: Readonly<Record<string, string>> = {
   'read events directly': `$JS.API.DIRECT.GET.${EVENTS_STREAM}`,
   'a stream of its own': '$JS.API.STREAM.CREATE.OTHER',
   ...Object.fromEntries(
-    STREAMS.flatMap((stream) => [
+    POSSIBLE_STREAMS.flatMap((stream) => [
       [`empty ${stream}`, `$JS.API.STREAM.PURGE.${stream}`],
       [`delete ${stream}`, `$JS.API.STREAM.DELETE.${stream}`],
       [`take a message out of ${stream}`, `$JS.API.STREAM.MSG.DELETE.${stream}`],

@@ -9,7 +9,7 @@ import {
   decode,
   type Endpoint,
   type EVENTS_DEAD_STREAM,
-  STREAMS,
+  POSSIBLE_STREAMS,
   zAuditAnchor,
   zDeadLetter,
 } from '@colonnade/contracts';
@@ -151,7 +151,7 @@ async function collect<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
 
 async function listStreams(connection: NatsConnection): Promise<StreamFill[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const found = STREAMS.map(async (name): Promise<StreamFill[]> => {
+  const found = POSSIBLE_STREAMS.map(async (name): Promise<StreamFill[]> => {
     const info = await manager.streams.info(name).catch(whenMissing(name));
     if (info === undefined) return [];
     const { messages, bytes, first_seq: firstSeq, last_seq: lastSeq } = info.state;

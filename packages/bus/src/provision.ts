@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { AUDIT_STREAM, CONSUMERS, type ConsumerDefinition, STREAMS } from '@colonnade/contracts';
+import { AUDIT_STREAM, CONSUMERS, type ConsumerDefinition, POSSIBLE_STREAMS } from '@colonnade/contracts';
 import {
   type ConsumerInfo,
   type JetStreamManager,
@@ -66,7 +66,7 @@ export async function planStreams(
 
 async function readStreams(manager: JetStreamManager): Promise<PresentStreams> {
   const present = new Map<string, StreamConfig>();
-  for (const name of STREAMS) {
+  for (const name of POSSIBLE_STREAMS) {
     const info = await manager.streams.info(name).catch(undefinedIfNotFound);
     if (info !== undefined) present.set(name, info.config);
   }

@@ -120,6 +120,8 @@ export const LIMITS = {
   hookParameterBytes: 96 * 1024,
   /** One NATS message (`max_payload`). */
   natsPayloadBytes: 4 * 1024 * 1024,
+  /** The state of crypto-kms in a stream, compressed. */
+  kmsStateBytes: 2 * 1024 * 1024,
   /** What a dead letter of the audit keeps of its message. */
   auditDeadPayloadBytes: 2 * 1024 * 1024,
   /** The data of one event of a service, as canonical JSON. */

@@ -117,7 +117,7 @@ function enrolRoute({ tokens, enrolments, revocations, trail }: IdentityDeps): R
       trail.begin({ verb: 'enrol', endpoint: kmsEnrol, call, user, caller: 'pillar-api' });
     const { workload, sid } = await verifyOnRecord(begin, async () => {
       const used = await enrolments.use(token);
-      if (revocations.isRevoked(used.sid))
+      if (await revocations.isRevoked(used.sid))
         throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
       return used;
     });

@@ -9,6 +9,7 @@ import { rootKeysOf } from '../keyring/configured-keys.ts';
 import { type Keyring, openKeyring } from '../keyring/keyring.ts';
 import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
+import type { State } from '../state/state.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { createSigningKeys } from './signing-keys.ts';
@@ -21,15 +22,14 @@ type WorkloadState = { keyring: Keyring | undefined; enrolments: Enrolments };
  * Opens the keyring's key for identities, which is no other's: a KEK that old installs share can sign for nobody.
  * @throws ColonnadeError `misconfigured`
  */
-export async function openWorkloadState(config: KmsConfig): Promise<WorkloadState> {
+export async function openWorkloadState(config: KmsConfig, state: State): Promise<WorkloadState> {
   const { root, oldRoot } = rootKeysOf(config);
-  const { stateDir } = config;
   const prepublishMs = config.keyPrepublishS * 1000;
   const keyring =
     root === undefined
       ? undefined
-      : await openKeyring({ stateDir, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
-  return { keyring, enrolments: await openEnrolments(stateDir, Date.now) };
+      : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
+  return { keyring, enrolments: await openEnrolments(state, Date.now) };
 }
 
 export type Workloads = AsyncDisposable & {

@@ -50,9 +50,19 @@ export function listStateDir(dir: string): string[] {
 export async function readStateFile<S extends z.ZodType>(
   file: string,
   schema: S,
+  maxBytes = MAX_FILE_BYTES,
 ): Promise<z.output<S> | undefined> {
-  const bytes = await readPrivate(file);
+  const bytes = await readPrivate(file, maxBytes);
   if (bytes === undefined) return undefined;
+  try {
+    return decodeEntry(file, schema, bytes);
+  } finally {
+    bytes.fill(0);
+  }
+}
+
+/** Decodes the content of an entry. @throws ColonnadeError `misconfigured` that names `file` */
+export function decodeEntry<S extends z.ZodType>(file: string, schema: S, bytes: Uint8Array): z.output<S> {
   try {
     return decode(schema, bytes);
   } catch (thrown) {
@@ -62,28 +72,7 @@ export async function readStateFile<S extends z.ZodType>(
       'misconfigured',
       `${file} is not a file of this service: ${why}. Restore it from a backup, or move it away`,
     );
-  } finally {
-    bytes.fill(0);
   }
-}
-
-/**
- * As readStateFile, and makes the file where there is none. Processes that start at once end with the same one.
- * @throws ColonnadeError `misconfigured` for a file that is broken or open to others; it is left as it is
- */
-export async function readOrMakeStateFile<S extends z.ZodType>(
-  file: string,
-  schema: S,
-  make: () => Promise<z.output<S>> | z.output<S>,
-): Promise<z.output<S>> {
-  const known = await readStateFile(file, schema);
-  if (known !== undefined) return known;
-  await createStateFile(file, schema, await make());
-  // Whoever was first: this is the one now.
-  const made = await readStateFile(file, schema);
-  if (made === undefined)
-    throw new ColonnadeError('misconfigured', `${file} vanished while the service started`);
-  return made;
 }
 
 /**
@@ -139,18 +128,6 @@ export async function removeStateFile(file: string): Promise<boolean> {
   return true;
 }
 
-/** Removes the files of a folder that are good for nothing any more. */
-export async function pruneStateDir<S extends z.ZodType>(
-  dir: string,
-  schema: S,
-  isOver: (content: z.output<S>) => boolean,
-): Promise<void> {
-  for (const name of listStateDir(dir)) {
-    const content = await readStateFile(path.join(dir, name), schema);
-    if (content !== undefined && isOver(content)) await removeStateFile(path.join(dir, name));
-  }
-}
-
 /** What the file system says, as an error of ours. */
 export function stateFault(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
@@ -159,13 +136,13 @@ export function stateFault(thrown: unknown): ColonnadeError {
   });
 }
 
-async function readPrivate(file: string): Promise<Buffer | undefined> {
+async function readPrivate(file: string, maxBytes: number): Promise<Buffer | undefined> {
   try {
     await using handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW);
     const stat = await handle.stat();
     if ((stat.mode & 0o077) !== 0)
       throw new ColonnadeError('misconfigured', `${file} is open to others: chmod 600`);
-    if (stat.size > MAX_FILE_BYTES)
+    if (stat.size > maxBytes)
       throw new ColonnadeError('misconfigured', `${file} is too large to be a file of this service`);
     return await handle.readFile();
   } catch (thrown) {
@@ -189,7 +166,8 @@ async function writeTemp(dir: string, bytes: Uint8Array): Promise<string> {
   }
 }
 
-async function syncDir(dir: string): Promise<void> {
+/** Makes the names in a folder survive a power cut. */
+export async function syncDir(dir: string): Promise<void> {
   await using handle = await open(dir, constants.O_RDONLY | constants.O_DIRECTORY);
   await handle.sync();
 }

@@ -17,13 +17,7 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { z } from 'zod';
-import {
-  createStateFile,
-  openStateDir,
-  readStateFile,
-  removeStateFile,
-  replaceStateFile,
-} from './state-dir.ts';
+import { createStateFile, openStateDir, readStateFile, removeStateFile, replaceStateFile } from './files.ts';
 
 const run = promisify(execFile);
 const zNote = z.strictObject({ note: z.string() });
@@ -110,13 +104,13 @@ test('old temporary files go at the next start, young ones may be another replic
 
 test('processes that start at once on an empty folder end with one key', async () => {
   const stateDir = path.join(root, 'first-start');
-  const [identity, mac, state] = ['master-tokens', 'mac-key', 'state-dir'].map((name) =>
+  const [identity, mac, state] = ['../master-tokens', '../mac-key', 'folder'].map((name) =>
     JSON.stringify(path.join(import.meta.dirname, `${name}.ts`)),
   );
   const code = `
-    const [{ loadIdentityKeys }, { loadMac }, { openStateDir }] = await Promise.all([import(${identity}), import(${mac}), import(${state})]);
-    const dir = ${JSON.stringify(stateDir)};
-    openStateDir(dir);
+    const [{ loadIdentityKeys }, { loadMac }, { folderState }] = await Promise.all([import(${identity}), import(${mac}), import(${state})]);
+    const dir = folderState(${JSON.stringify(stateDir)});
+    dir.open('.');
     console.log((await loadIdentityKeys(dir)).active.kid, (await loadMac(dir))('00'));`;
   const starts = Array.from({ length: 5 }, () => run(process.execPath, ['--input-type=module', '-e', code]));
   const lines = new Set((await Promise.all(starts)).map(({ stdout }) => stdout));
