@@ -95,7 +95,12 @@ function openBridge(config: MergerConfig, parts: BridgeParts): Bridge {
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
   const mergeDeps = createMergeDeps(config, parts);
   const { redisUrl: url, redisUser: user, redisCaFile: caFile } = config;
-  const sentinels = config.redisSentinels && { hosts: config.redisSentinels, name: config.redisSentinelName };
+  const sentinels = config.redisSentinels && {
+    hosts: config.redisSentinels,
+    name: config.redisSentinelName,
+    user: config.redisSentinelUser,
+    password: config.redisSentinelPassword?.reveal(),
+  };
   return createBridge({
     redis: { url, user, password: config.redisPassword?.reveal(), caFile, sentinels },
     concurrency: config.concurrency,
