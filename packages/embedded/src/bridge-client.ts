@@ -20,6 +20,8 @@ export type BridgeClientOptions = {
   master: string;
   token: string;
   tls?: RedisOptions['tls'];
+  /** Sentinels that name the Redis; they replace `host` and `port`. */
+  through?: Pick<RedisOptions, 'sentinels' | 'name' | 'sentinelPassword'>;
   /** All replies over one connection, for a client that lives long and asks much at once; Salt's workers have one each. */
   sharedReader?: boolean;
   /** Instead of the strict parser, which keeps every number exactly. */
@@ -59,6 +61,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       enableReadyCheck: false,
       lazyConnect: true,
       enableAutoPipelining,
+      ...options.through,
       ...(tls === undefined ? {} : { tls }),
     });
   const commands = quiet(open(sharedReader));

@@ -8,6 +8,7 @@ export {
 export { createConsoleLink } from './console-link.ts';
 export { keepRunning } from './keep-running.ts';
 export { admitMaster, loadSample, type MasterCredentials, registerMaster } from './sample/load.ts';
+export { type InstallationSecrets, loadSecrets } from './secrets.ts';
 export {
   type ServiceOptions,
   type ServiceProcess,
