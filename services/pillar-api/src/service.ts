@@ -48,7 +48,10 @@ function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore
   const place = placeOf(config);
   const fault = place.kind === 'sqlite' ? findSqliteFault() : undefined;
   if (fault !== undefined) logger.warn({}, fault);
-  return openEstateStore(place, { newIncarnation: config.storeRestored });
+  return openEstateStore(place, {
+    newIncarnation: config.storeRestored,
+    onMigrate: (schema) => logger.info({ schema }, 'migrating the store'),
+  });
 }
 
 /** Starts pillar-api: store, bus, relay, HTTP. Disposing stops taking requests, finishes those under way, drains. */

@@ -10,7 +10,7 @@ import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
  * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate.
  */
 export function migrate(db: Db, options: { newIncarnation: boolean }, additions = ADDITIONS): void {
-  const isCurrent = readSchemaVersion(db) === SCHEMA_VERSION && missingIn(db, additions).length === 0;
+  const isCurrent = readSchemaVersion(db) >= SCHEMA_VERSION && missingIn(db, additions).length === 0;
   if (isCurrent && !options.newIncarnation) return;
   db.exec('BEGIN IMMEDIATE');
   try {
@@ -26,7 +26,7 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
         randomUUID(),
       );
     } else {
-      db.run('UPDATE meta SET schema_version = ?', SCHEMA_VERSION);
+      db.run('UPDATE meta SET schema_version = ?', Math.max(from, SCHEMA_VERSION));
       if (options.newIncarnation) renewIncarnation(db);
     }
     db.exec('COMMIT');
@@ -67,12 +67,15 @@ export function readSchemaVersion(db: Db): number {
   return row.schema_version;
 }
 
-/** @throws ColonnadeError `misconfigured` when a newer program has already migrated the file. */
+/**
+ * The next schema may only add to this one, so that this program can run beside the next release.
+ * @throws ColonnadeError `misconfigured` for a schema after the next
+ */
 export function checkNotNewer(version: number): void {
-  if (version <= SCHEMA_VERSION) return;
+  if (version <= SCHEMA_VERSION + 1) return;
   throw new ColonnadeError(
     'misconfigured',
-    `the estate file has schema ${version}, this program knows up to ${SCHEMA_VERSION}: run the newer program`,
+    `the estate file has schema ${version}, this program knows up to ${SCHEMA_VERSION + 1}: run the newer program`,
   );
 }
 
