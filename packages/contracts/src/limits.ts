@@ -39,7 +39,7 @@ export const LIMITS = {
   /** Entries in each list of a scope. */
   scopeEntries: 64,
   /** Characters of a token of an OpenID Connect issuer. */
-  oidcTokenChars: 8192,
+  oidcTokenChars: 12_288,
   /** Characters of the name of a group. */
   oidcGroupChars: 512,
   /** Entries of `OIDC_ROLES_FILE`. */

@@ -67,7 +67,7 @@ export const settings = {
     help: 'JSON file that says what each group may do',
   }),
   oidcMaxTokenAgeS: setting('OIDC_MAX_TOKEN_AGE_S', seconds({ min: 60 }), {
-    default: '3600',
+    default: '5700',
     help: 'Greatest age of such a token, whatever its `exp` says, seconds',
   }),
   requestsPerMinute: setting('REQUESTS_PER_MINUTE', wholeNumber({ min: 1 }), {
