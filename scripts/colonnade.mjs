@@ -2,7 +2,7 @@
 // The operator's command from a checkout (`npx . pillar list`): plain JavaScript for Node.js 18 and later.
 // It finds or installs a Node.js 24, bundles the command when its sources are newer than the bundle, and runs it.
 import { existsSync } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
@@ -18,7 +18,7 @@ import { StepError } from './bootstrap/steps.mjs';
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const bundle = path.join(root, '.colonnade', 'cli', 'colonnade.cjs');
 
-/** @returns {Promise<string>} a Node.js that runs the bundle, which is there and current */
+/** @returns {Promise<{node: string, program: string}>} the command, which is there and current, and a Node.js that runs it */
 async function prepare() {
   if (process.platform === 'win32') {
     throw new StepError('Colonnade does not run on Windows itself', { fix: 'Use WSL 2, Linux or macOS.' });
@@ -26,13 +26,21 @@ async function prepare() {
   const cache = resolveCache(root, process.env);
   const env = installEnv(cache, process.env);
   const node = await ensureNode(cache, env);
+  if (await isProductionInstall())
+    return { node, program: path.join(root, 'packages', 'cli', 'src', 'main.ts') };
   await ensureDependencies(root, cache, node, env);
-  if (await isCurrent()) return node;
+  if (await isCurrent()) return { node, program: bundle };
   await withLock(`${bundle}.lock`, async () => {
     if (await isCurrent()) return;
     await runInstaller([node, path.join(root, 'scripts', 'bundle-cli.ts'), bundle], { cwd: root, env });
   });
-  return node;
+  return { node, program: bundle };
+}
+
+/** @returns {Promise<boolean>} whether the packages were installed with `--prod`: such a host may have no registry, and has no bundler */
+async function isProductionInstall() {
+  const record = await readFile(path.join(root, 'node_modules', '.modules.yaml'), 'utf8').catch(() => '');
+  return /devDependencies"?: false/u.test(record);
 }
 
 /** @returns {Promise<boolean>} whether nothing the bundle is made of has changed since */
@@ -52,13 +60,13 @@ async function isCurrent() {
 }
 
 prepare().then(
-  async (node) => {
-    if (node === process.execPath) {
+  async ({ node, program }) => {
+    if (node === process.execPath && program === bundle) {
       // Already on the right one: a second process would only cost time.
       process.argv[1] = bundle;
       createRequire(import.meta.url)(bundle);
     } else {
-      process.exitCode = await runProgram(node, bundle, process.argv.slice(2), process.env);
+      process.exitCode = await runProgram(node, program, process.argv.slice(2), process.env);
     }
   },
   (error) => {
