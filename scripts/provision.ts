@@ -29,6 +29,7 @@ const usage = `node scripts/provision.ts COMMAND
     --audit-max-mib N    less space for AUDIT
     --drop-webhook       no reader for the webhook; a gap record names the records that wait for it
     --dry-run            prints the changes and makes none
+  mongo-roles DATABASE prints the least rights of pillar-api and pillar-merger, as createRole commands
   admin-token          prints a new API token for BOOTSTRAP_TOKEN_FILE, which pillar-api and crypto-kms both read
   redis-admin-acl      prints the line of an administrator of Redis, who may load users.acl again
                        environment: REDIS_PASSWORD_FILE
@@ -160,8 +161,17 @@ function printMergerAcl(): void {
   process.stdout.write(`user pillar-merger ${mergerAclRules(password).join(' ')}\n`);
 }
 
+async function printMongoRoles(): Promise<void> {
+  const database = positionals[1];
+  if (database === undefined)
+    throw new ColonnadeError('bad_request', 'name the database: mongo-roles colonnade');
+  const { apiRole, mergerRole } = await import('../packages/estate-store/src/index.ts');
+  process.stdout.write(`${JSON.stringify([apiRole(database), mergerRole(database)], undefined, 2)}\n`);
+}
+
 const commands: Readonly<Record<string, () => Promise<void> | void>> = {
   streams: makeStreams,
+  'mongo-roles': printMongoRoles,
   'admin-token': printAdminToken,
   'redis-admin-acl': printAdminAcl,
   'redis-merger-acl': printMergerAcl,

@@ -13,7 +13,7 @@ import {
   zAuditAnchor,
   zDeadLetter,
 } from '@colonnade/contracts';
-import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
+import { jetstreamManager, type PeerInfo, type StoredMsg } from '@nats-io/jetstream';
 import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
 import type { z } from 'zod';
@@ -43,6 +43,9 @@ export type StreamFill = {
   maxBytes: number;
   firstSeq: number;
   lastSeq: number;
+  /** How many servers should have it, and the names of those that are unreachable. */
+  copies: number;
+  behind: string[];
 };
 
 export type ConsumerLag = {
@@ -85,6 +88,8 @@ export type Inspector = AsyncDisposable & {
 /** Services answer within this; who is slower is not seen. */
 const WAIT_MS = 1000;
 const CONNECT_MS = 5000;
+/** The servers of a stream hear from each other every second. */
+const SILENT_MS = 3000;
 const READ_AT_ONCE = 64;
 const NS_PER_MS = 1e6;
 /** Between two pulls a reader waits for nothing: whoever seems to read nothing is looked at again, within the time services have. */
@@ -155,7 +160,21 @@ async function listStreams(connection: NatsConnection): Promise<StreamFill[]> {
     const info = await manager.streams.info(name).catch(whenMissing(name));
     if (info === undefined) return [];
     const { messages, bytes, first_seq: firstSeq, last_seq: lastSeq } = info.state;
-    return [{ name, messages, bytes, maxBytes: info.config.max_bytes, firstSeq, lastSeq }];
+    const isBehind = ({ offline, current, active }: PeerInfo) =>
+      offline || (!current && (active === 0 || active / NS_PER_MS > SILENT_MS));
+    const behind = (info.cluster?.replicas ?? []).filter(isBehind).map((peer) => peer.name);
+    return [
+      {
+        name,
+        copies: info.config.num_replicas,
+        behind,
+        messages,
+        bytes,
+        maxBytes: info.config.max_bytes,
+        firstSeq,
+        lastSeq,
+      },
+    ];
   });
   return (await Promise.all(found)).flat();
 }

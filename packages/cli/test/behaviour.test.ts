@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -83,6 +85,19 @@ describe('what every command promises', () => {
       assert.equal(ended.stdout, '');
       assert.match(ended.stderr, /^colonnade: .+\n[\s\S]* {2}to do: .+/u);
     }
+  });
+
+  test('status says when pillar-api cannot reach its store', async () => {
+    const checks = [{ name: 'store', ok: false, reason: 'no primary' }];
+    await using api = createServer((_, answer) =>
+      answer.writeHead(503, { 'content-type': 'application/json' }).end(JSON.stringify({ checks })),
+    );
+    await new Promise<void>((resolve) => api.listen(0, '127.0.0.1', resolve));
+    const env = { COLONNADE_URL: `http://127.0.0.1:${(api.address() as AddressInfo).port}` };
+    const { code, stdout, stderr } = await cli.pipe(['status'], { env });
+    assert.equal(code, 8);
+    assert.match(stdout, /^AUDIT .* 1\/1$/mu);
+    assert.match(stderr, /MongoDB has no majority: no primary/u);
   });
 
   test('what is missing is named as it was given, and help says what is required', async () => {
