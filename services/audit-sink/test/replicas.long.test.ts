@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { type AuditEvent, auditWebhookConsumer } from '@colonnade/contracts';
+import { type AuditEvent, auditFileConsumer, auditWebhookConsumer } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
 import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -55,8 +55,7 @@ const store = async (prefix: string, count: number) => {
 };
 
 type Info = { num_pending: number; num_ack_pending: number; delivered: { consumer_seq: number } };
-async function consumer(): Promise<Info> {
-  const { stream, durable } = auditWebhookConsumer;
+async function consumer({ stream, durable } = auditWebhookConsumer): Promise<Info> {
   const witness = await sink.bus.witness();
   const info = await witness.request(`$JS.API.CONSUMER.INFO.${stream}.${durable}`);
   await witness.close();
@@ -75,8 +74,8 @@ async function gaps(): Promise<{ from: number; to: number; count: number }[]> {
 
 test('what one replica gives up and what the other holds is everything, each once', async () => {
   await store('late', 2000);
-  const waiting = async () => {
-    const { num_pending, num_ack_pending } = await consumer();
+  const waiting = async (reader = auditWebhookConsumer) => {
+    const { num_pending, num_ack_pending } = await consumer(reader);
     return num_pending + num_ack_pending;
   };
   // What the patient one holds is not the hasty one's to give up.
@@ -94,10 +93,17 @@ test('what one replica gives up and what the other holds is everything, each onc
   await webhook.start();
   await store('last', 10);
   await waitFor('nothing to wait', async () => (await waiting()) === 0, { limitMs: 60_000 });
+  await waitFor(
+    'the gap records to be in the file',
+    async () => (await waiting(auditFileConsumer)) === 0,
+    LIMIT,
+  );
   const found = (await gaps()).toSorted((a, b) => a.from - b.from);
   assert.ok(found.length > 0);
   for (const [i, gap] of found.entries()) {
     assert.equal(gap.count, gap.to - gap.from + 1);
+    // A kill between a gap record and its acknowledgements has these records named again.
+    if (gap.from < (seqs.get('meanwhile-0') ?? 0)) continue;
     assert.ok(gap.from > (found[i - 1]?.to ?? 0), 'a record is given up twice');
   }
   const there = new Set(webhook.ids());
