@@ -15,7 +15,7 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startInstallation } from './installation.ts';
 import { installRelease } from './release.ts';
-import { generate, tour } from './tour.ts';
+import { generate, runTask, tour } from './tour.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
@@ -45,6 +45,12 @@ async function upgradeAndGoBack(store: StoreKind): Promise<void> {
     pauseMs: 400,
   });
   owner.defer(clients.stop);
+  const bridge = await system.addMaster('m3');
+  const useAll = async () => {
+    await runTask(system.directApi, bridge, 'm3');
+    await generate(system.directApi);
+  };
+  await useAll();
   await upgradeNats();
   const ways = [
     { version: CHECKOUT, order: [...replicas] },
@@ -67,9 +73,11 @@ async function upgradeAndGoBack(store: StoreKind): Promise<void> {
           throw new Error(`after ${id} was started from ${version}: ${cause}`, { cause });
         },
       );
-      if (id === 'pillar-merger-2' || id === 'hook-runner-2') await generate(system.directApi);
+      // When both processes of a service are replaced.
+      if (version === CHECKOUT && id.endsWith('-2')) await useAll();
     }
   }
+  await useAll();
   await clients.stop();
   await checkRun(system, history, { canary, report: () => {} });
   assertNoFailure(history);

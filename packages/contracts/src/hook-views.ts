@@ -114,13 +114,24 @@ export const zHookRunView = z.strictObject({
 });
 export const zHookRunPage = pageOf(zHookRunView);
 
+/** During an upgrade, a hook-runner of the last release answers without these fields. */
+const zReportedRun = zHookRunView.extend({
+  results: z.array(
+    zHookRunView.shape.results.element.extend({
+      message: secretField(z.string().default('')),
+      slow: z.boolean().default(false),
+    }),
+  ),
+  not_run: z.array(z.string()).default([]),
+});
+
 export const hooksHistory = defineEndpoint({
   subject: subjectOf('hooks', 'history'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({ event: zHookEventName.optional(), ...zPage }),
   /** Newest first. */
-  response: z.strictObject({ runs: z.array(zHookRunView), next: z.string().optional() }),
+  response: z.strictObject({ runs: z.array(zReportedRun), next: z.string().optional() }),
 });
 
 const generationFields = {

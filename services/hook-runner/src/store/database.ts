@@ -54,14 +54,23 @@ function wrap(raw: DatabaseSync): Database {
   };
 }
 
+/**
+ * The last release refuses a file with a higher `user_version`, and it must open this one after a downgrade. So the number
+ * stays, later migrations only add, and the table `migrated` counts them.
+ */
+const USER_VERSION = 6;
+
 function migrate(raw: DatabaseSync, database: Database): void {
   database.transaction(() => {
     const from = database.get<{ user_version: number }>('PRAGMA user_version')?.user_version ?? 0;
     if (from > MIGRATIONS.length) {
       throw new ColonnadeError('misconfigured', 'the file of the runner was written by a newer program');
     }
-    for (const sql of MIGRATIONS.slice(from)) raw.exec(sql);
-    raw.exec(`PRAGMA user_version = ${MIGRATIONS.length}`);
+    raw.exec('CREATE TABLE IF NOT EXISTS migrated (count INTEGER PRIMARY KEY) STRICT');
+    const done = database.get<{ count: number | null }>('SELECT max(count) AS count FROM migrated')?.count;
+    for (const sql of MIGRATIONS.slice(done ?? from)) raw.exec(sql);
+    database.run('INSERT OR IGNORE INTO migrated VALUES (?)', MIGRATIONS.length);
+    raw.exec(`PRAGMA user_version = ${USER_VERSION}`);
   });
 }
 

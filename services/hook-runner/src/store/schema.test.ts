@@ -33,7 +33,10 @@ test('a file of the first released version opens with all that is in it', async 
     old.prepare('INSERT INTO generations VALUES (?, ?)').run(AT, JSON.stringify(record));
     old.exec(`INSERT INTO policies VALUES ('east/a', 'digest')`);
   }
+  openRunStore(file)[Symbol.dispose]();
   using store = openRunStore(file);
+  using raw = new DatabaseSync(file);
+  assert.equal(raw.prepare('PRAGMA user_version').get()?.user_version, RELEASED, 'the release opens it');
   const [run] = store.history(1);
   assert.deepEqual([run?.id, run?.status, run?.notRun], ['r', 'error', []]);
   assert.equal(run?.results[0]?.reason, 'exit code 1');
