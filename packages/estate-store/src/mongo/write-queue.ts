@@ -1,7 +1,15 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { isAsNew, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
-import { isAborted, isConflict, isWorthRetrying, outdated, TOO_MUCH, undecided } from './errors.ts';
+import {
+  isAborted,
+  isConflict,
+  isWorthRetrying,
+  outdated,
+  TOO_MUCH,
+  toMongoStoreError,
+  undecided,
+} from './errors.ts';
 import { pauseBefore } from './retry.ts';
 import { type Group, runTransaction } from './transaction.ts';
 import { createWriterEntry } from './unblock.ts';
@@ -69,7 +77,7 @@ export function createWriteQueue(
               ? runAlone(connection, group, jobs)
               : runJobs(group, jobs, GROUP_MS / 2 ** attempt),
         ),
-      );
+      ).catch(limit.fail);
     });
 
   const pump = async () => {
@@ -101,14 +109,22 @@ export function createWriteQueue(
 /** Whoever waits for a commit hears in time, also when the client looks longer for a server that tells how it ended. So do those behind it. */
 function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: Waiting[]) {
   let timer: NodeJS.Timeout | undefined;
+  const refuseBehind = (): void => {
+    const stuck = new ColonnadeError('unavailable', 'the database confirms no writes now');
+    for (const { reject } of waiting.splice(jobs.length)) reject(stuck);
+  };
   return {
     begin(answers: readonly unknown[]): void {
       clearInterval(timer);
       timer = setInterval(() => {
         for (const { reject } of jobs.slice(0, answers.length)) reject(undecided());
-        const stuck = new ColonnadeError('unavailable', 'the database confirms no writes now');
-        for (const { reject } of waiting.splice(jobs.length)) reject(stuck);
+        refuseBehind();
       }, limitMs);
+    },
+    /** Throws what ended the transaction. */
+    fail(thrown: unknown): never {
+      if (timer !== undefined && toMongoStoreError(thrown).code === 'unavailable') refuseBehind();
+      throw thrown;
     },
     [Symbol.dispose]: () => clearInterval(timer),
   };
