@@ -61,7 +61,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'say that a task lives',
       'an event of a service',
       'read which tasks live',
-      ...STREAMS.map((stream) => `see ${stream}`),
+      ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
     ],
   },
   'pillar-merger': {

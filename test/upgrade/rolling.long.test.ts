@@ -19,11 +19,15 @@ import { generate, runTask, tour } from './tour.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
+/** Thirty processes start one after the other. */
+const timeout = 900_000;
 /** The operators work on the same pillars, so they get these from each other. */
 const RACES = /^http: (?:404|409|412) /u;
 
-test('no request fails in a rolling upgrade on SQLite, and back', { skip }, () => upgradeAndGoBack('sqlite'));
-test('no request fails in a rolling upgrade on MongoDB, and back', { skip: skipMongo }, () =>
+test('no request fails in a rolling upgrade on SQLite, and back', { skip, timeout }, () =>
+  upgradeAndGoBack('sqlite'),
+);
+test('no request fails in a rolling upgrade on MongoDB, and back', { skip: skipMongo, timeout }, () =>
   upgradeAndGoBack('mongo'),
 );
 
@@ -59,6 +63,7 @@ async function upgradeAndGoBack(store: StoreKind): Promise<void> {
   for (const { version, order } of ways) {
     await select(version);
     for (const [id, replica] of order) {
+      process.stderr.write(`starting ${id} from ${version}\n`);
       await balancer.without(id, async () => {
         await replica.restart();
         await untilReady([...replicas.values()]);
@@ -68,11 +73,7 @@ async function upgradeAndGoBack(store: StoreKind): Promise<void> {
         limitMs: 60_000,
       });
       const apis = [clientOf('pillar-api-1'), clientOf('pillar-api-2')] as const;
-      await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), checkLoad(history)]).catch(
-        (cause) => {
-          throw new Error(`after ${id} was started from ${version}: ${cause}`, { cause });
-        },
-      );
+      await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), checkLoad(history)]);
       // When both processes of a service are replaced.
       if (version === CHECKOUT && id.endsWith('-2')) await useAll();
     }
