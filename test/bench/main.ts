@@ -17,6 +17,7 @@ import { merge } from './figures/merge.ts';
 import { open } from './figures/open.ts';
 import { peers } from './figures/peers.ts';
 import { rewrap } from './figures/rewrap.ts';
+import { saltExport } from './figures/salt-export.ts';
 import { size } from './figures/size.ts';
 import { storm } from './figures/storm.ts';
 import { tls } from './figures/tls.ts';
@@ -30,6 +31,7 @@ const figures: readonly Figure[] = [
     merge,
     storm,
     peers,
+    saltExport,
     open,
     size,
     writes,

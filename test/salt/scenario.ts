@@ -222,6 +222,13 @@ export async function checkExplain({ saltRun }: Scene): Promise<void> {
   assert.match(tree.text, /└─ motd = "of the collection"\n +├─ from colonnade\n +├─ won {2}collection:web /u);
 }
 
+/** The export renders the files with the grains of the running minion. */
+export async function checkExportPreview({ saltRun, dir }: Scene): Promise<void> {
+  const { value, text } = await saltRun('colonnade.export', path.join(dir, 'secrets', 'api-token'));
+  const { collections } = object(value, text);
+  assert.equal(object(collections, text)['m1.01-all'], 'minions: 1; pillars: from_files, nginx');
+}
+
 /** Where the pillar cannot be compiled, the runner says so and still names the scopes. */
 export async function checkExplainWithout({ saltRun }: Scene, part: Part): Promise<void> {
   await part.takeAway();

@@ -34,8 +34,7 @@ const WARMING_MERGES = 3000;
 /** As long as the modules of the others have their turns, milliseconds. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
-const REASON =
-  "Salt's loader takes some 3 ms for every module, and the exchange with the merger 3.4 to 4.7 ms. The time limit, the breaker and reading the credentials take the rest";
+const REASON = 'ours waits for Redis, the merger and crypto-kms';
 
 /** Our external pillar and Salt's own, for the same minion, through the same Salt. */
 export const peers: Figure = {

@@ -33,7 +33,7 @@ def connected(redis, conf, deadline):
     key = server_key(conf)
     connection = _idle.pop(key, None)
     if connection is None or connection.was_dropped():
-        connection = _in_time(lambda: _Connection(redis, conf), deadline)
+        connection = in_time(lambda: _Connection(redis, conf), deadline)
     try:
         yield lambda *command: connection.call(command, deadline)
     except BaseException:
@@ -115,7 +115,7 @@ def _seconds_left(deadline):
     return left
 
 
-def _in_time(work, deadline):
+def in_time(work, deadline):
     """The result of ``work``, or a timeout. It needs a thread, since nothing else limits the look-up of a name."""
     results = queue.SimpleQueue()
 

@@ -61,6 +61,8 @@ _OPTIONS = {
     # For pillar-api.
     "api_url": is_text,
     "api_token_file": is_text,
+    "inventory_token_file": is_text,
+    "inventory_grains": lambda value: isinstance(value, list) and all(map(is_text, value)),
     "api_ca": is_text,
     "api_insecure_http": _flag,
 }
@@ -77,8 +79,9 @@ def given_options(opts):
 
 
 def required_options(opts, *names):
-    """The same. Raises ``misconfigured`` if one of the named options is missing."""
+    """The same. Raises ``misconfigured`` if an option is wrong, or one of the named options is missing."""
     options = given_options(opts)
+    _check(options, _OPTIONS)
     for name in names:
         if not is_text(options.get(name)):
             raise misconfigured(f"option {name} is missing")

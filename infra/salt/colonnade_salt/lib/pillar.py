@@ -13,6 +13,7 @@ import time
 from .breaker import Breaker
 from .bridge import MERGER_CODES, ask
 from .errors import ColonnadeError
+from .inventory import send_if_changed
 from .options import MARKER, read_options
 from .redis_client import import_redis
 
@@ -47,8 +48,10 @@ def _fetch(opts, minion_id, args, kwargs):
     breaker = Breaker(opts, conf)
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before it is asked again")
+    conf["register"] = _may_register(opts, minion_id)
+    if conf["register"] and "inventory_token_file" in conf:
+        send_if_changed(opts, conf, minion_id, deadline)
     try:
-        conf["register"] = _may_register(opts, minion_id)
         reply = ask(redis, conf, minion_id, environments(opts.get("pillarenv"), conf["pillarenv"]), deadline)
     except ColonnadeError as error:
         if error.code in _TRIPS or error.code in MERGER_CODES:

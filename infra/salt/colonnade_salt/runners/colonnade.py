@@ -10,9 +10,11 @@ runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.explain import explain_pillar
+from colonnade_salt.lib.export.move import compare_estate, export_estate
+from colonnade_salt.lib.fleet import send_inventories
 
 # Otherwise Salt may offer what is imported as commands too.
-__load__ = ["explain"]
+__load__ = ["compare", "explain", "export", "inventory"]
 
 
 def explain(minion, pillarenv=None, saltenv="base", key=None):
@@ -32,9 +34,73 @@ def explain(minion, pillarenv=None, saltenv="base", key=None):
     return _run(explain_pillar, minion, pillarenv, saltenv, key)
 
 
-def _run(work, *args):
+def export(
+    token_file,
+    apply=False,
+    keep=None,
+    skip=None,
+    secrets=None,
+    plain=None,
+    replace_secrets=False,
+    cached=False,
+    workers=None,
+):
+    """
+    Move the pillar files of this master into Colonnade. Without ``apply=True`` it only shows what it would import.
+
+    token_file
+        A file (0600) with an API token that may import.
+    keep, secrets, plain
+        Pillar names to leave in their files, to encrypt, and not to encrypt. Globs, separated by commas.
+    skip
+        Minions to leave out. Globs, separated by commas.
+    replace_secrets
+        Overwrite the secrets of an earlier export.
+    cached
+        Take grains from the master's cache, and ask no minion.
+    workers
+        Processes that render. Default: one for each core.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-run colonnade.export /root/api-token
+        salt-run colonnade.export /root/api-token apply=True keep=motd secrets='licence,snmp*'
+    """
+    importing = {"apply": apply, "secrets": secrets, "plain": plain, "replace_secrets": replace_secrets}
+    return _run(export_estate, token_file, keep=keep, skip=skip, cached=cached, workers=workers, **importing)
+
+
+def compare(keep=None, skip=None, cached=False, workers=None):
+    """
+    Check that each minion gets the same from Colonnade as from the pillar files. The arguments are those of ``export``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-run colonnade.compare keep=motd
+    """
+    return _run(compare_estate, keep=keep, skip=skip, cached=cached, workers=workers)
+
+
+def inventory(tgt="*"):
+    """
+    Send the inventories of the minions that match a glob, from their grains.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-run colonnade.inventory 'web-*'
+    """
+    return _run(send_inventories, tgt)
+
+
+def _run(work, *args, **kwargs):
     try:
-        result = work(__opts__, *args)
+        result = work(__opts__, *args, **kwargs)
     except ColonnadeError as error:
         raise CommandExecutionError(f"{error}: {error.detail}") from None
     except ApiError as error:
