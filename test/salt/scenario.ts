@@ -64,7 +64,8 @@ export async function startScene(
     states: { 'top.sls': everywhere('colonnade.guard', 'app'), 'app.sls': appState },
     pillars: {
       'top.sls': everywhere('app'),
-      'app.sls': 'from_files: here\nnginx:\n  user: www\n  workers: 1\n',
+      // The installed modules must not hide Salt's own pillar.get.
+      'app.sls': 'from_files: {{ salt.pillar.get("unset", "here") }}\nnginx:\n  user: www\n  workers: 1\n',
     },
   });
   return { ...salt, target: path.join(salt.dir, 'app.conf') };

@@ -18,6 +18,7 @@ import pathlib, sys, salt.cache, salt.config
 opts = salt.config.master_config(sys.argv[1])
 cache, keys = salt.cache.factory(opts), pathlib.Path(opts["pki_dir"], "minions")
 keys.mkdir(parents=True)
+pathlib.Path(opts["cachedir"], "proc").mkdir(parents=True, exist_ok=True)
 for n in range(int(sys.argv[2])):
     minion = f"{('web', 'db', 'mail')[n % 3]}-{n}"
     (keys / minion).write_text("key")
