@@ -54,10 +54,10 @@ export async function describeSalt(version: SaltVersion): Promise<void> {
         return status !== 404;
       }));
     test('a state renders a secret into a file', () => checkApply(scene));
+    test('the runner previews an export', () => checkExportPreview(scene));
     test('the module is still there after Salt has synced its modules and cleared its caches', () =>
       checkSync(scene));
     test('the runner explains where each key came from', () => checkExplain(scene));
-    test('the runner previews an export', () => checkExportPreview(scene));
     test('a foreign scope gives nothing and is on record', async () => {
       await checkForeignScope(scene, MASTER);
       await waitFor('the refusal in the audit log', () => isOnRecord(stack));

@@ -158,9 +158,7 @@ async function installModule(
 
 function env(places: Places, library: boolean): NodeJS.ProcessEnv {
   const search = [places.packages, ...(library ? [places.lib] : [])];
-  // Without its cache, Python compiles all of Salt for each command.
-  const { PYTHONDONTWRITEBYTECODE: _, ...inherited } = process.env;
-  return { ...inherited, PYTHONPATH: search.join(path.delimiter), PYTHONWARNINGS: 'ignore' };
+  return { ...process.env, PYTHONPATH: search.join(path.delimiter), PYTHONWARNINGS: 'ignore' };
 }
 
 async function startMaster(dir: string, places: Places, library: boolean): Promise<Child> {
