@@ -65,8 +65,8 @@ def export(
 
     .. code-block:: bash
 
-        salt-run colonnade.export /root/api-token
-        salt-run colonnade.export /root/api-token apply=True keep=motd secrets='licence,snmp*'
+        salt-run colonnade.export ~/api-token
+        salt-run colonnade.export ~/api-token apply=True keep=motd secrets='licence,snmp*'
     """
     importing = {"apply": apply, "secrets": secrets, "plain": plain, "replace_secrets": replace_secrets}
     return _run(export_estate, token_file, keep=keep, skip=skip, cached=cached, workers=workers, **importing)
