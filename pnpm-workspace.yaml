@@ -6,6 +6,7 @@ packages:
 catalog:
   "@kubernetes/client-node": 2.0.1
   "@nats-io/jetstream": 3.4.0
+  "@nats-io/nkeys": 2.0.3
   "@nats-io/services": 3.0.0-25
   "@nats-io/transport-node": 3.4.0
   "@opentelemetry/api": 1.10.0

@@ -52,7 +52,7 @@ export function httpPage(): string {
       ['permission', 'roles'],
       PERMISSIONS.map((permission) => [code(permission), rolesWith(permission).join(', ')]),
     ),
-    'Only [workloads](../identities.md) have the permissions `identity:…` and `event:publish`.',
+    'Only [workloads](../identities.md) have the permissions `identity:…` and `event:…`.',
     ...sections,
   );
 }

@@ -10,6 +10,7 @@ import { auditMemory } from './figures/audit-memory.ts';
 import { auditPolicy } from './figures/audit-policy.ts';
 import { capacity } from './figures/capacity.ts';
 import { webConsole } from './figures/console.ts';
+import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
 import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
@@ -41,6 +42,7 @@ const figures: readonly Figure[] = [
     auditMemory,
     capacity,
     hooks,
+    events,
     generations,
     identity,
     webConsole,

@@ -62,6 +62,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'an event of a service',
       'read which tasks live',
       ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
+      'read events directly',
     ],
   },
   'pillar-merger': {

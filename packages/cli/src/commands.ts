@@ -5,6 +5,7 @@ import { AUDIT_POLICY } from './host/audit-policy.ts';
 import { auditReplay } from './host/audit-replay.ts';
 import { auditVerify } from './host/audit-verify.ts';
 import { busCreds } from './host/bus-creds.ts';
+import { busExchange } from './host/bus-exchange.ts';
 import { DEAD_LETTERS } from './host/dead-letters.ts';
 import { PROFILES } from './host/login.ts';
 import { status } from './host/status.ts';
@@ -13,6 +14,7 @@ import { TLS } from './host/tls.ts';
 import { POLICIES } from './policies/index.ts';
 import { changes } from './resources/changes.ts';
 import { COLLECTIONS } from './resources/collections.ts';
+import { EVENTS } from './resources/events.ts';
 import { explain } from './resources/explain.ts';
 import { exportCommand } from './resources/export.ts';
 import { GENERATIONS } from './resources/generations.ts';
@@ -49,6 +51,7 @@ export const COMMANDS: readonly Command[] = [
   ...[...KEYS, ...MASTERS, ...MINIONS, ...PILLARS, pillarEdit, ...PILLAR_VALUES, scopeRestore, ...SERVICES],
   ...[...TASKS, ...TEMPLATES, ...TOKENS, completion],
   ...POLICIES,
+  ...[busExchange, ...EVENTS],
 ].sort((a, b) => compare(a.path, b.path));
 
 function compare(a: readonly string[], b: readonly string[]): number {

@@ -9,6 +9,7 @@ import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhoo
 import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { EVENT_STEPS } from './steps/events.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
 import { bundledCli, type Cli, environmentOf, MODES, privateFile, testSteps } from './support.ts';
 
@@ -85,7 +86,7 @@ describe('commands beside the estate', () => {
   const kept: Record<string, string> = {};
   let cli: Cli;
   before(async () => {
-    const stack: TestStack = owned.use(await stackForTests());
+    const stack: TestStack = owned.use(await stackForTests({ exchangePort: 0 }));
     await writeEstate(stack.api).pillar({ tgt_type: 'root' }, 'motd', 'hello');
     cli = owned.use(await bundledCli(environmentOf(stack)));
     const webhook = owned.use(await startWebhook());
@@ -111,6 +112,7 @@ describe('commands beside the estate', () => {
   });
   after(() => owned.disposeAsync());
 
+  testSteps(() => cli, EVENT_STEPS);
   testSteps(() => cli, OPERATE_STEPS, {
     kept: (mode) => ({ ...kept, mongo: kept[`mongo-${mode}`] ?? '' }),
     skip: ({ command }) => (command === 'adopt' ? skip : false),

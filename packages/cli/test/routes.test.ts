@@ -26,6 +26,7 @@ const COMMAND_OF: Readonly<Record<string, string>> = {
   'POST /tasks': 'task create',
   'GET /keys/:name/rewrap': 'key rewrap',
   'POST /keys/:name/rewrap': 'key rewrap',
+  'GET /services/:id/dead-letters': 'events dead',
   'GET /changes': 'changes',
   'GET /explain': 'explain',
   'POST /explain/preview': 'explain',
@@ -38,6 +39,9 @@ const WORKLOAD = 'asked by what runs, with the identity of a task, a master or a
 /** Operations that no command asks, and why. */
 const WITHOUT: Readonly<Record<string, string>> = {
   'POST /events': WORKLOAD,
+  'POST /events/next': WORKLOAD,
+  'POST /events/ack': WORKLOAD,
+  'POST /identity/token': WORKLOAD,
   'GET /identity': WORKLOAD,
   'POST /identity/renew': WORKLOAD,
   'POST /identity/enrol': 'asked by a host, with the token of "master enrol" or "service enrol"',

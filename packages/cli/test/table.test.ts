@@ -6,6 +6,7 @@ import { candidates } from '../src/terminal/completion.ts';
 import { AUDIT_KUBE_STEPS } from './steps/audit-kube.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
+import { EVENT_STEPS } from './steps/events.ts';
 import { HISTORY_STEPS } from './steps/history.ts';
 import { HOOK_STEPS } from './steps/hooks.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
@@ -26,6 +27,7 @@ describe('the table of commands', () => {
     const run = new Set(
       [
         ...ESTATE_STEPS,
+        ...EVENT_STEPS,
         ...PILLAR_STEPS,
         ...OPERATE_STEPS,
         ...BULK_STEPS,

@@ -128,6 +128,22 @@ export const LIMITS = {
   serviceEventBytes: 64 * 1024,
   /** What the dead letter of such an event keeps of it. */
   serviceEventDeadBytes: 4 * 1024,
+  /** The attributes of such an event, with its extensions. */
+  eventAttributesBytes: 8 * 1024,
+  /** Events that one HTTP request publishes, takes or acknowledges. */
+  eventsPerRequest: 100,
+  /** Events that one service has sent over NATS and that have no answer yet, for each process. */
+  unansweredEvents: 512,
+  /** Patterns of one subscription. */
+  patternsPerSubscription: 64,
+  /** The inbox of one subscriber. Further events wait in their streams. */
+  inboxBytes: 64 * 1024 * 1024,
+  /** Events that a subscriber has got and not acknowledged. It gets no new ones beyond that. */
+  unacknowledgedEvents: 1000,
+  /** Requests to one webhook at a time. */
+  webhookRequests: 16,
+  /** Time for a webhook to answer. */
+  webhookAnswerMs: 10_000,
   /** Event types of one service. */
   typesPerService: 64,
   /** Enrolments of one service. */

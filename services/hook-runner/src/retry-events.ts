@@ -5,9 +5,10 @@ import {
   decode,
   encode,
   eventsDeadSubject,
+  serviceOfSource,
   startCall,
-  zCloudEvent,
   zDeadLetter,
+  zServiceEvent,
 } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import type { HookRunnerConfig } from './config.ts';
@@ -59,7 +60,7 @@ export async function retryEvents(
 
 async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: AbortSignal): Promise<void> {
   const { retries, runner, telemetry } = deps;
-  const event = decode(zCloudEvent, one.payload);
+  const event = decode(zServiceEvent, one.payload);
   try {
     const result = await runner.run({ ...planExternalRun(event), isRetry: true }, false, signal);
     if (result.status !== 'error') return retries.drop(one.run);
@@ -92,7 +93,7 @@ async function bury(
       payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
     },
   };
-  const service = event.source.slice(event.source.lastIndexOf(':') + 1);
+  const service = serviceOfSource(event.source) ?? '-';
   await bus.publishDurable(
     {
       ...{ subject: eventsDeadSubject(service), msgId: `dead:${run}`, allowDuplicate: true },

@@ -6,7 +6,7 @@ import {
   LIMITS,
   type Touched,
   touchesConsumer,
-  zCloudEvent,
+  zServiceEvent,
 } from '@colonnade/contracts';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
@@ -82,7 +82,7 @@ export function takeEvents(
 function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
   let event: CloudEvent | undefined;
   try {
-    event = decode(zCloudEvent, delivery.payload);
+    event = decode(zServiceEvent, delivery.payload);
     check?.(event, delivery.subject);
     return { delivery, event, fault: undefined };
   } catch (fault) {

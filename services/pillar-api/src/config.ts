@@ -23,6 +23,7 @@ import {
 } from '@colonnade/service-kit';
 import { OIDC_ALGORITHMS } from './auth/oidc.ts';
 import { DELETION_HOOKS } from './minions/lifecycle.ts';
+import { exchangeSettings } from './subscriptions/settings.ts';
 
 /** @returns the text as Fastify takes it */
 const proxies: Parse<string> = (text) => listOf(networkAddress, { min: 1 })(text).join(',');
@@ -82,6 +83,7 @@ export const settings = {
     default: '600',
     help: 'Events that one service may publish in a minute, for each process. More get 429',
   }),
+  ...exchangeSettings,
   denialsPerMinute: setting('DENIALS_PER_MINUTE', wholeNumber(), {
     default: '60',
     help: 'Denied requests of one address or user that are recorded in a minute. More get 429',

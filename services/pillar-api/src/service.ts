@@ -37,6 +37,7 @@ import { openApiRoutes } from './openapi/serve.ts';
 import { allRoutes } from './resources/index.ts';
 import { createKms, type Kms } from './secrets/kms.ts';
 import { startRewrap } from './secrets/rewrap/worker.ts';
+import { startSubscriptions } from './subscriptions/exchange.ts';
 import { createTaskIdentities } from './tasks/task-identities.ts';
 import { startTaskStates } from './tasks/task-states.ts';
 import { createSchemas } from './tasks/templates/schemas.ts';
@@ -103,9 +104,12 @@ export async function createPillarApi(
   const idempotency = createIdempotency(store, kms);
   const { eventsPerMinute: perMinute } = config;
   const eventRates = createRates({ perMinute, burst: perMinute });
+  const subscriptions = stack.use(
+    startSubscriptions(config, { store, bus, kms, schemas, eventRates, events, logger }),
+  );
   const routes = allRoutes({
     ...{ estate, kms, bus, oidc, changes, config, idempotency, retention, rewrap },
-    ...{ eventRates, events, schemas, lifecycle, identities },
+    ...{ eventRates, events, schemas, lifecycle, identities, subscriptions },
   });
   const app = createApp({
     authenticator: { store, oidc, workloads: createWorkloads(store, keys), noteUse: createTokenUse(store) },
@@ -123,6 +127,7 @@ export async function createPillarApi(
   stack.defer(() => app.close());
   // Before the app: it waits for open answers to end.
   stack.use(changes);
+  stack.use(subscriptions);
   const url = await app.listen({ host: config.httpHost, port: config.httpPort });
   stack.defer(() => health.setDraining());
   const owned = stack.move();

@@ -58,7 +58,7 @@ describe('the document, served', () => {
     await writeFile(roles, '[{"group":"g","role":"viewer"}]');
     const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
     // With all its neighbours: some examples ask a merger or the hook-runner.
-    stack = owned.use(await stackForTests({ env }));
+    stack = owned.use(await stackForTests({ env, exchangePort: 0 }));
   });
   after(() => owned.disposeAsync());
 

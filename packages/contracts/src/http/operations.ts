@@ -13,6 +13,7 @@ import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
+import { SUBSCRIPTION_OPERATIONS } from './subscriptions.ts';
 import { TASK_OPERATIONS } from './tasks.ts';
 import { TEMPLATE_OPERATIONS } from './templates.ts';
 import { TOKEN_OPERATIONS } from './tokens.ts';
@@ -27,6 +28,7 @@ export const OPERATIONS = [
   ...COLLECTION_OPERATIONS,
   ...MASTER_OPERATIONS,
   ...SERVICE_OPERATIONS,
+  ...SUBSCRIPTION_OPERATIONS,
   ...IDENTITY_OPERATIONS,
   ...TEMPLATE_OPERATIONS,
   ...TASK_OPERATIONS,

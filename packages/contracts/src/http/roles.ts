@@ -26,6 +26,7 @@ export const WORKLOAD_PERMISSIONS = [
   'identity:minions',
   'identity:enrol',
   'event:publish',
+  'event:receive',
 ] as const;
 
 export type Permission = (typeof PERMISSIONS)[number] | (typeof WORKLOAD_PERMISSIONS)[number];

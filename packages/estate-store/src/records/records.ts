@@ -118,6 +118,8 @@ export type ServiceRecord = {
   types: Value;
   /** Ids of the enrolments that count now. */
   enrolmentIds: readonly string[];
+  /** What it receives, as text that pillar-api reads. */
+  subscription?: string;
   tick: number;
 };
 
@@ -195,7 +197,7 @@ const TABLES = {
     ...{ master: 'text', id: 'text', facts: 'json', receivedBy: 'text', accepted: 'flag' },
     ...{ receivedAtMs: 'time', tick: 'number' },
   },
-  services: { id: 'text', types: 'json', enrolmentIds: 'list', tick: 'number' },
+  services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
   marks: {
     ...{ ...place, isSecret: 'flag', updatedAtMs: 'time', pid: 'text', tick: 'number' },
     ...{ op: 'text', purged: 'flag' },

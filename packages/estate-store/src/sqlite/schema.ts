@@ -282,4 +282,5 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   'pillars.key_order': 'ALTER TABLE pillars ADD COLUMN key_order TEXT',
   'pillar_versions.key_order': 'ALTER TABLE pillar_versions ADD COLUMN key_order TEXT',
   'import_rows.key_order': 'ALTER TABLE import_rows ADD COLUMN key_order TEXT',
+  'services.subscription': 'ALTER TABLE services ADD COLUMN subscription TEXT',
 };

@@ -105,8 +105,11 @@ const zEnrolment = z.strictObject({
 export type Enrolments = {
   /** @returns the one-time token; only its hash is kept. @throws ColonnadeError `conflict`: that sid is there already */
   make(workload: Workload, sid: string, lifetimeS: number): Promise<{ token: string; expires_at_ms: number }>;
-  /** Uses it up. Of several that try at once exactly one succeeds. @throws ColonnadeError `unauthorized` */
-  use(token: string): Promise<{ workload: Workload; sid: string }>;
+  /** Uses it up, after `first` has run for a valid token. Of several that try at once exactly one succeeds. @throws ColonnadeError `unauthorized` */
+  use(
+    token: string,
+    first?: (workload: Workload) => Promise<unknown>,
+  ): Promise<{ workload: Workload; sid: string }>;
 };
 
 /** @throws ColonnadeError `misconfigured` when the folder is open to others */
@@ -126,13 +129,14 @@ export async function openEnrolments(state: State, nowMs: () => number): Promise
       if (!made) throw new ColonnadeError('conflict', 'there is an enrolment of this id');
       return { token: `cole_${sid}_${secret}`, expires_at_ms };
     },
-    async use(token) {
+    async use(token, first) {
       const [, sid = '', secret = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
       await state.refresh();
       const found = sid === '' ? undefined : await state.read(fileOf(sid), zEnrolment);
       const kept = Buffer.from(found?.secret_sha256 ?? '00'.repeat(32), 'hex');
       const fits = timingSafeEqual(kept, hash(secret));
       if (found === undefined || !fits || found.expires_at_ms <= nowMs()) throw refuse();
+      await first?.(found.workload);
       // Taking the file away is what uses the token: a second one finds none.
       if (!(await state.remove(fileOf(sid)))) throw refuse();
       return { workload: found.workload, sid };

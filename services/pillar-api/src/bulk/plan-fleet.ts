@@ -133,7 +133,8 @@ export async function planService(
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   may(principal, 'service:write');
   await checkTypes(schemas, principal.rateKey, types);
-  const record = { id, types: valueOfTypes(types), enrolmentIds: found?.enrolmentIds ?? [] };
+  const { tick: _, ...kept } = found ?? { tick: 0, enrolmentIds: [] };
+  const record = { ...kept, id, types: valueOfTypes(types) };
   return { ...planned, change: { kind: 'service.put', expect: found?.tick ?? 'absent', record } };
 }
 

@@ -26,6 +26,7 @@ import {
 } from './connection.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
 import { refuseEmptyId, tellNoRoute } from './no-route.ts';
+import { withParser } from './own-parser.ts';
 import { fromHttpError, writeProblem } from './problem.ts';
 import { limitRate, type Rates } from './rates.ts';
 import { type OnRefused, tellRefusal } from './refusal.ts';
@@ -107,7 +108,7 @@ export function createApp(options: AppOptions): FastifyInstance {
   app.setNotFoundHandler((request, reply) => {
     throw noRoute(request, reply);
   });
-  for (const route of options.routes) registerRoute(app, route);
+  for (const route of options.routes) withParser(app, route.parse, (scope) => registerRoute(scope, route));
   for (const route of options.opsRoutes) registerOpsRoute(app, route, options.metricsAnonymous);
   return app;
 }
@@ -197,7 +198,10 @@ function authorise(request: FastifyRequest): void {
   if (request.denial !== undefined) throw request.denial;
   if (request.principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
   if (request.principal.workload?.kind === 'enrolment' && permission !== 'identity:enrol')
-    throw new ColonnadeError('unauthorized', 'a one-time token is good for POST /identity/enrol alone');
+    throw new ColonnadeError(
+      'unauthorized',
+      'a one-time token is good for POST /identity/enrol alone, and a key for POST /identity/token',
+    );
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');
   const { permissions, access } = request.principal;

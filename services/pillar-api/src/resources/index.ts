@@ -1,6 +1,7 @@
 import type { Route } from '../http/route.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
+import { eventRoutes } from './events.ts';
 import { explainRoutes } from './explain.ts';
 import { hookRoutes } from './hooks.ts';
 import { identityRoutes } from './identity.ts';
@@ -18,7 +19,8 @@ import { revocationRoutes } from './revocations.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
 import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
-import { serviceEventRoutes, serviceRoutes } from './services.ts';
+import { enrolmentRoutes, serviceRoutes } from './services.ts';
+import { deadLetterRoutes, subscriptionRoutes } from './subscriptions.ts';
 import { taskRoutes } from './tasks.ts';
 import { templateRoutes } from './templates.ts';
 import { tokenRoutes } from './tokens.ts';
@@ -38,7 +40,10 @@ export function allRoutes(parts: Parts): readonly Route[] {
     ...collectionRoutes(parts),
     ...masterRoutes(parts),
     ...serviceRoutes(parts),
-    ...serviceEventRoutes(parts),
+    ...eventRoutes(parts),
+    ...subscriptionRoutes(parts),
+    ...deadLetterRoutes(parts),
+    ...enrolmentRoutes(parts),
     ...identityRoutes(parts),
     ...templateRoutes(parts),
     ...taskRoutes(parts),

@@ -29,6 +29,7 @@ import {
   kmsSeal,
   kmsSetMinVersion,
   kmsUndestroyKey,
+  kmsUseHostKey,
   kmsVerifyForApi,
   type PillarContext,
   restoreOrder,
@@ -135,7 +136,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       ask(kmsRenewWorkload, message, call),
     makeEnrolment: (by: Granter, asked: Ungranted<typeof kmsMakeEnrolment.request>, call: Call) =>
       askFor(by, kmsMakeEnrolment, asked, call),
-    enrol: (token: string, call: Call) => ask(kmsEnrol, { token }, call),
+    enrol: (message: z.output<typeof kmsEnrol.request>, call: Call) => ask(kmsEnrol, message, call),
+    useHostKey: (key: string, call: Call) => ask(kmsUseHostKey, { key }, call),
     openForWorkload: (message: z.output<typeof kmsOpenForWorkload.request>, call: Call) =>
       ask(kmsOpenForWorkload, message, call),
     async listKeys(call: Call) {
