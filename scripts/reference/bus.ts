@@ -15,6 +15,7 @@ import {
   EVENTS_STREAM,
   EVENTS_SUBJECTS,
   eventSubject,
+  GENERATION_EVENT_TYPES,
   KEY_EVENT_TYPES,
   TLS_EVENT_TYPES,
 } from '../../packages/contracts/src/events.ts';
@@ -49,6 +50,7 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
 export function busPage(): string {
   const events = [
     ...EVENT_TYPES.map((type) => [type, 'pillar-api'] as const),
+    ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
   ].map(([type, by]) => [code(cloudEventType(type as never)), code(eventSubject(type)), by]);

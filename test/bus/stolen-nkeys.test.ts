@@ -40,6 +40,7 @@ type Reach = {
 };
 
 const EVENTS = [
+  ...['generation.finished', 'generation.other'],
   ...['pillar.created', 'task.state_changed', 'estate.imported', 'pillar.other', 'estate.other'],
   ...['tls.node_rotated', 'tls.other', 'key.rotated', 'key.other', 'audit.alert', 'audit.other', 'other'],
 ];
@@ -88,6 +89,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
   'tls-rotator': { asks: [], events: ['tls.node_rotated'] },
   'hook-runner': {
     asks: ['merger.compile', 'merger.refresh', 'estate.list-touched'],
+    events: ['generation.finished'],
     streams: [
       ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],
       'read events of services as hook-runner',

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, describe, test } from 'node:test';
 import { connectExchange } from '@colonnade/bus';
@@ -38,7 +40,7 @@ await once(server, 'listening');
 const origin: string = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 const world = await stackForTests({
   exchangePort: 0,
-  env: { DELIVERY_ATTEMPTS_S: '1,2', INBOX_EVENTS: '20', WEBHOOK_ORIGINS: origin },
+  env: { DELIVERY_ATTEMPTS_S: '1,2', INBOX_EVENTS: '20', HOOKS_RETRY_MS: '0', WEBHOOK_ORIGINS: origin },
 });
 after(async () => {
   await world[Symbol.asyncDispose]();
@@ -284,4 +286,48 @@ describe('the exchange', { concurrency: 3 }, () => {
       assert.equal((await as(key)('POST /identity/token')).status, 401);
     }
   });
+});
+
+/** Adds a hook that ends as `script` does; `$FLAG` is a file that the test may create. */
+async function addHook(event: string, script: string) {
+  const [file, flag] = [path.join(world.stack.hooksDir, event, '20-test'), path.join(world.stack.dir, event)];
+  await writeFile(file, `#!/bin/sh\nFLAG='${flag}'\n${script}\n`, { mode: 0o755 });
+  return { flag, [Symbol.asyncDispose]: () => rm(file) };
+}
+
+test('a generation shows its progress and its cause, and subscribers hear of its end', async () => {
+  const host = await register('watcher', { subscription: { events: ['generation.finished'] } });
+  await using gate = await addHook(
+    'policy-generation-node-ready',
+    'until [ -e "$FLAG" ]; do sleep 0.1; done',
+  );
+  await world.addMaster('west');
+  await writeEstate(world.api).minion('west', 'web-1', []);
+  const running = await eventually('the hook', async () => {
+    const now = (await admin('GET /generations/current')).running;
+    return now?.step === 'Run node ready hooks' && now;
+  });
+  assert.deepEqual([running.minions, running.done], [1, 0]);
+  await writeFile(gate.flag, '');
+  const ended = await eventually('its event', async () =>
+    (await host.receive(1)).find(({ id }) => id === running.id),
+  );
+  assert.equal(ended.data.updated_count, 1);
+  assert.match((await admin(`GET /generations/${running.id}`)).causes[0], /^\w+\.\w+ \S+ at clock \d+$/u);
+});
+
+test("an admin has the hooks of a service's event run again", async () => {
+  const host = await echo('hooked');
+  await using failing = await addHook(
+    'external-event',
+    '[ "$COLONNADE_EVENT_ID" != h ] || mv "$FLAG" "$FLAG.done"',
+  );
+  await host.call('POST /events', { ...note('h'), specversion: '1.0', source: '/eu', region: 'west' });
+  await eventually('the dead letter', async () =>
+    (await readFile(world.stack.hooks.logFile, 'utf8')).includes('dead letter'),
+  );
+  await writeFile(failing.flag, '');
+  const [{ number }] = (await admin('GET /events?match=hooked:*')).items;
+  assert.equal((await admin(`POST /events/${number}/retry-hooks`)).status, 202);
+  await eventually('the hook', () => existsSync(`${failing.flag}.done`));
 });

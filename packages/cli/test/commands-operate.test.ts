@@ -79,6 +79,7 @@ async function publishBadEvent({ api }: TestStack): Promise<void> {
   const { token } = await call('POST', '/identity/enrol', {}, once);
   const event = { id: '1', type: 'order.placed', data: { total: 'much' } };
   assert.equal((await call('POST', '/events', event, token)).status, 422);
+  await call('POST', '/events', { ...event, data: { total: 1 } }, token);
 }
 
 describe('commands beside the estate', () => {

@@ -10,7 +10,14 @@ import {
   zAuditEventList,
 } from './audit.ts';
 import { zDeadLetter } from './dead-letters.ts';
-import { EVENT_TYPES, eventSubject, KEY_EVENT_TYPES, TLS_EVENT_TYPES, zCloudEvent } from './events.ts';
+import {
+  EVENT_TYPES,
+  eventSubject,
+  GENERATION_EVENT_TYPES,
+  KEY_EVENT_TYPES,
+  TLS_EVENT_TYPES,
+  zCloudEvent,
+} from './events.ts';
 import { ENDPOINTS } from './permissions.ts';
 import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS, zServiceEvent } from './service-events.ts';
 
@@ -34,7 +41,7 @@ export function buildAsyncApi(): Json {
     };
   }
   const events = [
-    ...[...EVENT_TYPES, ...TLS_EVENT_TYPES, ...KEY_EVENT_TYPES].map((type) => ({
+    ...[...EVENT_TYPES, ...TLS_EVENT_TYPES, ...KEY_EVENT_TYPES, ...GENERATION_EVENT_TYPES].map((type) => ({
       type,
       subject: eventSubject(type),
     })),

@@ -1,10 +1,11 @@
-import type { Bus } from '@colonnade/bus';
+import { type Bus, type Route, route } from '@colonnade/bus';
 import {
   type CloudEvent,
   clipText,
   decode,
   encode,
   eventsDeadSubject,
+  hooksRetry,
   serviceOfSource,
   startCall,
   zDeadLetter,
@@ -56,6 +57,16 @@ export async function retryEvents(
     }
     if (retries.due(1).length === 0) await pause(LOOK_EVERY_MS, stop.taking);
   }
+}
+
+/** Takes an event back among those that are retried, when an admin asks for it. */
+export function retryRoute(retries: EventRetries): Route {
+  return route(hooksRetry, async ({ subject, seq, event }) => {
+    const { id: run } = planExternalRun(decode(zServiceEvent, event));
+    retries.add({ run, subject, seq, payload: Buffer.from(event) }, 0);
+    retries.postpone(run, 1, 0);
+    return {};
+  });
 }
 
 async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: AbortSignal): Promise<void> {

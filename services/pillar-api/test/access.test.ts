@@ -61,6 +61,8 @@ const ALLOWED: Readonly<Record<string, readonly Role[]>> = {
   'DELETE /masters/:master/minions/:id': ['editor', 'admin'],
   'POST /generations': ['editor', 'admin'],
   'GET /generations': ROLES,
+  'GET /generations/current': ROLES,
+  'POST /events/:number/retry-hooks': ['admin'],
   'GET /generations/:id': ROLES,
   'GET /masters/:master/minions/:id/policies/diff': ROLES,
   'GET /hooks': ROLES,

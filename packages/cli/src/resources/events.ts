@@ -51,6 +51,13 @@ export const EVENTS = [
     calls: 'POST /services/:id/dead-letters/replay',
     body: letterBody,
   }),
+  apiCommand('events retry-hooks', {
+    summary: "run the failed hooks of a service's event again",
+    args: { number: { help: 'number of the event, as "events dead" or "events list" shows it' } },
+    examples: [['events retry-hooks 17', 'after you have mended the hook']],
+    calls: 'POST /events/:number/retry-hooks',
+    idField: 'number',
+  }),
   apiCommand('events discard', {
     summary: "delete a subscriber's dead letters",
     args,

@@ -1,6 +1,7 @@
 import { ColonnadeError, type TouchedMinion } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { nameOf } from '../store/touches.ts';
+import type { Telemetry } from '../telemetry.ts';
 import type { Compiled } from './compile.ts';
 import { createForEach } from './for-each.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
@@ -22,7 +23,7 @@ import { STEPS } from './step-times.ts';
 export function createMinionStep(
   rewrite: boolean,
   config: Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>,
-  deps: Omit<Putting, 'stateDir' | 'hooksTime'>,
+  deps: Omit<Putting, 'stateDir' | 'hooksTime'> & { progress: { done: number }; telemetry: Telemetry },
 ) {
   const { stateDir } = config;
   const { store, hooks, watch } = deps;
@@ -48,10 +49,13 @@ export function createMinionStep(
         if (result instanceof ColonnadeError) fail(minion, result);
       }
       const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store));
+      deps.progress.done += compiled.length - changed.length;
       if (changed.length === 0) return;
+      deps.telemetry.generationWrites(deps.generation, changed.length);
       const has = await findNodeHooks(hooks);
       const put = async (some: readonly Next[]) => {
         failed.push(...(await putPolicies(some, has, putting)));
+        deps.progress.done += some.length;
       };
       if (!has.ready && !has.finished) await put(changed);
       else await forEach(changed, (next) => put([next]));

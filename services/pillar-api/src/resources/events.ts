@@ -2,6 +2,7 @@ import {
   ColonnadeError,
   EVENTS_STREAM,
   eventNameOf,
+  hooksRetry,
   LIMITS,
   matchesEvent,
   parseMessage,
@@ -17,9 +18,7 @@ import { requireSubscriber } from './subscriptions.ts';
 
 /** Services publish and pull events, and admins look at them. */
 export function eventRoutes(parts: Parts): readonly Route[] {
-  const { estate, bus, subscriptions } = parts;
-  const subscriberFor = async (principal: Principal) =>
-    requireSubscriber((await callingService(estate, principal)).service);
+  const { estate, bus } = parts;
   return [
     publishRoute(parts),
     implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: asked = 100 } }) => {
@@ -40,6 +39,29 @@ export function eventRoutes(parts: Parts): readonly Route[] {
         },
       };
     }),
+    implement('POST /events/:number/retry-hooks', async ({ params, call }) => {
+      const seq = Number(params.number);
+      const [found] = await bus.readStream(SERVICE_EVENTS_STREAM, { from: { afterSeq: seq - 1 }, limit: 1 });
+      if (found?.seq !== seq)
+        throw new ColonnadeError(
+          'not_found',
+          'no event of a service has this number; events are kept for seven days',
+        );
+      await bus.request(
+        hooksRetry,
+        { seq, subject: found.subject, event: Buffer.from(found.payload).toString() },
+        call,
+      );
+      return {};
+    }),
+    ...pullRoutes(parts),
+  ];
+}
+
+function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
+  const subscriberFor = async (principal: Principal) =>
+    requireSubscriber((await callingService(estate, principal)).service);
+  return [
     implement('POST /events/next', async ({ principal, body: { limit = 10, wait_s: waitS = 0 } = {} }) => {
       const subscriber = await subscriberFor(principal);
       if (subscriber.wants.webhook !== undefined)
