@@ -1,3 +1,4 @@
+import { RECORD_TABLES } from '../records/records.ts';
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
@@ -33,6 +34,17 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
   } catch (thrown) {
     if (db.inTransaction) db.exec('ROLLBACK');
     throw thrown;
+  }
+}
+
+/** Lets a read-only connection read records from the file of an earlier program: columns that it lacks are NULL. */
+export function assumeAddedColumns(db: Db): void {
+  const missing = missingIn(db, ADDITIONS);
+  for (const table of RECORD_TABLES) {
+    const columns = Object.entries(ADDITIONS)
+      .filter(([name, sql]) => name.startsWith(`${table}.`) && missing.includes(sql))
+      .map(([name]) => `NULL AS ${name.slice(table.length + 1)}`);
+    if (columns.length > 0) db.exec(`CREATE TEMP VIEW ${table} AS SELECT *, ${columns} FROM main.${table}`);
   }
 }
 
