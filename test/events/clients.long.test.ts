@@ -120,14 +120,22 @@ test('an exchange that has lost its disk is filled again, and expired events are
   const authenticator = nkeyAuthenticator(Buffer.from(stack.secrets.busNkeys.provisioner.seed));
   const nats = await connect({ servers: stack.nats.url, authenticator, inboxPrefix: '_INBOX.provisioner' });
   t.after(() => nats.close());
-  const { state } = await (await jetstreamManager(nats, { checkAPI: false })).streams.update('EVENTS_EXTERNAL', {
-    max_msgs: 2, discard: 'old',
-  });
+  const { state } = await (await jetstreamManager(nats, { checkAPI: false })).streams.update(
+    'EVENTS_EXTERNAL',
+    {
+      max_msgs: 2,
+      discard: 'old',
+    },
+  );
   assert.equal(state.messages, 2);
   await rm(path.join(stack.dir, 'exchange', 'jetstream'), { recursive: true });
   await exchange.restart();
   const [gap, ...rest] = await host.receive(3);
-  assert.deepEqual([gap?.type, gap?.data?.missed_at_most], ['colonnade.subscription.gap.v1', 1], JSON.stringify([gap, ...rest]));
+  assert.deepEqual(
+    [gap?.type, gap?.data?.missed_at_most],
+    ['colonnade.subscription.gap.v1', 1],
+    JSON.stringify([gap, ...rest]),
+  );
   assert.deepEqual(
     rest.map(({ id }) => id),
     ['before', 'meanwhile'],

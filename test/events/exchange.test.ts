@@ -236,6 +236,16 @@ describe('the exchange', { concurrency: 3 }, () => {
     );
   });
 
+  test('a subscription is exported and imported with its service', async () => {
+    await echo('exported');
+    const all = await (await world.api.stream('GET', '/export?secrets=omit&format=json', {})).text();
+    const line = all.split('\n').find((one) => one.includes('"exported"')) ?? assert.fail(all);
+    const answer = await admin('POST /import', line.replace('"exported"', '"imported"'), {
+      'content-type': 'application/x-ndjson',
+    });
+    assert.deepEqual((await stateOf('imported')).events, ['exported:*'], answer.text);
+  });
+
   test('a subscription that cannot work is refused with the reason', async () => {
     for (const [subscription, why] of [
       [{ events: ['order.placed'] }, /write SERVICE:TYPE/u],

@@ -113,8 +113,7 @@ describe('commands beside the estate', () => {
   });
   after(() => owned.disposeAsync());
 
-  testSteps(() => cli, EVENT_STEPS);
-  testSteps(() => cli, OPERATE_STEPS, {
+  testSteps(() => cli, [...OPERATE_STEPS, ...EVENT_STEPS], {
     kept: (mode) => ({ ...kept, mongo: kept[`mongo-${mode}`] ?? '' }),
     skip: ({ command }) => (command === 'adopt' ? skip : false),
   });

@@ -1,6 +1,6 @@
-import { RECORD_TABLES } from '../records/records.ts';
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
+import { RECORD_TABLES } from '../records/records.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import type { Db } from './connection.ts';
 import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';

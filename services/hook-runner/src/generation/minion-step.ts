@@ -23,7 +23,10 @@ import { STEPS } from './step-times.ts';
 export function createMinionStep(
   rewrite: boolean,
   config: Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>,
-  deps: Omit<Putting, 'stateDir' | 'hooksTime'> & { progress: { done: number }; telemetry: Pick<Telemetry, 'generationWrites'> },
+  deps: Omit<Putting, 'stateDir' | 'hooksTime'> & {
+    progress: { done: number };
+    telemetry: Pick<Telemetry, 'generationWrites'>;
+  },
 ) {
   const { stateDir } = config;
   const { store, hooks, watch } = deps;

@@ -7,6 +7,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { noteChange } from '../estate/audit-changes.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import type { Kms } from '../secrets/kms.ts';
+import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Schemas } from '../tasks/templates/schemas.ts';
 import type { Events } from '../telemetry.ts';
 import { createImportEvents } from './import-events.ts';
@@ -34,6 +35,7 @@ type Parts = {
   store: EstateStorePart;
   kms: Kms;
   schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  subscriptions: Pick<Subscriptions, 'plan'>;
   newCall: () => Call;
 };
 type EstateStorePart = Pick<
@@ -51,7 +53,7 @@ const NOTHING = { since: undefined, scopes: [], collections: false, masters: [],
  *   wrote what the file changes
  */
 export async function importEstate(
-  { store, kms, schemas, newCall }: Parts,
+  { store, kms, schemas, subscriptions, newCall }: Parts,
   ask: ImportAsk,
 ): Promise<ImportReport> {
   const { principal, dryRun } = ask;
@@ -73,7 +75,7 @@ export async function importEstate(
   };
   try {
     await forEachBatch(
-      plan(store, schemas, ask, (line, error) => reporting.refuse(line, error)),
+      plan(store, { schemas, subscriptions }, ask, (line, error) => reporting.refuse(line, error)),
       async (steps) => {
         for (const { line, planned } of steps) reporting.add(line, planned);
         await stage(steps);
@@ -99,7 +101,7 @@ export async function importEstate(
 /** Plans record after record. What is refused ends a real import; a dry run tells of it and goes on. */
 async function* plan(
   store: EstateStorePart,
-  schemas: Parts['schemas'],
+  checks: Pick<Parts, 'schemas' | 'subscriptions'>,
   { stream, format, principal, dryRun, replaceSecrets }: ImportAsk,
   refuse: (line: number, error: ColonnadeError) => void,
 ): AsyncGenerator<Step> {
@@ -122,7 +124,7 @@ async function* plan(
       }
       whole.count();
       if (record instanceof ColonnadeError) throw record;
-      const planned = await planRecord({ principal, store, lookup, schemas, replaceSecrets }, record);
+      const planned = await planRecord({ principal, store, lookup, ...checks, replaceSecrets }, record);
       const identity = identityOf(planned);
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);

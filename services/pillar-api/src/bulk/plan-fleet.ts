@@ -4,6 +4,7 @@ import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/
 import { inventoryEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
+import { subscriberOf } from '../subscriptions/subscriber.ts';
 import {
   isUnchanged,
   may,
@@ -123,22 +124,24 @@ export async function planInventory(
  * @throws ColonnadeError unprocessable (a schema that is none) | too_large | forbidden
  */
 export async function planService(
-  { principal, lookup, schemas }: Planning,
-  { id, types }: Of<'service'>,
+  { principal, lookup, schemas, subscriptions }: Planning,
+  { id, types, subscription }: Of<'service'>,
 ): Promise<Planned> {
   const found = await lookup.getService(id);
-  const after = shownTypes(valueOfTypes(types));
-  const before = found === undefined ? {} : { before: shownTypes(found.types) };
+  const subscriber = found && subscriberOf(found);
+  const after = shownService(valueOfTypes(types), subscription ?? subscriber?.wants);
+  const before = found === undefined ? {} : { before: shownService(found.types, subscriber?.wants) };
   const planned = { kind: 'service', key: id, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   may(principal, 'service:write');
   await checkTypes(schemas, principal.rateKey, types);
   const { tick: _, ...kept } = found ?? { tick: 0, enrolmentIds: [] };
-  const record = { ...kept, id, types: valueOfTypes(types) };
+  const receiving = subscription && { subscription: await subscriptions.plan(subscription, subscriber) };
+  const record = { ...kept, ...receiving, id, types: valueOfTypes(types) };
   return { ...planned, change: { kind: 'service.put', expect: found?.tick ?? 'absent', record } };
 }
 
 /** Schemas as they are: `fromPlain` would make 1.0 of it 1. */
-function shownTypes(types: Value): Value {
-  return Object.assign(fromPlain({}) as ValueObject, { types });
+function shownService(types: Value, subscription: object | undefined): Value {
+  return Object.assign(fromPlain(subscription ? { subscription } : {}) as ValueObject, { types });
 }

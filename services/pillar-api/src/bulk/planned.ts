@@ -18,6 +18,7 @@ import type {
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Schemas } from '../tasks/templates/schemas.ts';
 
 export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
@@ -49,6 +50,7 @@ export type Planning = {
   store: Pick<EstateStore, 'findPillar'>;
   lookup: Lookup;
   schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  subscriptions: Pick<Subscriptions, 'plan'>;
   replaceSecrets: boolean;
 };
 export type Of<K extends Kind> = Extract<BulkRecord, { kind: K }>;

@@ -14,7 +14,7 @@ const IMPORTS_AT_ONCE = 1;
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
 /** Many records in one request: in, all or nothing, and out, the whole estate of one moment. */
-export function bulkRoutes({ estate, kms, schemas, config }: Parts): readonly Route[] {
+export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
   let running = 0;
   return [
     implementStreamed('POST /import', async ({ principal, query, body, call }) => {
@@ -31,7 +31,7 @@ export function bulkRoutes({ estate, kms, schemas, config }: Parts): readonly Ro
         const report = await importEstate(
           // It takes longer than a request may wait for other services: each of those calls has the time to itself.
           {
-            ...{ store: estate.store, kms, schemas },
+            ...{ store: estate.store, kms, schemas, subscriptions },
             newCall: () => restartCall(config.requestBudgetMs, call),
           },
           {

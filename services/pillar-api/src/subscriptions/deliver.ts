@@ -1,4 +1,4 @@
-import type { Bus, Exchange, Inbox, StreamEnds } from '@colonnade/bus';
+import type { Exchange, Inbox, StreamEnds } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
@@ -7,7 +7,6 @@ import { readSubscribers, SOURCES, type Source, type Subscriber } from './subscr
 import { checkWebhook, postEvent, webhookSecret } from './webhook.ts';
 
 export type DeliveryParts = FeedParts & {
-  bus: Pick<Bus, 'readStreamEnds'>;
   store: Pick<EstateStore, 'listServices'>;
   exchange: Exchange;
   key: string;

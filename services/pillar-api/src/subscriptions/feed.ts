@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus, Inbox, StreamEnds } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -7,12 +8,14 @@ import { type Position, type Source, type Subscriber, subscriberOf } from './sub
 import type { DeliveryTelemetry } from './telemetry.ts';
 
 export type FeedParts = {
-  bus: Pick<Bus, 'readStream'>;
+  bus: Pick<Bus, 'readStream' | 'readStreamEnds'>;
   store: Pick<EstateStore, 'getService' | 'getBranch' | 'listCollections'>;
   telemetry: DeliveryTelemetry;
   /** Events and dead letters that one inbox holds. */
   inboxEvents: number;
 };
+
+const DOUBT_MS = 2000;
 
 /** How many more events fit into an inbox. */
 export function roomIn(
@@ -36,7 +39,13 @@ export async function openFeed(
   const { position, advance } = await openPosition(inbox, start, incarnation);
   return async (source: Source, ends: StreamEnds): Promise<boolean> => {
     const { seq, atMs } = position[source];
-    const isReplaced = ends.lastSeq < seq || ends.createdMs > atMs;
+    const isReplaced = looksReplaced(ends, position[source]);
+    // The ends may be older than the position, or come from a server that has only just become the leader.
+    if (
+      isReplaced &&
+      !looksReplaced(await sleep(DOUBT_MS).then(() => bus.readStreamEnds(source)), position[source])
+    )
+      return false;
     if (!isReplaced && ends.lastSeq === seq) return false;
     const [fill, record] = await Promise.all([inbox.readFill(), store.getService(service)]);
     // Read after the stream's end: an event that follows a change of the subscription is selected by the new one.
@@ -68,6 +77,11 @@ export async function openFeed(
     ]);
     return await advance(source, last.seq, last.storedAtMs);
   };
+}
+
+/** The servers of a cluster may differ a little about when a stream was created. */
+function looksReplaced({ lastSeq, createdMs }: StreamEnds, { seq, atMs }: Position[Source]): boolean {
+  return lastSeq < seq || createdMs > atMs + DOUBT_MS;
 }
 
 /** A position counts only in the inbox that it was reached in. Any other inbox is filled from the start. */
