@@ -96,7 +96,7 @@ importers:
         specifier: 24.10.1
         version: 24.10.1
       esbuild:
-        specifier: 'catalog:'
+        specifier: 0.28.2
         version: 0.28.2
       fast-check:
         specifier: 4.11.0

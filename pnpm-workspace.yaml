@@ -37,4 +37,6 @@ allowBuilds:
   esbuild: false
   protobufjs: false
   ssh2: false
+# The script "prepare" is for npm alone: it runs pnpm itself.
+ignoreScripts: true
 pmOnFail: ignore
