@@ -16,6 +16,9 @@ const LONGEST_EXPORT_MS = 10 * 60_000;
 /** Many records in one request: in, all or nothing, and out, the whole estate of one moment. */
 export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
   let running = 0;
+  // An export may hold a schema that is refused as a new one. It only has to run.
+  const checkStored: typeof schemas.check = async (caller, schema) =>
+    void (await schemas.faultsOf(caller, schema, null));
   return [
     implementStreamed('POST /import', async ({ principal, query, body, call }) => {
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
@@ -31,7 +34,7 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
         const report = await importEstate(
           // It takes longer than a request may wait for other services: each of those calls has the time to itself.
           {
-            ...{ store: estate.store, kms, schemas, subscriptions },
+            ...{ store: estate.store, kms, schemas: { ...schemas, check: checkStored }, subscriptions },
             newCall: () => restartCall(config.requestBudgetMs, call),
           },
           {
