@@ -45,7 +45,18 @@ const KINDS: readonly Kind[] = [
   },
 ];
 /** What lists show and nobody can set, and people's own remarks. */
-const IGNORED = ['pid', 'pillarenv', 'by', 'changed', 'registered_by', 'comment', 'note', 'notes'];
+const IGNORED = [
+  'pid',
+  'pillarenv',
+  'by',
+  'changed',
+  'registered_by',
+  'comment',
+  'note',
+  'notes',
+  'remarks',
+  'description',
+];
 
 /** Turns a table of pillars, minions or collections into the records of an import. @throws ColonnadeError `value_invalid` for a wrong header */
 export function recordsFromCsv(text: string) {

@@ -16,7 +16,7 @@ export const importCommand = defineCommand({
   path: 'import',
   summary: 'import records from YAML, JSON or CSV, all or nothing, after showing the changes',
   details:
-    'A file is tried first, and what would change is shown; exactly that is done when it is confirmed. What stands on standard input can be read only once: give --dry-run or --yes. Exit code 7 when something in it is refused. Instead of a file of records it takes a pillar tree of Salt, or plain YAML of minions; what of them cannot be taken is named with file and line, and then nothing is sent. A tree with Jinja is not rendered. Whatever --secret does not name is imported readable: name what is to be sealed.',
+    'It shows the changes, asks, and makes exactly those. Standard input can be read only once, so it needs --dry-run or --yes. If a record is refused, nothing is imported and the exit code is 7. It also takes a pillar tree of Salt, or plain YAML of minions. Their pillars are stored readable unless --secret names them. A tree with Jinja is not rendered.',
   args: { file: { help: 'records, as an export has them; "-": standard input', optional: true } },
   options: {
     format: {

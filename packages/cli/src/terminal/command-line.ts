@@ -203,7 +203,7 @@ function examplesText(command: Command): string {
 }
 
 /** An example as it is typed; a line with a pipe names the command itself. */
-function commandLine(line: string): string {
+export function commandLine(line: string): string {
   return /(?:^|[ (])colonnade /u.test(line) ? line : `${NAME} ${line}`;
 }
 
