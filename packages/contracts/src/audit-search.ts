@@ -16,6 +16,7 @@ export const zAuditFilter = z.strictObject({
   resource: zText.optional(),
   namespace: zText.optional(),
   name: zText.optional(),
+  cluster: zText.optional(),
   audit_id: zText.optional(),
   kind: z
     .enum([...AUDIT_KINDS, 'notable'], `must be notable, or one of ${AUDIT_KINDS.join(', ')}`)

@@ -1,6 +1,7 @@
 import { createMatcher, findNewest, type ParsedEvent } from '@colonnade/audit-log';
 import { type Route, route } from '@colonnade/bus';
 import {
+  AUDIT_DRY_RUN,
   type AuditEntry,
   auditSearch,
   ColonnadeError,
@@ -54,7 +55,8 @@ function summarise(event: ParsedEvent): AuditEntry {
     status: Number.isSafeInteger(code) && code > 0 ? code : 0,
     reason: textOf(response, 'reason'),
   };
-  return { ...entry, kind: kindOf(entry) };
+  const kind = kindOf(entry);
+  return { ...entry, kind: kind === 'change' && textOf(event.annotations, AUDIT_DRY_RUN) ? 'read' : kind };
 }
 
 function kindOf({ status, verb, resource, uri }: Omit<AuditEntry, 'kind'>): AuditEntry['kind'] {
@@ -63,7 +65,7 @@ function kindOf({ status, verb, resource, uri }: Omit<AuditEntry, 'kind'>): Audi
   // What a service asks of another over the bus is part of a request that has its own record.
   if (!uri.startsWith('/')) return 'read';
   if (REVEALS.has(resource)) return 'reveal';
-  return WRITES.has(verb) && !/^\/import\?(?:.*&)?dry_run=true(?:&|$)/u.test(uri) ? 'change' : 'read';
+  return WRITES.has(verb) ? 'change' : 'read';
 }
 
 function fieldOf(object: unknown, key: string): unknown {

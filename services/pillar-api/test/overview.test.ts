@@ -124,6 +124,7 @@ test('the audit is searched by user, kind, object and time', async () => {
   const { api } = await tokenOf({ sub: 'audited', roles: ['editor', 'secret-reader'] });
   const { pid } = await writeEstate(api).pillar(ROOT, 'pin', 'hidden', true);
   await api.call('POST', `/pillars/${pid}/reveal`);
+  await api.call('POST', '/scopes/restore', { pillarenv: 'base', at: 1n, dry_run: true });
   assertProblem(await api.send('GET', '/audit'), 403, 'forbidden');
   const kinds = async (query: string) => (await list<AuditEntry>(`/audit?${query}`)).map(({ kind }) => kind);
   await waitFor('the refusal', async () => (await kinds('user=audited&kind=refused')).length, PATIENT);
@@ -133,6 +134,7 @@ test('the audit is searched by user, kind, object and time', async () => {
     [pid],
   );
   assert.deepEqual(await kinds('until=2020-01-01T00:00:00Z'), []);
+  assert.deepEqual(await kinds('cluster=other'), []);
   const cursor = Buffer.from('c1:other').toString('base64url');
   assertProblem(await world.api.send('GET', `/audit?cursor=${cursor}`), 422, 'unprocessable');
 });

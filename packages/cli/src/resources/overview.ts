@@ -24,7 +24,7 @@ export const OVERVIEW = [
     examples: [['audit list --kind change --since 12h', 'who changed what']],
     calls: 'GET /audit',
     query: ({ options }) => {
-      const { user, verb, resource, namespace, name, kind } = options;
+      const { user, verb, resource, namespace, name, cluster, kind } = options;
       return {
         user,
         verb,
@@ -32,6 +32,7 @@ export const OVERVIEW = [
         namespace,
         name,
         kind,
+        cluster,
         audit_id: options['audit-id'],
         ...spanOf(options),
       };

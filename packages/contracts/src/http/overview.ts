@@ -49,6 +49,7 @@ export const OVERVIEW_OPERATIONS = [
       resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',
       namespace: 'Only objects in this namespace, such as `collection:web`.',
       name: 'Only objects with this name.',
+      cluster: 'Only records of this Kubernetes cluster.',
       audit_id: 'Only the request with this Audit-ID.',
       kind: 'Only requests with this outcome. `notable`: all but `read`.',
       since: 'Only requests at or after this time.',

@@ -37,8 +37,6 @@ const DEEDS: Record<string, [string, string]> = {
   watch: ['watch', 'watched'],
   reveal: ['reveal', 'revealed'],
   restore: ['put back', 'put back'],
-  // A record without its body does not say whether the restore of a scope was a dry run.
-  scopes: ['put back', 'previewed or put back'],
   replace: ['replace', 'replaced'],
   rename: ['rename', 'renamed'],
   move: ['move', 'moved'],
@@ -116,7 +114,7 @@ function fromAudit(record: AuditEntry): Entry {
   const { audit_id: id, at, kind, user, verb, name, namespace, uid, uri } = record;
   const [resource = '', part = ''] = record.resource.split('/');
   const isDeed = Object.hasOwn(DEEDS, part);
-  const word = resource === 'scopes' ? resource : isDeed ? part : record.status === 201 ? 'create' : verb;
+  const word = isDeed ? part : record.status === 201 ? 'create' : verb;
   const [attempt = word, done = word] = Object.hasOwn(DEEDS, word) ? (DEEDS[word] ?? []) : [];
   const deed =
     kind === 'refused' ? `was not allowed to ${attempt}` : kind === 'failed' ? `failed to ${attempt}` : done;
