@@ -285,6 +285,8 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   });
 
   test('a cut connection is shown, and the screen comes back by itself', async () => {
+    await tab.signIn(world.stack.secrets.adminToken, SHOP);
+    await tab.row('payment_host').waitFor();
     await world.stack.api.kill('SIGKILL');
     await tab.sees(/Not live since \d\d:\d\d/u);
     await tab.go('minions');

@@ -34,5 +34,15 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
       await page.getByRole('combobox', { name: 'Search' }).fill('d');
       await sees('db_host');
     },
+    async account() {
+      await open('pillars/unknown', 'Could not find');
+      await button(/^Account/u).click();
+    },
+    /** The last scene: it signs out. */
+    async 'sign-in'() {
+      await button(/^Account/u).click();
+      await button('Sign out').click();
+      await sees('API token');
+    },
   };
 }

@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { call, may } from '../api/client.ts';
 import { PAGE_ROWS, usePages } from '../api/load.ts';
 import { readVersions, useImpact, type Version } from '../api/pillars.ts';
@@ -27,10 +27,13 @@ export function Pillar({ pid }: { pid: string }) {
   const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
   const { data: versions = [], more } = loaded;
   const [now] = versions;
-  const index = Math.max(
-    0,
-    versions.findIndex(({ clock }) => String(clock) === address.value.query.version),
-  );
+  const { version } = address.value.query;
+  const found = versions.findIndex(({ clock }) => String(clock) === version);
+  // A link may name a version of a later page, and the difference needs the version before.
+  useEffect(() => {
+    if (version !== undefined && (found === -1 || found === versions.length - 1)) more?.();
+  }, [loaded.data, version]);
+  const index = Math.max(0, found);
   const shown = versions[index];
   return (
     <div class="page pillar">
