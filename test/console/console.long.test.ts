@@ -36,7 +36,9 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       auditPolicyFile,
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n',
     );
-    world = owned.use(await stackForTests({ auditPolicyFile, env: { REQUEST_BUDGET_MS: '30000' } }));
+    world = owned.use(
+      await stackForTests({ exchangePort: 0, auditPolicyFile, env: { REQUEST_BUDGET_MS: '30000' } }),
+    );
     write = writeEstate(world.api);
     pids = await fillStory(world);
     tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);

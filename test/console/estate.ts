@@ -6,6 +6,7 @@ import { createApiClient } from '@colonnade/embedded';
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
 import { type TestStack, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
 
 export const MASTER = 'salt-east';
 export const SHOP = `minions/${MASTER}/shop-1.example`;
@@ -106,6 +107,12 @@ const STORY: [number, string, string, Record<string, unknown>][] = [
 /** An estate of 24 shops with a history, in which `payment_host` went wrong lately. @returns pids by `scope/name` */
 export async function fillStory(world: TestStack): Promise<Map<string, string>> {
   await world.addMaster(MASTER);
+  await world.api.call('POST', '/services', { id: 'cmdb', types: [{ type: 'synced' }] });
+  await waitFor(
+    'the subscription',
+    () => world.api.call('PUT', '/services/cmdb/subscription', { events: ['minion.*'] }, { 'if-match': '*' }),
+    { limitMs: 60_000 },
+  );
   for (const [id, parent] of Object.entries(PARENTS)) await writeEstate(world.api).collection(id, parent);
   // The API cannot write into the past.
   await using store = await openSqliteStore({ path: world.stack.storePath });

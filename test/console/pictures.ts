@@ -7,7 +7,7 @@ import { scenesOf } from './scenes.ts';
 
 const [dir = path.join('.colonnade', 'pictures'), ...wanted] = process.argv.slice(2);
 
-await using world = await stackForTests();
+await using world = await stackForTests({ exchangePort: 0 });
 const pids = await fillStory(world);
 const { api } = await addUser(world, {
   sub: 'on-call',

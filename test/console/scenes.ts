@@ -27,7 +27,7 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
     minions: () => open('minions', 'on 1 master'),
     collections: () => open('collections/shops', '24 minions'),
     activity: () => open('activity', 'created'),
-    health: () => open('health', 'Last version'),
+    health: () => open('health', 'Last version').then(() => sees('minion.*')),
     async search() {
       await open('pillars/unknown', 'Could not find');
       await page.keyboard.press('Control+k');

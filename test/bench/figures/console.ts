@@ -22,7 +22,7 @@ export const webConsole: Figure = {
   name: 'console',
   about: 'the console in Chromium, with 50,000 minions and a minion with 3,000 keys',
   async measure({ repeats, report }) {
-    await using world = await stackForTests({ syncAlways: true });
+    await using world = await stackForTests({ exchangePort: 0, syncAlways: true });
     await fillStory(world);
     await fillFleet(world);
     await using browser = await launchBrowser();

@@ -9,6 +9,7 @@ import { Sheet } from '../../parts/sheet.tsx';
 import { ActionError, Await } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 import { RunHooks } from './run-hooks.tsx';
+import { Subscriptions } from './subscriptions.tsx';
 import { Timeline } from './timeline.tsx';
 
 /** What needs somebody, then the last day and the next 90 days on one line. */
@@ -42,6 +43,7 @@ function Report({ report }: { report: HealthReport }) {
         ))}
       </ul>
       <Timeline report={report} keys={keys} />
+      <Subscriptions />
       <div class="sheets">
         <Sheet
           title="Services"
