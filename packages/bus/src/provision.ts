@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   AUDIT_STREAM,
+  auditCopyConsumer,
   CONSUMERS,
   ColonnadeError,
   type ConsumerDefinition,
@@ -56,7 +57,7 @@ export async function planStreams(
   const present = await readStreams(manager);
   const streams = wantedStreams(settings, present);
   const steps = streams.map((wanted) => stepForStream(wanted, present));
-  for (const consumer of CONSUMERS) {
+  for (const consumer of [...CONSUMERS, ...(settings.auditCopy ? [auditCopyConsumer] : [])]) {
     const there = present.has(consumer.stream) ? await infoOf(manager, consumer) : undefined;
     const isWanted = !consumer.optional || (settings.auditWebhook ?? there !== undefined);
     if (isWanted) steps.push(stepForConsumer(consumer, there));

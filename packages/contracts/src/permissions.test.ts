@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CONSUMERS } from './consumers.ts';
+import { POSSIBLE_CONSUMERS } from './consumers.ts';
 import { BUS_USERS } from './endpoints.ts';
 import { EVENT_TYPES, EVENTS_SUBJECTS, eventSubject } from './events.ts';
 import { allBusRights, busRights, ENDPOINTS, inboxPrefix, replyPrefixes } from './permissions.ts';
@@ -41,7 +41,7 @@ test('replies go to callers only', () => {
 
 test('a consumer is read by its own user alone: next messages, information, acknowledgements, nothing else', () => {
   for (const [user, rights] of allBusRights()) {
-    const own = CONSUMERS.filter((c) => c.user === user);
+    const own = POSSIBLE_CONSUMERS.filter((c) => c.user === user);
     const acks = rights.publish.filter((s) => s.startsWith('$JS.ACK'));
     assert.deepEqual(
       acks,

@@ -111,6 +111,7 @@ function logBackend(
       },
       fsync: config.logFsync,
       acceptGapTo: config.logAcceptGapTo,
+      isCopy: config.logCopy,
       anchorMs: config.anchorMs,
     },
     deps,
