@@ -219,6 +219,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
+      '@colonnade/deploy':
+        specifier: workspace:*
+        version: link:../deploy
       '@colonnade/estate-files':
         specifier: workspace:*
         version: link:../estate-files
@@ -287,6 +290,36 @@ importers:
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+
+  packages/deploy:
+    dependencies:
+      '@colonnade/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../contracts
+      '@colonnade/estate-store':
+        specifier: workspace:*
+        version: link:../estate-store
+      '@nats-io/jetstream':
+        specifier: 'catalog:'
+        version: 3.4.0
+      '@nats-io/transport-node':
+        specifier: 'catalog:'
+        version: 3.4.0
+      ioredis:
+        specifier: 'catalog:'
+        version: 6.0.0
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.9.0(socks@2.8.11)
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -667,6 +700,9 @@ importers:
       standardwebhooks:
         specifier: 1.4.2
         version: 1.4.2
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
 
 packages:
 

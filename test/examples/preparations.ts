@@ -71,6 +71,7 @@ export const ENDLESS = /^(?:colonnade )?(?:changes|audit tail)(?!.*--once)/u;
 
 /** Examples that one host cannot run, and why. */
 export const NOT_HERE: readonly (readonly [RegExp, string])[] = [
+  [/^(deploy|doctor|backup)\b/u, 'needs hosts: test/deploy runs these commands'],
   [/^(?:subscription|events (?!dead$)|service trust)/u, 'needs an exchange and a subscriber'],
   [/^(?:colonnade )?tls |tls-rotator|^audit import/u, 'needs a Kubernetes cluster'],
   [/^(?:colonnade )?(?:deploy|doctor|backup|restore)\b/u, 'works on the installation of a host'],

@@ -30,7 +30,7 @@ export type SpanCollector = Disposable & {
 };
 
 /** Receives OTLP on loopback, and reads the spans that come as JSON. */
-export async function startSpanCollector(): Promise<SpanCollector> {
+export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollector> {
   const spans: Span[] = [];
   const bodies: Buffer[] = [];
   const server = http.createServer(async (request, response) => {
@@ -45,7 +45,7 @@ export async function startSpanCollector(): Promise<SpanCollector> {
     }
     response.end('{}');
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(server.listen(0, host), 'listening');
   const pathOf = (span: Span): string => {
     const parent = spans.find(({ spanId }) => spanId === span.parentSpanId);
     return parent === undefined ? span.name : `${pathOf(parent)} > ${span.name}`;
@@ -54,7 +54,7 @@ export async function startSpanCollector(): Promise<SpanCollector> {
     spans,
     bodies,
     env: {
-      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://${host}:${(server.address() as AddressInfo).port}`,
       OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
       OTEL_BSP_SCHEDULE_DELAY: '50',
     },

@@ -7,6 +7,7 @@ import { auditVerify } from './host/audit-verify.ts';
 import { busCreds } from './host/bus-creds.ts';
 import { busExchange } from './host/bus-exchange.ts';
 import { DEAD_LETTERS } from './host/dead-letters.ts';
+import { DEPLOY } from './host/deploy.ts';
 import { PROFILES } from './host/login.ts';
 import { status } from './host/status.ts';
 import { STORES } from './host/store.ts';
@@ -45,7 +46,7 @@ export const COMMANDS: readonly Command[] = [
   ...[...MEMBERSHIPS, ...UNDO],
   ...[auditFind, auditReplay, auditTail, auditVerify, ...DEAD_LETTERS],
   ...[auditImport, ...AUDIT_POLICY],
-  ...[busCreds, ...PROFILES, status, ...STORES, ...TLS],
+  ...[busCreds, ...DEPLOY, ...PROFILES, status, ...STORES, ...TLS],
   ...OVERVIEW,
   ...[changes, ...COLLECTIONS, explain, exportCommand, ...GENERATIONS, ...HISTORY, ...HOOKS, importCommand],
   ...[...KEYS, ...MASTERS, ...MINIONS, ...PILLARS, pillarEdit, ...PILLAR_VALUES, scopeRestore, ...SERVICES],

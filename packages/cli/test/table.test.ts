@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { DEPLOY } from '../src/host/deploy.ts';
 import { COMMANDS } from '../src/index.ts';
 import { GLOBAL_OPTIONS, GROUPS, parse } from '../src/terminal/command-line.ts';
 import { candidates } from '../src/terminal/completion.ts';
@@ -39,6 +40,8 @@ describe('the table of commands', () => {
         ...TLS_STEPS,
       ].map(({ command }) => command),
     );
+    // These need hosts: test/deploy runs them.
+    for (const { path } of DEPLOY) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());
   });
 

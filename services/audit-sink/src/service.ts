@@ -43,7 +43,9 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   await using started = new AsyncDisposableStack();
   const bus = started.use(await connectService('audit-sink', config, logger));
   const telemetry = raisingAlerts(told, started.use(createAlerts(bus, told)));
-  started.use(await bus.serve({ ...SERVICE, maxInFlight: LIMITS.auditSearches }, [searchRoute(config)]));
+  // Pages of one search must come from one log.
+  const routes = config.logCopy ? [] : [searchRoute(config)];
+  started.use(await bus.serve({ ...SERVICE, maxInFlight: LIMITS.auditSearches }, routes));
   const health = createHealth();
   const { opsHost: host, opsPort: port } = config;
   const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));

@@ -43,6 +43,8 @@ export const GROUPS: Readonly<Record<string, string>> = {
   hooks: 'executables that run for events',
   generation: 'policies compiled anew',
   tls: 'the rotation of a Kubernetes ingress’ certificate, asked over NATS',
+  deploy: 'a whole installation, from colonnade.yaml',
+  backup: 'all data of that installation',
   bus: 'the users of NATS',
   profile: 'addresses and tokens kept on this host',
 };
