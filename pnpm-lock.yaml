@@ -492,6 +492,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../../packages/contracts
+      '@colonnade/policies':
+        specifier: workspace:*
+        version: link:../../packages/policies
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../../packages/service-kit

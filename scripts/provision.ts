@@ -21,6 +21,7 @@ const usage = `node scripts/provision.ts COMMAND
   streams              makes or updates the NATS streams and their consumers, as the user "provisioner"
                        environment: NATS_URL, NATS_NKEY_SEED_FILE (or NATS_NKEY_SEED), NATS_CA_FILE,
                        EVENTS_MAX_MIB (new: 1024), AUDIT_MAX_MIB (new: 4096), NATS_REPLICAS (new: 1; 3 in a cluster),
+                       SHARED_FILES_MAX_MIB (adds the stream for files between minions; it only grows),
                        AUDIT_WEBHOOK (true where audit-sink has a webhook; new: false),
                        KMS_STATE (stream: adds the streams for the state of crypto-kms)
                        A setting that is not given stays as it is. Only these options remove something:
@@ -82,6 +83,7 @@ async function makeStreams(): Promise<void> {
     caFile: optionalSetting('NATS_CA_FILE', filePath, { help: 'CA of the NATS servers' }),
     eventsMib: optionalSetting('EVENTS_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of EVENTS' }),
     auditMib: optionalSetting('AUDIT_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of AUDIT' }),
+    filesMib: optionalSetting('SHARED_FILES_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of files' }),
     webhook: optionalSetting('AUDIT_WEBHOOK', trueOrFalse, { help: 'keep records for a webhook' }),
     kmsState: optionalSetting('KMS_STATE', oneOf(['folder', 'stream']), { help: 'as for crypto-kms' }),
     replicas: optionalSetting('NATS_REPLICAS', wholeNumber({ min: 1, max: 5 }), {
@@ -102,6 +104,7 @@ async function makeStreams(): Promise<void> {
   const plan = await bus.planStreams({
     maxEventsBytes: config.eventsMib && config.eventsMib * MIB,
     maxAuditBytes: config.auditMib && config.auditMib * MIB,
+    maxSharedFilesBytes: config.filesMib && config.filesMib * MIB,
     auditWebhook: config.webhook,
     kmsState: config.kmsState === 'stream',
     replicas: config.replicas,

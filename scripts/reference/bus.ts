@@ -19,6 +19,7 @@ import {
   KEY_EVENT_TYPES,
   TLS_EVENT_TYPES,
 } from '../../packages/contracts/src/events.ts';
+import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contracts/src/http/shared-files.ts';
 import {
   KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
@@ -44,6 +45,11 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
   [KMS_STATE_STREAM, KMS_SNAPSHOT_SUBJECT, 'with `KMS_STATE=stream`: the state of crypto-kms, encrypted'],
   [KMS_USED_STREAM, `${KMS_USED_PREFIX}.*`, 'with `KMS_STATE=stream`: hashes of used grants'],
   [AUDIT_ANCHOR_STREAM, AUDIT_ANCHOR_SUBJECTS, 'heads of the hash chain of the audit log'],
+  [
+    SHARED_FILES_STREAM,
+    `${SHARED_FILES_PREFIX}.>`,
+    'with `SHARED_FILES_MAX_MIB`: files between minions, encrypted',
+  ],
   [TASK_STATES_STREAM, TASK_STATES_SUBJECTS, 'which tasks live: a key-value bucket'],
 ];
 

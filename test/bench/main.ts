@@ -17,6 +17,7 @@ import { identity } from './figures/identity.ts';
 import { merge } from './figures/merge.ts';
 import { open } from './figures/open.ts';
 import { peers } from './figures/peers.ts';
+import { policies } from './figures/policies.ts';
 import { rewrap } from './figures/rewrap.ts';
 import { saltExport } from './figures/salt-export.ts';
 import { size } from './figures/size.ts';
@@ -30,6 +31,7 @@ import { type Results, renderMarkdown, renderTable } from './table.ts';
 const figures: readonly Figure[] = [
   ...[
     merge,
+    policies,
     storm,
     peers,
     saltExport,

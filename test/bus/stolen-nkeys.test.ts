@@ -62,6 +62,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'say that a task lives',
       'an event of a service',
       'read which tasks live',
+      'read a message of SHARED_FILES',
       ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
       'read events directly',
     ],
@@ -73,6 +74,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'kms.release.merger',
       'kms.jwks',
       'estate.register-minion',
+      'policies.accepted',
     ],
   },
   'crypto-kms': {

@@ -31,6 +31,8 @@ export type SaltOptions = {
   engine?: Readonly<Record<string, unknown>>;
   /** Settings of the master, over those of the tests. */
   masterOptions?: Readonly<Record<string, unknown>>;
+  /** More folders for its file server. */
+  fileRoots?: readonly string[];
   /** SLS files by path, such as `app/init.sls`. */
   states: Readonly<Record<string, string>>;
   pillars?: Readonly<Record<string, string>>;

@@ -13,8 +13,9 @@ describe('commands for policies', () => {
     const stack = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
     cli = owned.use(await bundledCli(environmentOf(stack)));
     await stack.addMaster('salt');
-    await writeEstate(stack.api).minion('salt', 'web-1', []);
+    for (const id of ['web-1', 'db-1']) await writeEstate(stack.api).minion('salt', id, []);
     sh = await openShell(cli);
+    await sh(`echo '{"db-1": "Minion did not return"}' > returns.json`);
     await sh(
       `mkdir motd; echo '{name: Message, instances: merged}' > motd/technique.yaml; touch motd/init.sls`,
     );

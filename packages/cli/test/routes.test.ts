@@ -30,6 +30,7 @@ const COMMAND_OF: Readonly<Record<string, string>> = {
   'GET /changes': 'changes',
   'GET /explain': 'explain',
   'POST /explain/preview': 'explain',
+  'GET /masters/:master/minions/:id/policies': 'minion compliance',
   'GET /hooks': 'hooks list',
   'POST /hooks/:event/run': 'hooks run',
 };
@@ -47,6 +48,11 @@ const WITHOUT: Readonly<Record<string, string>> = {
   'POST /identity/enrol': 'asked by a host, with the token of "master enrol" or "service enrol"',
   'GET /identity/pillars': WORKLOAD,
   'GET /identity/minions': WORKLOAD,
+  'POST /shared-files': WORKLOAD,
+  'PUT /shared-files/:id/pieces/:index': WORKLOAD,
+  'POST /shared-files/:id/finish': WORKLOAD,
+  'POST /shared-files/open': WORKLOAD,
+  'GET /shared-files/:id/pieces/:index': WORKLOAD,
   'GET /identity/minions/:id/pillars': WORKLOAD,
 };
 

@@ -24,6 +24,18 @@ export const LIMITS = {
   collectionsPerMinion: 64,
   /** Environments listed for one master. */
   envsPerMaster: 64,
+  /** A file between minions. */
+  sharedFileBytes: 50 * 1024 * 1024,
+  /** One piece of a shared file. */
+  sharedFilePieceBytes: 256 * 1024,
+  /** Files that one minion shares. */
+  sharedFilesPerMinion: 1000,
+  /** All files that one minion shares. */
+  sharedFilesPerMinionBytes: 100 * 1024 * 1024,
+  /** The `ttl` of a shared file. */
+  sharedFileLifeMs: 30 * 86_400_000,
+  /** The age of a minion's signature on a request for a shared file. */
+  sharedFileSignatureMs: 300_000,
   /** Minions of one task. */
   minionsPerTask: 500,
   /** Collections of one task. */

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { zSecretSources } from './accepted.ts';
 import { int, zValue } from './codec.ts';
 import { compileWire } from './compile-wire.ts';
 import { defineEndpoint, itemResult, subjectOf } from './endpoints.ts';
@@ -129,7 +130,16 @@ export const mergerCompile = defineEndpoint({
   }),
   response: z.strictObject({
     clock: int(),
-    items: z.array(itemResult(z.strictObject({ pillar: zValue, secrets: z.array(z.string()) }))),
+    items: z.array(
+      itemResult(
+        z.strictObject({
+          pillar: zValue,
+          secrets: z.array(z.string()),
+          /** Only for a master with `serve: generation`. */
+          sources: zSecretSources.optional(),
+        }),
+      ),
+    ),
   }),
   wire: compileWire,
 });

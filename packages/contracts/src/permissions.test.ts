@@ -23,7 +23,7 @@ test('a user reads no inbox but its own, and only provisioner touches streams', 
     const inboxes = rights.subscribe.filter((s) => s.startsWith('_INBOX'));
     assert.deepEqual(inboxes, [`${inboxPrefix(user)}.>`]);
     const api = rights.publish.filter(
-      (s) => s.startsWith('$JS.API.STREAM') && !/\.(INFO|NAMES|LIST)(\.|$)/u.test(s),
+      (s) => s.startsWith('$JS.API.STREAM') && !/\.(INFO|NAMES|LIST|MSG\.GET\.SHARED_FILES)(\.|$)/u.test(s),
     );
     assert.equal(api.length > 0, user === 'provisioner', user);
   }

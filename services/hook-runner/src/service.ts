@@ -31,6 +31,7 @@ import type { RunStore } from './store/run-store.ts';
 import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
+import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
 
 export type HookRunner = Running & { url: string };
@@ -110,6 +111,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
       note([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
       return {};
     }),
+    ...acceptedRoutes(config.stateDir, bus, generations),
     route(hooksProgress, async () => viewProgress([...running][0], generations)),
     retryRoute(retries),
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),

@@ -33,6 +33,7 @@ function start() {
       await opened.promise;
       return { items: [{ ok: true, result: 'opened' }] };
     },
+    askAccepted: () => assert.fail('the master serves the live merge'),
     registerMinion: async () => ({}),
     policy: 'entitled',
     beginRecord: () => ({

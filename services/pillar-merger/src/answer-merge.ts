@@ -13,10 +13,11 @@ import type { z } from 'zod';
 import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
-import { layeredKeys } from './layers.ts';
+import { type LayeredKey, layeredKeys } from './layers.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
-import { type Merged, type PillarenvPolicy, type Plan, planMerge } from './plan.ts';
+import { type PillarenvPolicy, type Plan, planMerge } from './plan.ts';
 import { withPolicies } from './policies.ts';
+import { type AskAccepted, acceptedKeys, servesGeneration } from './serve-generation.ts';
 import type { VerifyToken } from './verify-token.ts';
 
 export type MergeRequest = {
@@ -34,6 +35,7 @@ export type MergeDeps = {
   verifyToken: VerifyToken;
   openFromBundles: OpenFromBundles;
   askKms: AskKms;
+  askAccepted: AskAccepted;
   /** Asks the owner of the estate to take in a minion that is not there yet, or what that would make it. */
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
   policy: PillarenvPolicy;
@@ -42,7 +44,7 @@ export type MergeDeps = {
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
 type Registered = z.output<typeof estateRegisterMinion.response>;
-type MergedPlan = Extract<Plan, { kind: 'merged' }>;
+type MergedPlan = Extract<Plan, { kind: 'merged' }> & { fromGeneration: boolean };
 
 /**
  * The merged pillar of a minion, secrets opened. Whole or not at all, and on record before it is
@@ -55,18 +57,23 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   const record = deps.beginRecord(request);
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const { clock, plan } = await planOrRegister(request, tokenId, deps, call);
-  const secrets = secretsOf(plan.merged);
-  let opened =
-    secrets.length === 0 ? undefined : await deps.openFromBundles(secrets, { ...request, clock }, call);
+  const { keys, ...served } = plan.fromGeneration
+    ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
+    : { keys: layeredKeys(plan.merged) };
+  const secrets = secretsOf(keys);
+  // A generation may hold secrets that the estate no longer has, and its record names it.
+  const isBundled = secrets.length > 0 && !plan.fromGeneration;
+  let opened = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
   if (opened === undefined) {
     const opening = openSecrets(secrets, request, deps.askKms, call);
-    const recorded = record.store({ clock, secrets: secrets.length });
+    const recorded = record.store({ clock, secrets: secrets.length, ...served });
     // Whichever fails first must not leave the other's failure to nobody.
     recorded.catch(() => {});
     opened = await opening;
     await recorded;
   }
-  const pillar = buildPillar(plan.merged, opened);
+  const pillar = buildPillar(keys, opened);
+  if (plan.fromGeneration) return { clock, pillar };
   return { clock, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
 
@@ -77,9 +84,13 @@ async function planOrRegister(
   call: Call,
 ): Promise<{ clock: number; plan: MergedPlan }> {
   const read = (supposed?: readonly string[]) =>
-    deps.estate.read(call, (view) =>
-      planMerge(supposeMinion(view, request, supposed), { ...request, tokenId }, deps.policy),
-    );
+    deps.estate.read(call, (view) => {
+      const plan = planMerge(supposeMinion(view, request, supposed), { ...request, tokenId }, deps.policy);
+      return {
+        ...plan,
+        fromGeneration: plan.kind === 'merged' && servesGeneration(view, request, plan.scopes),
+      };
+    });
   let { clock, result } = await read();
   if (result.kind === 'unknown_minion' && result.onUnknownMinion === 'register') {
     const { collections } = await deps.registerMinion(request, call);
@@ -108,7 +119,10 @@ function supposeMinion(
   };
 }
 
-function buildPillar(merged: Merged, opened: ReadonlyMap<PillarRecord, Value>): MergeAnswer['pillar'] {
+function buildPillar(
+  keys: readonly LayeredKey[],
+  opened: ReadonlyMap<PillarRecord, Value>,
+): MergeAnswer['pillar'] {
   const pillar: { [name: string]: Value } = Object.create(null);
   const plainOf = (record: PillarRecord) => {
     const value = record.isSecret ? opened.get(record) : record.value;
@@ -116,8 +130,7 @@ function buildPillar(merged: Merged, opened: ReadonlyMap<PillarRecord, Value>): 
     if (value === undefined) throw new ColonnadeError('internal', 'a secret was not opened');
     return value;
   };
-  for (const { name, strategy, layers } of layeredKeys(merged))
-    pillar[name] = mergeValues(layers.map(plainOf), strategy);
+  for (const { name, strategy, layers } of keys) pillar[name] = mergeValues(layers.map(plainOf), strategy);
   return pillar;
 }
 

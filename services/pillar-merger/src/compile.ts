@@ -14,6 +14,7 @@ import type { EstateView } from './estate-view.ts';
 import { layeredKeys } from './layers.ts';
 import { type Merged, type PillarenvPolicy, planMerge } from './plan.ts';
 import { hasDefinitions, withPolicies } from './policies.ts';
+import { secretSources } from './serve-generation.ts';
 
 type Request = z.output<typeof mergerCompile.request>;
 type Answer = z.output<typeof mergerCompile.response>;
@@ -60,7 +61,7 @@ function compileOne(
   try {
     const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
     const plan = planMerge(view, request, policy);
-    if (plan.kind === 'merged') return weigh(plan.merged);
+    if (plan.kind === 'merged') return weigh(plan.merged, view.master(master)?.serve === 'generation');
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (thrown) {
     // What the view lacks is read, and then this is computed again.
@@ -73,11 +74,11 @@ function compileOne(
 const ERROR_BYTES = 256;
 
 /** One that fits no message is an error that lasts: until its pillars are fewer or smaller. */
-function weigh(merged: Merged): Weighed {
+function weigh(merged: Merged, isServed: boolean): Weighed {
   let bytes = ERROR_BYTES;
-  const result = resultOf(merged);
+  const result = isServed ? { ...resultOf(merged), sources: secretSources(merged) } : resultOf(merged);
   // Directives that no rule of this minion names do not count.
-  if (hasDefinitions(merged)) bytes += Buffer.byteLength(canonicalText(result));
+  if (isServed || hasDefinitions(merged)) bytes += Buffer.byteLength(canonicalText(result));
   else for (const record of layeredKeys(merged).flatMap(({ layers }) => layers)) bytes += recordBytes(record);
   if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
   const why = `its ${merged.size} pillars are ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;

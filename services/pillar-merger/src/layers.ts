@@ -4,7 +4,7 @@ import { kindOf } from '@colonnade/policies';
 import type { Merged, MergedKey } from './plan.ts';
 
 /** A name that a minion gets, and the records whose values make it, the most general first. */
-type LayeredKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };
+export type LayeredKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };
 
 /** Applies the minion's merge options. @throws ColonnadeError `value_invalid` if they are malformed */
 export function layeredKeys(merged: Merged): LayeredKey[] {

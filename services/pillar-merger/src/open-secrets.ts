@@ -12,8 +12,7 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
-import { layeredKeys } from './layers.ts';
-import type { Merged } from './plan.ts';
+import type { LayeredKey } from './layers.ts';
 
 type OpenRequest = z.output<typeof kmsOpenForMerger.request>;
 type OpenItem = OpenRequest['items'][number];
@@ -30,8 +29,8 @@ export type OpenFor = { token: string; master: string; minionId: string };
 const FRAME_BYTES = 16 * 1024;
 
 /** The secrets that the minion gets, and no others: what was overridden stays sealed. */
-export function secretsOf(merged: Merged): readonly PillarRecord[] {
-  return layeredKeys(merged).flatMap(({ layers }) => layers.filter(({ isSecret }) => isSecret));
+export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] {
+  return keys.flatMap(({ layers }) => layers.filter(({ isSecret }) => isSecret));
 }
 
 /**

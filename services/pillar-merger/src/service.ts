@@ -2,6 +2,7 @@ import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, route } from '@colonnade/bus';
 import {
   estateRegisterMinion,
+  hooksAccepted,
   kmsJwks,
   kmsOpenForMerger,
   mergerCompile,
@@ -123,6 +124,7 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate }: BridgeP
     verifyToken: createTokenVerifier(keys),
     openFromBundles: createBundleOpener(bus, config.cacheBytes * BUNDLES_SHARE),
     askKms: (request, call) => bus.request(kmsOpenForMerger, request, call),
+    askAccepted: (minion, call) => bus.request(hooksAccepted, minion, call),
     registerMinion: (request, call) =>
       registerMinion(request, (message, c) => bus.request(estateRegisterMinion, message, c), call),
     policy: config.pillarenvPolicy,

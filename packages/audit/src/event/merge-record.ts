@@ -22,7 +22,7 @@ export type MergeRecord = {
    * acknowledgement.
    * @throws ColonnadeError `bus_unavailable`: there is no record, so nothing may be given
    */
-  store(given: { clock: number; secrets: number }): Promise<void>;
+  store(given: { clock: number; secrets: number; generation?: string }): Promise<void>;
 };
 
 /** Begins the record of a merge that succeeds. */
@@ -32,13 +32,14 @@ export function beginMergeRecord(
 ): MergeRecord {
   const span = auditor.begin(mergeRequest(request));
   return {
-    store: ({ clock, secrets }) =>
+    store: ({ clock, secrets, generation }) =>
       span.completeBatched({
         code: 200,
         annotations: {
           'colonnade/pillarenv': request.pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed(),
           'colonnade/clock': String(clock),
           'colonnade/secrets': String(secrets),
+          ...(generation === undefined ? {} : { 'colonnade/generation': generation }),
         },
       }),
   };

@@ -33,3 +33,12 @@ function useText(use: Value): string {
     priority === undefined ? '' : `, priority ${textOf(priority)}${EXTREMES[textOf(priority)] ?? ''}`;
   return `${textOf(rule)}/${textOf(directive)} "${textOf(rule_name)}" > "${textOf(directive_name)}"${rank}`;
 }
+
+/** Which generation a minion is on, and what waits; none if the answer does not say. */
+export function generationLines({ generation }: ValueObject): string[] {
+  if (generation === undefined) return [];
+  const { id, waiting, reason, error } = asObject(generation);
+  if (error !== undefined) return [`its generation is unknown: ${textOf(error)}`];
+  const waits = asList(waiting).length === 0 ? 'nothing waits' : `not accepted yet: ${textOf(waiting)}`;
+  return [`on generation ${textOf(id)}; ${waits}${reason === undefined ? '' : ` (${textOf(reason)})`}`];
+}

@@ -86,7 +86,7 @@ export async function readLoaded(api: ApiClient): Promise<LibraryEntry[]> {
   const entries: LibraryEntry[] = [];
   let page: ValueObject = {};
   do {
-    const body = given({ tgt_type: 'root', name_prefix: PREFIX, cursor: page.next_cursor });
+    const body = given({ scopes: ['base'], name_prefix: PREFIX, cursor: page.next_cursor });
     page = asObject((await api.call('POST', '/pillars/search', body)).value);
     for (const pillar of asList(page.items).map(asObject)) {
       const [name, value] = [textOf(pillar.name), asObject(pillar.value)];

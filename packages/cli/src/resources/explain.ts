@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { policyLines } from '../policies/explain.ts';
+import { generationLines, policyLines } from '../policies/explain.ts';
 import { asList, asObject, readAll, showLines, targetText, textOf, valueText } from '../terminal/answers.ts';
 import { formatOfFile, readValue } from '../terminal/input.ts';
 import { given, listIfGiven, momentOf, queryOf } from '../terminal/option-values.ts';
@@ -92,7 +92,13 @@ export function explanationLines(found: ValueObject, only: string | undefined): 
   const none = only === undefined ? '(it gets no pillar)' : `(it does not get "${only}")`;
   const byRule = ruled === undefined ? [] : [`a member by rule of ${asList(ruled).map(textOf).join(', ')}`];
   const policies = only === undefined ? policyLines(found) : [];
-  return [head, ...byRule, ...(lines.length > 0 ? lines : [`└─ ${none}`]), ...policies];
+  return [
+    head,
+    ...generationLines(found),
+    ...byRule,
+    ...(lines.length > 0 ? lines : [`└─ ${none}`]),
+    ...policies,
+  ];
 }
 
 function keyLines(key: ValueObject, last: boolean): string[] {

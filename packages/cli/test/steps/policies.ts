@@ -3,7 +3,7 @@ import type { Memory, Step } from '../support.ts';
 const repository = ({ dir }: Memory) => ['--repository', dir];
 const technique = ({ own }: Memory) => `${own('motd')}/1.0`;
 
-/** Techniques, directives and rules; the test has made the folder `motd` and a minion `web-1` of the master `salt`. */
+/** Techniques, directives and rules; the test has made `motd/`, `returns.json`, and the minions `web-1` and `db-1` of the master `salt`. */
 export const POLICY_STEPS: readonly Step[] = [
   { command: 'technique init', args: repository, shows: /post\.write_technique\.commit/ },
   {
@@ -21,13 +21,19 @@ export const POLICY_STEPS: readonly Step[] = [
   },
   {
     command: 'rule set',
-    args: ({ own }) => ['base', '--root', '--directive', own('hello')],
+    args: ({ own }) => ['base', '--minion', 'web-1', '--master', 'salt', '--directive', own('hello')],
     shows: /rule\/base/,
   },
   {
     command: 'explain',
     args: () => ['web-1', '--master', 'salt'],
     shows: /1\. \w+-motd\/1\.0 \(merged\)\s+base\/\w+-hello "base" > "Message", priority 5/,
+    reads: true,
+  },
+  {
+    command: 'minion compliance',
+    args: () => ['salt', 'db-1', '--returns', 'returns.json'],
+    shows: /no states of db-1: Minion did not return/,
     reads: true,
   },
   {

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { zMinionGeneration } from '../accepted.ts';
 import { int, zValue } from '../codec.ts';
 import { MERGE_STRATEGIES } from '../deep-merge.ts';
 import { LIMITS } from '../limits.ts';
@@ -41,6 +42,8 @@ export const zExplained = zExplanation.extend({
   at: int().optional(),
   /** Absent without rules, and with `values=omit`. */
   policies: zExplainedPolicies.optional(),
+  /** Only for a master with `serve: generation`. `keys` are the present ones, whether they wait or not. */
+  generation: z.union([zMinionGeneration, z.strictObject({ error: z.string() })]).optional(),
   keys: z.array(
     zExplainedKey.extend({
       /** With `at`: the value was purged from the history. */

@@ -37,6 +37,8 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   envs: 'Environments that the minions of the master may ask for besides `base`.',
   on_unknown_minion:
     '`register`: a new minion is registered by its first request (default). `refuse`: it gets an error.',
+  serve:
+    '`live`: minions get the present pillars. `generation`: only what their hooks accepted. Default: as before, or `live`.',
   token_lifetime_s: 'Seconds until the token ends. Default: 365 days.',
   expires_in_s: 'Seconds until it ends. Default: no end.',
   types: 'Event types of the service: `type`, and optionally a JSON Schema of their data in `schema`.',

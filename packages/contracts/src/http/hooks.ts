@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { zMinionPolicies } from '../accepted.ts';
 import {
   zGenerationDetail,
   zGenerationPage,
@@ -73,6 +74,14 @@ export const HOOK_OPERATIONS = [
     params: zPoliciesPath,
     answer: zPolicyDiff,
     example: { params: { master: 'salt-west', id: 'web-1.example' }, later: true },
+  }),
+  operation('GET /masters/:master/minions/:id/policies', {
+    summary: 'Shows which generation a minion is on, what waits, and which directives should report',
+    permission: 'estate:read',
+    scope: 'estate',
+    params: zPoliciesPath,
+    answer: zMinionPolicies,
+    example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('GET /hooks', {
     summary: 'Lists the hooks of each event',

@@ -18,6 +18,7 @@ export * from './roles.ts';
 export * from './search.ts';
 export * from './self.ts';
 export * from './services.ts';
+export * from './shared-files.ts';
 export * from './subscriptions.ts';
 export * from './tasks.ts';
 export * from './templates.ts';

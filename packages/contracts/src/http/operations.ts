@@ -13,6 +13,7 @@ import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
+import { SHARED_FILE_OPERATIONS } from './shared-files.ts';
 import { SUBSCRIPTION_OPERATIONS } from './subscriptions.ts';
 import { TASK_OPERATIONS } from './tasks.ts';
 import { TEMPLATE_OPERATIONS } from './templates.ts';
@@ -30,6 +31,7 @@ export const OPERATIONS = [
   ...SERVICE_OPERATIONS,
   ...SUBSCRIPTION_OPERATIONS,
   ...IDENTITY_OPERATIONS,
+  ...SHARED_FILE_OPERATIONS,
   ...TEMPLATE_OPERATIONS,
   ...TASK_OPERATIONS,
   ...MINION_OPERATIONS,

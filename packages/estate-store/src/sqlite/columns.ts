@@ -36,3 +36,7 @@ export function selectValue(table: string): string {
     WHERE o.pid = ${table}.pid AND o.tick = ${table}.tick AND key_order IS NOT NULL`;
   return `coalesce(iif(is_secret, (SELECT (${joined}) FROM (SELECT NULL AS key_order)), NULL), value)`;
 }
+
+/** The column `serve` of a master, which may be missing in the same way. */
+export const SELECT_SERVE =
+  '(SELECT (SELECT serve FROM main.masters o WHERE o.id = masters.id) FROM (SELECT NULL AS serve))';

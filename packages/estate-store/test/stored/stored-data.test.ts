@@ -28,6 +28,7 @@ test('a file of the first release reads as it did then, and one written now hold
     await using reader = await openSqliteReader({ path: kept });
     const asked = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
     assert.ok((await reader.snapshot(asked)).scopes.get('base')?.some(({ isSecret }) => isSecret));
+    assert.equal((await reader.listMasters()).length, 2);
   }
   {
     await using store = await openSqliteStore({ path: kept });
@@ -48,10 +49,11 @@ function rowsOf(file: string): Record<string, string[]> {
   return Object.fromEntries(
     tables.map(({ name, sql }) => {
       const rows = db.prepare(`SELECT * FROM ${name}`).all();
-      const texts = rows.map(({ incarnation: _, touched_at_ms: __, schema_version: ___, ...row }) =>
-        JSON.stringify({ ...row, key_order: row.key_order ?? null }),
+      const texts = rows.map(
+        ({ incarnation: _, touched_at_ms: __, schema_version: ___, serve = null, ...row }) =>
+          JSON.stringify({ ...row, key_order: row.key_order ?? null, serve }),
       );
-      return [String(name), [String(sql).replace(', key_order TEXT', ''), ...texts.sort()]];
+      return [String(name), [String(sql).replace(/, (?:key_order|serve) TEXT/u, ''), ...texts.sort()]];
     }),
   );
 }

@@ -1,4 +1,4 @@
-import { ColonnadeError, type TouchedMinion } from '@colonnade/contracts';
+import { ColonnadeError, POLICIES_KEY, type TouchedMinion } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { nameOf } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -79,7 +79,9 @@ function findChanged(
     const before = known.get(nameOf(minion));
     if (!rewrite && before === digest) return [];
     const unknown = !rewrite && before === undefined;
-    return [{ minion, digest, text, secrets: result.secrets, unknown }];
+    const { pillar, secrets, sources } = result;
+    const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_KEY);
+    return [{ minion, digest, text, secrets, unknown, origin: hasOrigin ? { sources } : undefined }];
   });
 }
 

@@ -13,6 +13,7 @@ const zMinionData = z.object({ master: z.string(), id: z.string() });
 const zMovedData = zMinionData.extend({ from_master: z.string() });
 const zNamedData = z.object({ name: z.string() });
 const zCollectionData = z.object({ id: z.string() });
+const zServingMaster = z.object({ serve: z.literal('generation') });
 export const EVERYBODY: readonly Touched[] = [{ kind: 'all' }];
 const zImportData = z.object({ scopes: z.array(z.string()) });
 
@@ -54,6 +55,9 @@ function readTouched({ type, data }: CloudEvent): readonly Touched[] {
     const { master, id } = zMinionData.parse(data);
     return [zTouched.parse({ kind: 'minion', master, id })];
   }
+  // Its minions need a generation that says where their secrets come from.
+  if (aggregate === 'master' && what === 'updated' && zServingMaster.safeParse(data).success)
+    return EVERYBODY;
   if (aggregate !== 'pillar') return [];
   if (what !== 'moved') return touchedByPillar(zPillarData.parse(data));
   const { from, ...to } = zPillarMovedData.parse(data);

@@ -3,6 +3,7 @@ import { namedCollections } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { inventoryEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
+import { serveField } from '../policies/serve.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
 import {
@@ -62,10 +63,17 @@ export async function planMaster({ principal, lookup }: Planning, asked: Of<'mas
   const found = await lookup.getMaster(id);
   const envs = asked.envs ?? found?.envs ?? [];
   const onUnknownMinion = asked.on_unknown_minion ?? found?.onUnknownMinion ?? 'register';
-  const record = { id, envs, onUnknownMinion, tokenIds: found?.tokenIds ?? [] };
-  const view = (of: Pick<typeof record, 'envs' | 'onUnknownMinion'>) => ({
+  const record = {
+    id,
+    envs,
+    onUnknownMinion,
+    ...serveField(asked.serve ?? found?.serve),
+    tokenIds: found?.tokenIds ?? [],
+  };
+  const view = (of: Pick<typeof record, 'envs' | 'onUnknownMinion' | 'serve'>) => ({
     envs: [...of.envs],
     on_unknown_minion: of.onUnknownMinion,
+    ...serveField(of.serve),
   });
   const planned = { kind: 'master', key: id, ...shown(found && view(found), view(record)) } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };

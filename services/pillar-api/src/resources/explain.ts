@@ -3,7 +3,7 @@ import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
 import { requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
 import { implement, type Route } from '../http/route.ts';
-import { withPolicies } from '../policies/explain.ts';
+import { withGeneration, withPolicies } from '../policies/explain.ts';
 import type { Parts } from './parts.ts';
 
 /** Which scope each key of a minion's pillar comes from; secrets masked. Answered by a merger. */
@@ -20,7 +20,10 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
     // As it is, or as it was.
     implement('GET /explain', async ({ query: { at, ...asked }, call }) => {
       const nothing = async () => [];
-      if (at === undefined) return answer(asked, await explainNow(depsOf(call), askOf(asked), nothing));
+      if (at === undefined) {
+        const now = await explainNow(depsOf(call), askOf(asked), nothing);
+        return answer(asked, await withGeneration(now, depsOf(call)));
+      }
       const when = /^\d+$/u.test(at) ? Number(at) : at;
       return answer(asked, await explainPast(depsOf(call), askOf(asked), nothing, when));
     }),

@@ -4,6 +4,7 @@ import {
   hooksGenerations,
   hooksHistory,
   hooksList,
+  hooksMinionPolicies,
   hooksPolicyDiff,
   hooksProgress,
   hooksTry,
@@ -42,6 +43,9 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     // Plain values of every scope the minion has are in it, so the permission must hold for the whole estate.
     implement('GET /masters/:master/minions/:id/policies/diff', async ({ params: { master, id }, call }) => ({
       body: await bus.request(hooksPolicyDiff, { master, minion_id: id }, call),
+    })),
+    implement('GET /masters/:master/minions/:id/policies', async ({ params: { master, id }, call }) => ({
+      body: await bus.request(hooksMinionPolicies, { master, minion_id: id }, call),
     })),
     implement('GET /hooks', async ({ query, call }) => {
       const { events } = await bus.request(hooksList, {}, call);

@@ -60,7 +60,8 @@ export function identityRoutes({ estate, kms }: Parts): readonly Route[] {
   ];
 }
 
-function requireIdentity({ workload }: Principal): { identity: WorkloadIdentity; token: string } {
+/** The caller's identity and its token. @throws ColonnadeError `forbidden` for a person */
+export function requireIdentity({ workload }: Principal): { identity: WorkloadIdentity; token: string } {
   if (workload?.kind === 'identity') return workload;
   throw new ColonnadeError('forbidden', 'this is for workloads, with an identity of their own');
 }
@@ -70,7 +71,8 @@ function masterOf(workload: Workload): string {
   throw new ColonnadeError('forbidden', "this is for masters' identities");
 }
 
-async function findOwnMinion(estate: Estate, workload: Workload, id: string) {
+/** A minion of the calling master. @throws ColonnadeError `forbidden` | `not_found` */
+export async function findOwnMinion(estate: Estate, workload: Workload, id: string) {
   const minion = await estate.store.getMinion(masterOf(workload), id);
   if (minion === undefined) throw new ColonnadeError('not_found', 'the master has no such minion');
   return minion;

@@ -20,6 +20,7 @@ import { scopeRestoreRoutes } from './scope-restore.ts';
 import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
 import { enrolmentRoutes, serviceRoutes } from './services.ts';
+import { sharedFileRoutes } from './shared-files.ts';
 import { deadLetterRoutes, subscriptionRoutes } from './subscriptions.ts';
 import { taskRoutes } from './tasks.ts';
 import { templateRoutes } from './templates.ts';
@@ -45,6 +46,7 @@ export function allRoutes(parts: Parts): readonly Route[] {
     ...deadLetterRoutes(parts),
     ...enrolmentRoutes(parts),
     ...identityRoutes(parts),
+    ...sharedFileRoutes(parts),
     ...templateRoutes(parts),
     ...taskRoutes(parts),
     ...minionRoutes(parts),

@@ -18,7 +18,10 @@ import type { Events } from '../telemetry.ts';
 export type Parts = {
   estate: Estate;
   kms: Kms;
-  bus: Pick<Bus, 'request' | 'survey' | 'publishDurable' | 'isConnected' | 'readStream' | 'readStreamEnds'>;
+  bus: Pick<
+    Bus,
+    'request' | 'survey' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
+  >;
   /** Of each service, for its events. */
   eventRates: Rates;
   subscriptions: Subscriptions;

@@ -32,6 +32,7 @@ import { parseValue, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { kindOf } from '../auth/revocations.ts';
 import { etagOf } from '../http/etag.ts';
+import { serveField } from '../policies/serve.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
 import { typesOf } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
@@ -95,6 +96,7 @@ export function viewMaster(master: MasterRecord, incarnation: string): z.output<
     id: master.id,
     envs: [...master.envs],
     on_unknown_minion: master.onUnknownMinion,
+    ...serveField(master.serve),
     token_ids: [...master.tokenIds],
     clock: master.tick,
     etag: etagOf(master.id, incarnation, master.tick),
