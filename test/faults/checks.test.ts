@@ -104,13 +104,7 @@ async function askedFor(reply: BridgeReply | Error): Promise<History> {
   };
   const stop = new AbortController().signal;
   await askOnce(
-    {
-      ...{ client: 1, master: 'm1', ttlMs: 2000, random: createRandom(1) },
-      ask,
-      history,
-      canary: CANARY,
-      stop,
-    },
+    { ...{ client: 1, master: 'm1', random: createRandom(1) }, ask, history, canary: CANARY, stop },
     WEB,
   );
   return history;

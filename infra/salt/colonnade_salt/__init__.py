@@ -1,5 +1,1 @@
-"""
-Colonnade's modules for Salt. Salt's loader finds them in the folders below.
-
-Those folders have no ``__init__.py``. In ``module_dirs``, a package ``pillar`` would hide Salt's own ``pillar.get``.
-"""
+"""Salt extension modules of Colonnade; Salt's loader finds `engines/`, `output/`, `pillar/` and `runners/` below this package."""

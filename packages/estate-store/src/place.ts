@@ -35,7 +35,7 @@ function readPath(text: string): string {
  */
 export function openEstateStore(
   place: EstatePlace,
-  options: { newIncarnation?: boolean; onMigrate?: (schema: number) => void } = {},
+  options: { newIncarnation?: boolean } = {},
 ): Promise<EstateStore> {
   return place.kind === 'sqlite'
     ? openSqliteStore({ ...place, ...options })

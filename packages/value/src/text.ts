@@ -1,3 +1,4 @@
+import { TextDecoder } from 'node:util';
 import { errorAt, ValueError } from './errors.ts';
 import type { Limits } from './value.ts';
 
@@ -33,7 +34,7 @@ function decodeUtf8(bytes: Uint8Array): string {
   }
 }
 
-function strictDecoder() {
+function strictDecoder(): TextDecoder {
   return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 }
 

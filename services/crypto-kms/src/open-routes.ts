@@ -23,7 +23,7 @@ import type { Telemetry } from './telemetry.ts';
 type Request = z.output<typeof kmsOpenForMerger.request>;
 type Response = z.output<typeof kmsOpenForMerger.response>;
 
-export type MergerOpenDeps = {
+type MergerOpenDeps = {
   keys: Keys;
   tokens: MasterTokens;
   limit: RateLimit;
@@ -53,8 +53,7 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
     const span = begin({ username: masterSubject(master), groups: ['colonnade:masters'] }, request, call);
     let items: ItemResult<Value>[];
     try {
-      checkBatchBytes(request.items);
-      checkRate(limit, master, request.items.length);
+      checkLimits(request, limit);
       items = await answerEach(request.items, call, ({ context, enc }) => {
         checkMergeScope(context, master, minion_id);
         return openValue(keys, aadOf(context), enc);
@@ -75,9 +74,9 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
   };
 }
 
-/** Counts secrets against the rate of a master. @throws ColonnadeError `rate_limited` */
-export function checkRate(limit: RateLimit, master: string, secrets: number): void {
-  if (!limit.take(master, secrets)) {
+function checkLimits(request: Request, limit: RateLimit): void {
+  checkBatchBytes(request.items);
+  if (!limit.take(request.master, request.items.length)) {
     throw new ColonnadeError('rate_limited', 'the master asks for more items per second than it may');
   }
 }

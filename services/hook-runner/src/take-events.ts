@@ -4,14 +4,15 @@ import {
   type ConsumerDefinition,
   decode,
   LIMITS,
+  type Touched,
   touchesConsumer,
-  zServiceEvent,
+  zCloudEvent,
 } from '@colonnade/contracts';
 import { inSpan } from '@colonnade/service-kit/spans';
-import { causeOf, EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
+import { EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { Runner } from './runner.ts';
-import type { MinionName, Touch } from './store/touches.ts';
+import type { MinionName } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /** A stream of events, and what its events are for. */
@@ -81,7 +82,7 @@ export function takeEvents(
 function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
   let event: CloudEvent | undefined;
   try {
-    event = decode(zServiceEvent, delivery.payload);
+    event = decode(zCloudEvent, delivery.payload);
     check?.(event, delivery.subject);
     return { delivery, event, fault: undefined };
   } catch (fault) {
@@ -189,7 +190,7 @@ const AT_ONCE = 64;
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
   check: EventSource['check'],
-  note: (touched: readonly Touch[]) => void,
+  note: (touched: readonly Touched[]) => void,
   telemetry: Pick<Telemetry, 'failed'>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -221,7 +222,7 @@ export function takeTouches(
 }
 
 /** An event that its publisher may not have told touches nobody; one that cannot be read may have been about anybody. */
-function touchedOf({ event, fault }: Taken): readonly Touch[] {
+function touchedOf({ event, fault }: Taken): readonly Touched[] {
   if (event === undefined) return EVERYBODY;
-  return fault === undefined ? touchedBy(event).map((one) => ({ ...one, cause: causeOf(event) })) : [];
+  return fault === undefined ? touchedBy(event) : [];
 }

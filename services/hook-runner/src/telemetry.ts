@@ -13,13 +13,10 @@ export type Telemetry = ReturnType<typeof createTelemetry>;
 const NAMED_MOST = 20;
 const HOOK_SECONDS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
 
-export function createTelemetry(logger: Logger, metrics: Metrics, generationLevel?: string) {
+export function createTelemetry(logger: Logger, metrics: Metrics) {
   return {
     ...hookEvents(logger, metrics),
-    ...generationEvents(
-      generationLevel === undefined ? logger : logger.child({}, { level: generationLevel }),
-      metrics,
-    ),
+    ...generationEvents(logger, metrics),
     ...serviceEvents(logger, metrics),
   };
 }
@@ -88,14 +85,8 @@ function generationEvents(logger: Logger, metrics: Metrics) {
   const general = logger.child({ namespace: 'policy.generation' });
   const timing = logger.child({ namespace: 'policy.generation.timing' });
   return {
-    generationBegan: (generation: string, touched: number, causes: readonly string[]) =>
-      general.info({ generation, touched, causes }, 'Start policy generation'),
-    generationPlanned: (generation: string, totals: Readonly<Record<string, number>>) =>
-      general.info({ generation, ...totals }, 'Totals'),
-    generationWrites: (generation: string, nodes: number) =>
-      general.info({ generation, nodes }, 'Changed nodes will be written'),
-    generationUnpublished: (err: unknown) =>
-      general.warn({ err }, 'The event of a generation waits for NATS'),
+    generationBegan: (generation: string, touched: number) =>
+      general.info({ generation, touched }, 'Start policy generation'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {
       const { id: generation, status, updated, failed, endedAt, reason } = record;
       generations.inc({ status });

@@ -59,11 +59,7 @@ export async function startBenchStack(
       },
       connect({ redisUser: username, redisPassword: password, master, token }, sharedReader = false) {
         const { host, port } = stack.redis;
-        // A native parser, as Salt and the baseline's client have.
-        const readReply = JSON.parse;
-        return started.use(
-          connectBridge({ host, port, username, password, master, token, sharedReader, readReply }),
-        );
+        return started.use(connectBridge({ host, port, username, password, master, token, sharedReader }));
       },
       [Symbol.asyncDispose]: () => started.disposeAsync(),
     };

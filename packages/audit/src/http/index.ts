@@ -1,4 +1,3 @@
-export type { Changed } from './changed.ts';
 export {
   type Described,
   describeRequest,

@@ -7,33 +7,33 @@ import {
   asObject,
   type Columns,
   LIMIT_OPTION,
+  pillarFields,
   show,
   showLines,
   showList,
-  targetText,
   textOf,
   valueText,
 } from '../terminal/answers.ts';
-import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, pillarPath, TARGET_OPTIONS } from './target.ts';
+import { countOf } from '../terminal/option-values.ts';
+import { PILLAR, PILLAR_ARGUMENT, pillarPath, TARGET_OPTIONS } from './target.ts';
 
 const COLUMNS: Columns = {
   ...{ CLOCK: { right: 'clock' }, AT: 'at', BY: 'by', WHAT: 'op', NAME: 'name' },
-  VALUE: versionValue,
+  VALUE: (version) => (version.purged === true ? '(purged)' : valueText(version)),
 };
 
 /** What a pillar was, and what is kept of that. */
 export const HISTORY = [
   apiCommand('diff', {
-    ...PILLAR_OR_DELETED,
-    summary: 'show the last change of a pillar, or compare two versions',
-    details: 'For a secret, it shows only whether the encrypted value changed. "history" shows the clocks.',
+    ...PILLAR,
+    summary: 'show what differs between two versions of a pillar',
+    details: 'Of a secret only whether it was sealed anew. "history" shows the clocks.',
     options: {
       ...TARGET_OPTIONS,
-      from: { value: 'CLOCK', help: 'the older version (default: the one before --to)' },
-      to: { value: 'CLOCK', help: 'the newer version (default: the newest)' },
+      from: { value: 'CLOCK', required: true, help: 'the version before' },
+      to: { value: 'CLOCK', help: 'the version after (default: the newest)' },
     },
     examples: [
-      ['diff motd --root', 'the last change'],
       ['diff motd --root --from 12', 'against the newest'],
       ['diff motd --root --from 12 --to 42', 'between two'],
     ],
@@ -44,7 +44,7 @@ export const HISTORY = [
   defineCommand({
     path: 'history',
     summary: 'show what a pillar was, oldest first',
-    details: 'It also takes a deleted pillar. Secrets are masked; what was purged is gone.',
+    details: 'Also of a deleted pillar, by its pid. Secrets are masked; what was purged is gone.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -58,7 +58,7 @@ export const HISTORY = [
     ],
     async run(session, given) {
       const { clock, limit } = given.options;
-      const versions = `${await pillarPath(session.api(), given, { orDeleted: true })}/versions`;
+      const versions = `${await pillarPath(session.api(), given)}/versions`;
       if (clock === undefined) return await showList(session, versions, { limit }, COLUMNS);
       const { value } = await session.api().call('GET', `${versions}/${encodeURIComponent(clock)}`);
       await show(session, value, allFields);
@@ -82,16 +82,22 @@ export const HISTORY = [
     asks: ({ pillar }, pid) => `empty the past versions of ${pillar} (${pid}), for good`,
     calls: 'POST /pillars/:pid/purge-history',
   }),
-  apiCommand('pillar deleted', {
-    summary: 'list deleted pillars',
-    details: '"pillar restore" brings one back.',
-    options: { name: { value: 'NAME', orArgument: true, help: 'only pillars with this name' } },
+  apiCommand('pillar restore', {
+    ...PILLAR,
+    summary: 'restore an earlier value of a pillar',
+    details: 'Brings a deleted pillar back, by its pid. "history" shows the clocks.',
+    options: {
+      ...TARGET_OPTIONS,
+      clock: { value: 'N', required: true, help: 'of the version, as "history" shows it' },
+    },
     examples: [
-      ['pillar deleted', 'all that the history still has'],
-      ['pillar deleted --name motd', 'where it was, and who deleted it'],
+      ['pillar restore motd --root --clock 42', 'an earlier value'],
+      ['pillar restore 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --clock 42', 'one that was deleted'],
     ],
-    calls: 'GET /history/deleted',
-    columns: { PID: 'pid', TARGET: targetText, NAME: 'name', DELETED: 'at', BY: 'by', VALUE: versionValue },
+    calls: 'POST /pillars/:pid/restore',
+    mayBeMissing: true,
+    body: ({ options: { clock } }) => ({ tick: BigInt(countOf('clock', clock)) }),
+    fields: pillarFields,
   }),
   apiCommand('retention run', {
     summary: 'remove old versions now',
@@ -106,29 +112,18 @@ export const HISTORY = [
   }),
 ];
 
-function versionValue(version: ValueObject): string {
-  return version.purged === true ? '(purged)' : valueText(version);
-}
-
-/** The answer of `GET /pillars/:pid/diff` for a person. */
-export function diffLines({ from, to, value_changed, changes, changes_more }: ValueObject): string[] {
-  const [before, after, found] = [asObject(from), asObject(to), asList(changes)];
-  if (before.clock === after.clock) return [`+++ ${versionText(after)}`, 'no other version to compare with'];
+function diffLines({ from, to, value_changed, changes, changes_more }: ValueObject): string[] {
+  const found = asList(changes);
   const state =
     value_changed === null
-      ? 'a value was purged'
+      ? 'a value was purged: nobody knows'
       : value_changed
-        ? 'the value has changed'
+        ? 'the value is another'
         : 'the same value';
   return [
-    `--- ${versionText(before)}`,
-    `+++ ${versionText(after)}`,
-    ...(before.pillarenv === after.pillarenv
-      ? []
-      : [`moved from ${targetText(before)} to ${targetText(after)}`]),
-    ...(found.length > 0
-      ? found.flatMap(changeLines)
-      : [after.op === 'delete' ? 'the pillar was deleted' : state]),
+    `--- ${versionText(asObject(from))}`,
+    `+++ ${versionText(asObject(to))}`,
+    ...(found.length === 0 ? [state] : found.flatMap(changeLines)),
     ...(changes_more === true ? ['… and more'] : []),
   ];
 }

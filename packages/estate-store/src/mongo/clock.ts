@@ -40,15 +40,12 @@ function toClock(found: unknown): ReadClock {
   };
 }
 
-/**
- * The next schema may only add to this one, so that this program can run beside the next release.
- * @throws ColonnadeError `misconfigured` for a schema after the next
- */
+/** @throws ColonnadeError `misconfigured` when a newer program has already migrated the estate */
 export function checkNotNewer(version: number): void {
-  if (version <= SCHEMA_VERSION + 1) return;
+  if (version <= SCHEMA_VERSION) return;
   throw new ColonnadeError(
     'misconfigured',
-    `the estate has schema ${version}, this program knows up to ${SCHEMA_VERSION + 1}: run the newer program`,
+    `the estate has schema ${version}, this program knows up to ${SCHEMA_VERSION}: run the newer program`,
   );
 }
 

@@ -11,11 +11,8 @@ import type { Group } from './transaction.ts';
 
 const LOOK_AGAIN_MS = 100;
 
-export type MigrateOptions = {
-  /** Whether a database with pillars, but without an estate, may become one: only adopting them does that. */
-  overForeignPillars: boolean;
-  onMigrate?: ((schema: number) => void) | undefined;
-};
+/** Whether a database with pillars, but without an estate, may become one: only adopting them does that. */
+export type MigrateOptions = { overForeignPillars: boolean };
 
 /**
  * Brings the database to this program's schema, under a lock, so that of several processes one does it and the others
@@ -32,7 +29,6 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {
   const from = await readSchemaVersion(connection, options);
-  if (from < SCHEMA_VERSION) options.onMigrate?.(SCHEMA_VERSION);
   for (const [index, step] of MIGRATIONS.entries()) {
     if (index >= from) await step(connection.db);
   }
@@ -40,7 +36,7 @@ async function runMigrations(connection: Connection, options: MigrateOptions): P
   const first = { incarnation: randomUUID(), tick: zero, changes_floor: zero };
   await connection.tables.meta.updateOne(
     { _id: 'clock' },
-    { $max: { schema_version: SCHEMA_VERSION }, $setOnInsert: first },
+    { $set: { schema_version: SCHEMA_VERSION }, $setOnInsert: first },
     { upsert: true, ...connection.limit },
   );
 }

@@ -44,14 +44,7 @@ async function startWorld() {
     createMinionStep(
       false,
       { stateDir: dir, generationHooksMs, concurrency },
-      {
-        progress: { done: 0 },
-        telemetry: { generationWrites() {} },
-        generation,
-        store,
-        hooks: { ...hooks, ...more },
-        watch: createStopwatch(),
-      },
+      { generation, store, hooks: { ...hooks, ...more }, watch: createStopwatch() },
     );
   const foldersOf = (id: string) => policyFolders(dir, 'east', id);
   const read = async (id: string, which: 'current' | 'archive' = 'current') => {

@@ -1,7 +1,6 @@
 import {
   ColonnadeError,
   ENROLMENT_TOKEN,
-  HOST_KEY,
   type Permission,
   WORKLOAD_AUDIENCE,
   type Workload,
@@ -16,7 +15,7 @@ import {
 
 type StateStore = Pick<EstateStore, 'getTask' | 'getMaster' | 'getMinion' | 'getService'>;
 
-/** Who comes with an identity of a workload, or with a one-time token or a host's key to get one. */
+/** Who comes with an identity of a workload, or with a one-time token for the first one. */
 export type WorkloadCredential =
   | { kind: 'identity'; identity: WorkloadIdentity; token: string }
   | { kind: 'enrolment'; token: string };
@@ -31,7 +30,7 @@ export const RIGHTS_OF: Readonly<Record<Workload['kind'] | 'enrolment', readonly
   task: ['identity:self', 'identity:pillars'],
   minion: ['identity:self', 'identity:pillars'],
   master: ['identity:self', 'identity:minions'],
-  service: ['identity:self', 'event:publish', 'event:receive'],
+  service: ['identity:self', 'event:publish'],
   enrolment: ['identity:enrol'],
 };
 
@@ -50,7 +49,7 @@ export function createWorkloads(store: StateStore, keys: KeySet): Workloads {
   const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
   return {
     async authenticate(token, nowMs) {
-      if (ENROLMENT_TOKEN.test(token) || HOST_KEY.test(token)) return { kind: 'enrolment', token };
+      if (ENROLMENT_TOKEN.test(token)) return { kind: 'enrolment', token };
       if (!looksLikeWorkloadToken(token)) return undefined;
       const identity = await verify(token);
       if (!(await isAlive(store, identity, nowMs)))

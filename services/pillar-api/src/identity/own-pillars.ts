@@ -4,8 +4,6 @@ import {
   LIMITS,
   type OpenContext,
   type ownScopes,
-  restoreOrder,
-  splitOrder,
   type Workload,
   type zOwnPillars,
 } from '@colonnade/contracts';
@@ -76,7 +74,7 @@ async function openAll(
   for (const batch of batchesOf(rows)) {
     const items = batch.map((row): { context: OpenContext; enc: Value } => ({
       context: toWire(row),
-      enc: splitOrder(row.value).value,
+      enc: row.value,
     }));
     const answer = await kms.openForWorkload({ token, items }, call);
     for (const [at, row] of batch.entries()) {
@@ -84,7 +82,7 @@ async function openAll(
       if (item === undefined)
         throw new ColonnadeError('internal', 'the key service answered with too few items');
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
-      opened.set(row, restoreOrder(item.result, row.value));
+      opened.set(row, item.result);
     }
   }
   return opened;

@@ -1,1 +1,0 @@
-"""``colonnade.export``: render every minion, plan collections, import them, and compare."""

@@ -1,4 +1,0 @@
-postgres:
-  roles:
-    shop: {password: password-of-the-shop, createdb: false}
-    '10': {login: false}

@@ -1,4 +1,0 @@
-firewalld:
-  zone: dmz
-openssh:
-  Port: 2222
