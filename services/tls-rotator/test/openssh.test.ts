@@ -58,6 +58,7 @@ describe('a node that is known by the authority of its host certificate', { skip
       ...[`AuthorizedKeysFile ${file('user.pub')}`, 'StrictModes no', 'UsePAM no', 'PidFile none'],
       ...[
         'PasswordAuthentication no',
+        `SetEnv HOME=${file('home')}`,
         'PermitRootLogin prohibit-password',
         `AllowTcpForwarding ${forwarding}`,
         '',

@@ -68,6 +68,8 @@ function sshdConfig(dir: string): string {
     'PermitRootLogin prohibit-password',
     'AllowTcpForwarding local',
     'PidFile none',
+    // Commands must not run the .bashrc of this host's root.
+    `SetEnv HOME=${dir}`,
     '',
   ].join('\n');
 }
