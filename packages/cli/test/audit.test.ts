@@ -27,6 +27,7 @@ function eventOf(seq: number): string {
     ...{ objectRef: { apiGroup: 'colonnade', resource: 'pillars', subresource: 'reveal' } },
     ...{ requestObject: { name: `p${seq}` }, stage: 'ResponseComplete', stageTimestamp: time },
     ...{ user: { username: 'ann' }, verb },
+    ...(seq === 7 ? { impersonatedUser: { username: 'jane' } } : {}),
   };
   return JSON.stringify(event);
 }
@@ -87,6 +88,11 @@ describe('colonnade audit, over rotated and compressed files', () => {
     const ended = await cli.pipe([...command, ...args], { env });
     return { ...ended, result: ended.stdout === '' ? {} : (JSON.parse(ended.stdout) as object) };
   };
+
+  test('find names both people of an impersonation', async () => {
+    const { stdout } = await cli.pipe(['audit', 'find', '--log', log, '--user', 'jane']);
+    assert.match(stdout, /ann as jane/u);
+  });
 
   test('replay sends the range of a gap record and nothing else, in its order', async () => {
     const { code, stderr } = await replay(['--from-seq', '18', '--to-seq', '23']);

@@ -132,10 +132,12 @@ export function skippedNote({ file, lines }: Skipped): string {
 function eventLine(event: ParsedEvent): string {
   const object = (event.objectRef ?? {}) as Record<string, unknown>;
   const user = (event.user ?? {}) as Record<string, unknown>;
+  const impersonated = (event.impersonatedUser ?? {}) as Record<string, unknown>;
+  const who = [user.username ?? '-', impersonated.username].filter(Boolean).join(' as ');
   const status = (event.responseStatus ?? {}) as Record<string, unknown>;
   const what = [object.resource, object.namespace, object.name, object.subresource].filter(Boolean).join('/');
   const words = [
-    ...[event.stageTimestamp, event.stage, user.username ?? '-', event.verb, what || event.requestURI],
+    ...[event.stageTimestamp, event.stage, who, event.verb, what || event.requestURI],
     ...[status.code ?? '-', event.auditID],
   ];
   return words.map(String).join('  ');
