@@ -28,7 +28,7 @@ export function redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, e
     'shutdown-on-sigterm nosave',
     'shutdown-on-sigint nosave',
     'repl-diskless-sync yes',
-    'repl-diskless-load on-empty-db',
+    'repl-diskless-load swapdb',
     'crash-log-enabled no',
     'crash-memcheck-enabled no',
     'slowlog-log-slower-than -1',
