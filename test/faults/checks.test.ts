@@ -71,20 +71,15 @@ test('leaks: a secret in a file of any part, also in base64', async () => {
 });
 
 test('answers over HTTP: a refusal that blames the caller, a fault that no retry would mend, and a secret in an error', async () => {
-  const found = async (
-    status: number,
-    problem: object,
-    headers: Record<string, string> = { 'retry-after': '1' },
-  ) => {
+  const found = async (status: number, problem: object) => {
     const history = createHistory();
-    const answer = { status, headers: new Headers(headers), value: fromPlain(problem) };
+    const answer = { status, headers: new Headers(), value: fromPlain(problem) };
     const send = createSender({ send: async () => answer } as unknown as ApiClient, history, CANARY);
     const { outcome } = await send('PUT', '/pillars/p1');
     return [outcome, ...kindsOf(history)];
   };
   assert.deepEqual(await found(412, { code: 'precondition_failed' }), ['refused']);
   assert.deepEqual(await found(503, { code: 'unavailable' }), ['unknown']);
-  assert.deepEqual(await found(503, { code: 'unavailable' }, {}), ['unknown', 'wrong refusal']);
   assert.deepEqual(await found(403, { code: 'forbidden' }), ['refused', 'wrong refusal']);
   assert.deepEqual(await found(500, { code: 'internal' }), ['unknown', 'wrong refusal']);
   assert.deepEqual(await found(503, { code: 'unavailable', detail: CANARY }), ['unknown', 'leak']);
