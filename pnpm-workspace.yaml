@@ -6,6 +6,7 @@ packages:
 catalog:
   "@kubernetes/client-node": 2.0.1
   "@nats-io/jetstream": 3.4.0
+  "@nats-io/nkeys": 2.0.3
   "@nats-io/services": 3.0.0-25
   "@nats-io/transport-node": 3.4.0
   "@opentelemetry/api": 1.10.0
@@ -13,12 +14,14 @@ catalog:
   "@types/ssh2": 1.15.6
   ajv: 8.20.0
   commander: 15.1.0
+  csv-parse: 7.0.3
   diff: 9.0.0
   esbuild: 0.28.2
   fast-check: 4.11.0
   fastify: 5.12.8
   ioredis: 6.0.0
   jose: 6.2.18
+  lru-cache: 11.6.6
   mongodb: 7.9.0
   pino: 10.4.0
   prom-client: 15.1.3
@@ -34,4 +37,6 @@ allowBuilds:
   esbuild: false
   protobufjs: false
   ssh2: false
+# The script "prepare" is for npm alone: it runs pnpm itself.
+ignoreScripts: true
 pmOnFail: ignore

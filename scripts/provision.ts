@@ -5,6 +5,7 @@ import { connectBus, type StreamChange, type StreamSettings } from '../packages/
 import { ColonnadeError, mergerAclRules } from '../packages/contracts/src/index.ts';
 import {
   filePath,
+  oneOf,
   optionalSetting,
   plainText,
   readConfig,
@@ -20,13 +21,16 @@ const usage = `node scripts/provision.ts COMMAND
   streams              makes or updates the NATS streams and their consumers, as the user "provisioner"
                        environment: NATS_URL, NATS_NKEY_SEED_FILE (or NATS_NKEY_SEED), NATS_CA_FILE,
                        EVENTS_MAX_MIB (new: 1024), AUDIT_MAX_MIB (new: 4096), NATS_REPLICAS (new: 1; 3 in a cluster),
-                       AUDIT_WEBHOOK (true where audit-sink has a webhook; new: false)
+                       SHARED_FILES_MAX_MIB (adds the stream for files between minions; it only grows),
+                       AUDIT_WEBHOOK (true where audit-sink has a webhook; new: false),
+                       KMS_STATE (stream: adds the streams for the state of crypto-kms)
                        A setting that is not given stays as it is. Only these options remove something:
     --replicas N         fewer copies of each stream
     --events-max-mib N   less space for EVENTS
     --audit-max-mib N    less space for AUDIT
     --drop-webhook       no reader for the webhook; a gap record names the records that wait for it
     --dry-run            prints the changes and makes none
+  mongo-roles DATABASE prints the least rights of pillar-api and pillar-merger, as createRole commands
   admin-token          prints a new API token for BOOTSTRAP_TOKEN_FILE, which pillar-api and crypto-kms both read
   redis-admin-acl      prints the line of an administrator of Redis, who may load users.acl again
                        environment: REDIS_PASSWORD_FILE
@@ -79,7 +83,9 @@ async function makeStreams(): Promise<void> {
     caFile: optionalSetting('NATS_CA_FILE', filePath, { help: 'CA of the NATS servers' }),
     eventsMib: optionalSetting('EVENTS_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of EVENTS' }),
     auditMib: optionalSetting('AUDIT_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of AUDIT' }),
+    filesMib: optionalSetting('SHARED_FILES_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of files' }),
     webhook: optionalSetting('AUDIT_WEBHOOK', trueOrFalse, { help: 'keep records for a webhook' }),
+    kmsState: optionalSetting('KMS_STATE', oneOf(['folder', 'stream']), { help: 'as for crypto-kms' }),
     replicas: optionalSetting('NATS_REPLICAS', wholeNumber({ min: 1, max: 5 }), {
       help: 'copies of each stream',
     }),
@@ -98,7 +104,9 @@ async function makeStreams(): Promise<void> {
   const plan = await bus.planStreams({
     maxEventsBytes: config.eventsMib && config.eventsMib * MIB,
     maxAuditBytes: config.auditMib && config.auditMib * MIB,
+    maxSharedFilesBytes: config.filesMib && config.filesMib * MIB,
     auditWebhook: config.webhook,
+    kmsState: config.kmsState === 'stream',
     replicas: config.replicas,
   });
   for (const { text } of plan.changes) process.stdout.write(`${text}\n`);
@@ -156,8 +164,17 @@ function printMergerAcl(): void {
   process.stdout.write(`user pillar-merger ${mergerAclRules(password).join(' ')}\n`);
 }
 
+async function printMongoRoles(): Promise<void> {
+  const database = positionals[1];
+  if (database === undefined)
+    throw new ColonnadeError('bad_request', 'name the database: mongo-roles colonnade');
+  const { apiRole, mergerRole } = await import('../packages/estate-store/src/index.ts');
+  process.stdout.write(`${JSON.stringify([apiRole(database), mergerRole(database)], undefined, 2)}\n`);
+}
+
 const commands: Readonly<Record<string, () => Promise<void> | void>> = {
   streams: makeStreams,
+  'mongo-roles': printMongoRoles,
   'admin-token': printAdminToken,
   'redis-admin-acl': printAdminAcl,
   'redis-merger-acl': printMergerAcl,

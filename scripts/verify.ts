@@ -19,6 +19,7 @@ type Check = { name: string; run: () => Promise<string[]> | string[] };
 const checks: Check[] = [
   tool('lint and format (biome)', '@biomejs/biome/bin/biome', ['check', '--error-on-warnings', '.']),
   tool('types (tsc)', 'typescript/bin/tsc', ['-p', '.']),
+  tool('types of the console (tsc)', 'typescript/bin/tsc', ['-p', 'packages/console/app']),
   tool('unused files, exports and dependencies (knip)', 'knip/bin/knip.js', [
     '--no-progress',
     '--no-config-hints',

@@ -21,8 +21,8 @@ export function installEnv(cache, env) {
   const home = os.homedir();
   const result = { ...env };
   // Set by the npm that started us for its own project; the npm we start has another.
-  for (const name of ['npm_config_local_prefix', 'npm_config_prefix', 'npm_config_global_prefix']) {
-    delete result[name];
+  for (const name of ['local_prefix', 'prefix', 'global_prefix', 'global', 'dry_run']) {
+    delete result[`npm_config_${name}`];
   }
   if (path.isAbsolute(home) && existsSync(home) && isWritable(path.join(home, '.npm'))) return result;
   for (const name of [

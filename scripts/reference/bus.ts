@@ -15,9 +15,17 @@ import {
   EVENTS_STREAM,
   EVENTS_SUBJECTS,
   eventSubject,
+  GENERATION_EVENT_TYPES,
   KEY_EVENT_TYPES,
   TLS_EVENT_TYPES,
 } from '../../packages/contracts/src/events.ts';
+import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contracts/src/http/shared-files.ts';
+import {
+  KMS_SNAPSHOT_SUBJECT,
+  KMS_STATE_STREAM,
+  KMS_USED_PREFIX,
+  KMS_USED_STREAM,
+} from '../../packages/contracts/src/kms-state.ts';
 import { ENDPOINTS } from '../../packages/contracts/src/permissions.ts';
 import {
   EVENTS_DEAD_STREAM,
@@ -34,13 +42,21 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
   [SERVICE_EVENTS_STREAM, SERVICE_EVENTS_SUBJECTS, 'events of services outside; kept for seven days'],
   [EVENTS_DEAD_STREAM, EVENTS_DEAD_SUBJECTS, 'refused events of services, with the reason'],
   [AUDIT_DEAD_STREAM, AUDIT_DEAD_SUBJECTS, 'audit records that no backend takes, with the reason'],
+  [KMS_STATE_STREAM, KMS_SNAPSHOT_SUBJECT, 'with `KMS_STATE=stream`: the state of crypto-kms, encrypted'],
+  [KMS_USED_STREAM, `${KMS_USED_PREFIX}.*`, 'with `KMS_STATE=stream`: hashes of used grants'],
   [AUDIT_ANCHOR_STREAM, AUDIT_ANCHOR_SUBJECTS, 'heads of the hash chain of the audit log'],
+  [
+    SHARED_FILES_STREAM,
+    `${SHARED_FILES_PREFIX}.>`,
+    'with `SHARED_FILES_MAX_MIB`: files between minions, encrypted',
+  ],
   [TASK_STATES_STREAM, TASK_STATES_SUBJECTS, 'which tasks live: a key-value bucket'],
 ];
 
 export function busPage(): string {
   const events = [
     ...EVENT_TYPES.map((type) => [type, 'pillar-api'] as const),
+    ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
   ].map(([type, by]) => [code(cloudEventType(type as never)), code(eventSubject(type)), by]);

@@ -49,3 +49,18 @@ export function against(
   const bound = 'atMost' in goal ? `≤ ${goal.atMost} ×` : `≥ ${goal.atLeast} ×`;
   return { ...row, goal: { text: goal.called === undefined ? bound : `${goal.called}: ${bound}`, met } };
 }
+
+/** The rows of one measurement. If it fails, that is reported and sets the exit code, and the other rows are still printed. */
+export async function rowsOrNone(
+  what: string,
+  { report }: BenchOptions,
+  measure: () => Promise<readonly Row[]>,
+): Promise<readonly Row[]> {
+  try {
+    return await measure();
+  } catch (error) {
+    report(`${what} could not be measured: ${(error as Error).stack}`);
+    process.exitCode = 1;
+    return [];
+  }
+}

@@ -3,19 +3,23 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { BenchOptions, Figure, Row } from './figure.ts';
+import { type BenchOptions, type Figure, type Row, rowsOrNone } from './figure.ts';
 import { auditFile } from './figures/audit-file.ts';
 import { auditHttp } from './figures/audit-http.ts';
 import { auditMemory } from './figures/audit-memory.ts';
 import { auditPolicy } from './figures/audit-policy.ts';
 import { capacity } from './figures/capacity.ts';
+import { webConsole } from './figures/console.ts';
+import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
 import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
 import { merge } from './figures/merge.ts';
 import { open } from './figures/open.ts';
 import { peers } from './figures/peers.ts';
+import { policies } from './figures/policies.ts';
 import { rewrap } from './figures/rewrap.ts';
+import { saltExport } from './figures/salt-export.ts';
 import { size } from './figures/size.ts';
 import { storm } from './figures/storm.ts';
 import { tls } from './figures/tls.ts';
@@ -27,8 +31,10 @@ import { type Results, renderMarkdown, renderTable } from './table.ts';
 const figures: readonly Figure[] = [
   ...[
     merge,
+    policies,
     storm,
     peers,
+    saltExport,
     open,
     size,
     writes,
@@ -38,8 +44,10 @@ const figures: readonly Figure[] = [
     auditMemory,
     capacity,
     hooks,
+    events,
     generations,
     identity,
+    webConsole,
     rewrap,
     tls,
   ],
@@ -75,12 +83,8 @@ async function measureAll(
   const measured: Record<string, readonly Row[]> = {};
   for (const figure of figures.filter(({ name }) => names.includes(name))) {
     options.report(figure.name);
-    try {
-      measured[figure.name] = await figure.measure(options);
-    } catch (error) {
-      options.report(`${figure.name} could not be measured: ${(error as Error).stack}`);
-      process.exitCode = 1;
-    }
+    const rows = await rowsOrNone(figure.name, options, () => figure.measure(options));
+    if (rows.length > 0) measured[figure.name] = rows;
   }
   return measured;
 }

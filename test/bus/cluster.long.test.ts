@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connectInspector } from '@colonnade/bus';
 import {
   AUDIT_STREAM,
   auditSubject,
@@ -37,6 +38,15 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   const now = await waitFor('the new leader', async () => (await streams()).info(AUDIT_STREAM), WAIT);
   assert.notEqual(now.cluster?.leader, leader);
   assert.equal(now.state.messages, 21);
+  await using inspector = await connectInspector({
+    servers: bus.cluster?.urls ?? '',
+    nkeySeed: bus.nkeySeedOf('operator'),
+    name: 'test',
+    logger: console,
+  });
+  const namesIt = async () =>
+    (await inspector.streams()).every(({ copies, behind }) => copies === 3 && behind.includes(leader));
+  await waitFor('the operator to see which server is gone', namesIt, WAIT);
 });
 
 test('three copies become one and three again, with those of the consumers, and no record is lost', {

@@ -41,6 +41,12 @@ describe('provision.ts streams', () => {
       () => false,
     );
 
+  test('with too little space it says how much is needed, and what sets it', async () => {
+    const { code, stderr } = await provision([], { AUDIT_MAX_MIB: '8000' });
+    assert.equal(code, 1);
+    assert.match(stderr, /need 9\d{3} MiB on each NATS server: raise max_file_store.*AUDIT_MAX_MIB/u);
+  });
+
   test('without a setting everything stays; a consumer gets the definition of this version', async () => {
     const { stream, durable, ackWaitMs } = hooksConsumer;
     await manager.consumers.update(stream, durable, { ack_wait: 15_000_000_000 });

@@ -13,8 +13,10 @@ import {
   EVENTS_DEAD_STREAM,
   EVENTS_STREAM,
   inboxPrefix,
+  KMS_SNAPSHOT_SUBJECT,
+  KMS_STATE_STREAM,
+  POSSIBLE_STREAMS,
   SERVICE_EVENTS_STREAM,
-  STREAMS,
   subjectOf,
   TASK_STATES_STREAM,
   taskStateSubject,
@@ -38,24 +40,48 @@ type Reach = {
 };
 
 const EVENTS = [
+  ...['generation.finished', 'generation.other'],
   ...['pillar.created', 'task.state_changed', 'estate.imported', 'pillar.other', 'estate.other'],
   ...['tls.node_rotated', 'tls.other', 'key.rotated', 'key.other', 'audit.alert', 'audit.other', 'other'],
 ];
 
 const REACH: Readonly<Record<BusUser, Reach>> = {
   'pillar-api': {
-    asks: ['kms.*.api', 'kms.open.workload', 'kms.keys-list', 'kms.jwks', 'merger.explain', 'hooks.*'],
+    asks: [
+      'kms.*.api',
+      'kms.open.workload',
+      'kms.keys-list',
+      'kms.jwks',
+      'merger.explain',
+      'hooks.*',
+      'audit-log.search',
+      'tls.status',
+    ],
     events: ['pillar.created', 'task.state_changed', 'estate.imported'],
     streams: [
       'say that a task lives',
       'an event of a service',
       'read which tasks live',
-      'see EVENTS',
-      'see AUDIT',
+      'read a message of SHARED_FILES',
+      ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
+      'read events directly',
     ],
   },
-  'pillar-merger': { asks: ['kms.open.merger', 'kms.jwks', 'estate.register-minion'] },
-  'crypto-kms': { asks: [], events: ['key.rotated'], streams: ['read which tasks live'] },
+  'pillar-merger': {
+    asks: [
+      'kms.open.merger',
+      'kms.bundle.merger',
+      'kms.release.merger',
+      'kms.jwks',
+      'estate.register-minion',
+      'policies.accepted',
+    ],
+  },
+  'crypto-kms': {
+    asks: [],
+    events: ['key.rotated'],
+    streams: ['read which tasks live', 'read the keys', 'write the keys'],
+  },
   'audit-sink': {
     asks: [],
     events: ['audit.alert'],
@@ -65,6 +91,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
   'tls-rotator': { asks: [], events: ['tls.node_rotated'] },
   'hook-runner': {
     asks: ['merger.compile', 'merger.refresh', 'estate.list-touched'],
+    events: ['generation.finished'],
     streams: [
       ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],
       'read events of services as hook-runner',
@@ -77,12 +104,12 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'read anchors',
       'read dead letters',
       'read refused events',
-      ...STREAMS.map((stream) => `see ${stream}`),
+      ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
     ],
   },
   provisioner: {
     asks: [],
-    streams: STREAMS.flatMap((stream) => [`see ${stream}`, `make ${stream}`, `change ${stream}`]),
+    streams: POSSIBLE_STREAMS.flatMap((stream) => [`see ${stream}`, `make ${stream}`, `change ${stream}`]),
   },
 };
 
@@ -90,6 +117,8 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
 const ACTS: Readonly<Record<string, string>> = {
   'say that a task lives': taskStateSubject('t1'),
   'read which tasks live': `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}`,
+  'read the keys': `$JS.API.DIRECT.GET.${KMS_STATE_STREAM}`,
+  'write the keys': KMS_SNAPSHOT_SUBJECT,
   'read anchors': `$JS.API.DIRECT.GET.${AUDIT_ANCHOR_STREAM}`,
   'read dead letters': `$JS.API.DIRECT.GET.${AUDIT_DEAD_STREAM}`,
   'read refused events': `$JS.API.DIRECT.GET.${EVENTS_DEAD_STREAM}`,
@@ -107,7 +136,7 @@ const ACTS: Readonly<Record<string, string>> = {
   'read events directly': `$JS.API.DIRECT.GET.${EVENTS_STREAM}`,
   'a stream of its own': '$JS.API.STREAM.CREATE.OTHER',
   ...Object.fromEntries(
-    STREAMS.flatMap((stream) => [
+    POSSIBLE_STREAMS.flatMap((stream) => [
       [`empty ${stream}`, `$JS.API.STREAM.PURGE.${stream}`],
       [`delete ${stream}`, `$JS.API.STREAM.DELETE.${stream}`],
       [`take a message out of ${stream}`, `$JS.API.STREAM.MSG.DELETE.${stream}`],

@@ -1,22 +1,158 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { test } from 'node:test';
-import { SERVICES } from '@colonnade/contracts';
-import { buildImage, type Container, skipWithoutImage } from '../support/image.ts';
+import { mkdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { startChild } from '@colonnade/embedded/servers';
+import { parseAllDocuments } from 'yaml';
+import { installFromConda } from '../support/conda.ts';
+import { buildImage, type Container, type Image, skipWithoutImage } from '../support/image.ts';
+import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
+import { skipWithoutMongod } from '../support/mongo.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { createOperator } from './operator.ts';
+import { lendPrograms, skipWithoutProxy } from './programs.ts';
 
-test('the image has every service and the command line, and does not run as root', {
-  skip: skipWithoutImage(),
-}, async () => {
-  await using image = await buildImage();
-  const run = (container?: Container) => {
-    const { command, args } = image.container(container);
-    return spawnSync(command, args, { encoding: 'utf8' });
-  };
-  assert.equal(run({ command: ['id', '-un'] }).stdout, 'colonnade\n');
-  assert.match(run({ command: ['touch', 'x'] }).stderr, /Read-only/u);
-  assert.match(run().stdout, /pillar/u);
-  for (const service of SERVICES) {
-    const { status, stderr } = run({ command: ['node', `services/${service}/src/main.ts`] });
-    assert.equal(status, 78, `${service} loads, and misses its settings: ${stderr}`);
-  }
+type Service = {
+  image: string;
+  user: string;
+  entrypoint: string[];
+  volumes: { source: string; target: string }[];
+};
+
+const skip = skipWithoutImage() || skipWithoutNodes() || skipWithoutProxy() || (await skipWithoutMongod());
+
+describe('the image', { skip }, () => {
+  let image: Image;
+  before(async () => {
+    image = await buildImage();
+  });
+  after(() => image[Symbol.asyncDispose]());
+
+  test('is read-only, does not run as root, and has the command line and tls-rotator', () => {
+    const run = (container?: Container) => {
+      const { command, args } = image.container(container);
+      return spawnSync(command, args, { encoding: 'utf8' });
+    };
+    assert.equal(run({ command: ['id', '-un'] }).stdout, 'colonnade\n');
+    assert.match(run({ command: ['touch', 'x'] }).stderr, /Read-only/u);
+    assert.match(run().stdout, /pillar/u);
+    const build =
+      "for (const { name } of await (await import('./packages/console/src/index.ts')).buildConsole()) console.log(name)";
+    const built = run({ command: ['node', '--input-type=module', '--eval', build] });
+    assert.match(built.stdout, /main\.js/u, `the console is built without writing: ${built.stderr}`);
+    const { status, stderr } = run({ command: ['node', 'services/tls-rotator/src/main.ts'] });
+    assert.equal(status, 78, `it loads, and misses its settings: ${stderr}`);
+  });
+
+  test('starts pods of the kustomization with their volumes, up to the network', async () => {
+    await using operator = await createOperator();
+    await operator.describe({
+      kubernetes: 'pillars',
+      url: 'https://pillars.example',
+      image: 'colonnade:test',
+    });
+    const text = await operator.run(
+      'colonnade deploy files out >/dev/null; for file in out/*.yaml; do echo ---; cat $file; done',
+    );
+    const manifests = parseAllDocuments(text).map((document) => document.toJS());
+    const find = (kind: string, name: string) =>
+      manifests.find((one) => one.kind === kind && one.metadata.name === name);
+    const servers = { ...(await lendPrograms(operator.at('bin'))), '/opt/bin': operator.at('bin') };
+    const pods = [
+      ['nats-2', find('StatefulSet', 'nats'), /nats-2\.nats\.pillars\.svc.*Server is ready/su],
+      ['pillar-merger-x7', find('Deployment', 'pillar-merger'), /nats-0\.nats\.pillars\.svc/u],
+      [
+        'doctor-x7',
+        find('CronJob', 'doctor').spec.jobTemplate,
+        /^(?!.*is missing)ok +certificates.*checks failed/su,
+      ],
+    ] as const;
+    for (const [pod, workload, expected] of pods) {
+      const { containers, volumes } = workload.spec.template.spec;
+      const mounts: Record<string, string> = { ...servers };
+      for (const { name, mountPath } of containers[0].volumeMounts) {
+        mounts[mountPath] = operator.at(`${pod}/${name}`);
+        await mkdir(operator.at(`${pod}/${name}`), { recursive: true });
+      }
+      const [{ name, secret }] = volumes;
+      const { stringData } = find('Secret', secret.secretName);
+      for (const item of secret.items ?? Object.keys(stringData).map((key) => ({ key, path: key }))) {
+        const file = operator.at(`${pod}/${name}/${item.path}`);
+        await mkdir(path.dirname(file), { recursive: true });
+        await writeFile(file, stringData[item.key], { mode: secret.defaultMode });
+      }
+      await operator.run(`chgrp -R 10001 ${pod}; chmod 2770 ${pod}/*`);
+      const env = { POD_NAME: pod, PATH: '/usr/local/bin:/opt/bin:/usr/bin' };
+      const { command, args } = image.container({ command: containers[0].command, env, mounts });
+      await using _ = await startChild({
+        command: 'unshare',
+        args: ['--net', command, ...args],
+        logFile: operator.at(`${pod}.log`),
+      });
+      await waitFor(
+        pod,
+        async () => {
+          assert.match(await operator.run(`cat ${pod}.log`), expected);
+          return true;
+        },
+        { limitMs: 90_000, everyMs: 250 },
+      );
+    }
+  });
+
+  test('runs one host with the users, mounts and commands that Docker Compose reads', async () => {
+    await using operator = await createOperator();
+    await using network = await startNetwork(1);
+    await using containers = new AsyncDisposableStack();
+    const [host, namespace] = [network.address(1), network.namespace(1)];
+    await operator.describe({ hosts: [host], image: 'colonnade:test' });
+    await operator.run(`colonnade deploy files out; ip -n ${namespace} link set lo up`);
+    const compose = `${await installFromConda('deployTools')}/docker-compose -f out/${host}/etc/colonnade/compose.yaml`;
+    const services = Object.entries<Service>(
+      JSON.parse(await operator.run(`${compose} config --format json`)).services,
+    );
+    // The servers of the tests stand in for the images of other projects.
+    const servers = { ...(await lendPrograms(operator.at('bin'))), '/opt/bin': operator.at('bin') };
+    const start = async ([name, { user, entrypoint, volumes }]: [string, Service], lent = {}) => {
+      const mounts = Object.fromEntries(
+        volumes.map(({ source, target }) => [target, operator.at(`out/${host}${source}`)]),
+      );
+      for (const dir of Object.values(mounts))
+        await operator.run(`mkdir -p -m 700 ${dir}; chown -fR ${user} ${dir} || true`);
+      const env = { PATH: '/opt/bin:/usr/local/bin:/usr/sbin:/usr/bin' };
+      const { command, args } = image.container({
+        command: entrypoint,
+        user,
+        env,
+        mounts: { ...mounts, ...lent },
+      });
+      containers.use(
+        await startChild({
+          command: 'ip',
+          args: ['netns', 'exec', namespace, command, ...args],
+          logFile: operator.at(`${name}.log`),
+        }),
+      );
+    };
+    const isOurs = ([, service]: [string, Service]) => service.image === 'colonnade:test';
+    for (const service of services.filter((one) => !isOurs(one))) await start(service, servers);
+    await operator.run('colonnade deploy provision');
+    for (const service of services.filter(isOurs)) await start(service);
+
+    const login = `export COLONNADE_URL=https://${host}:8443 COLONNADE_CA_FILE=secrets/ca.crt COLONNADE_TOKEN_FILE=secrets/admin-token`;
+    const until = (line: string) =>
+      waitFor(line, () => operator.run(`${login}; ${line} || { tail -n 3 *.log; false; }`), {
+        limitMs: 120_000,
+        everyMs: 1000,
+      });
+    await until(
+      '{ printf s3cret | colonnade pillar create password --root --secret || true; } && colonnade pillar reveal password --root | grep s3cret',
+    );
+    for (const port of [8082, 8083, 8084, 8086])
+      await waitFor(`port ${port}`, async () => (await fetch(`http://${host}:${port}/readyz`)).ok, {
+        limitMs: 60_000,
+      });
+    await until(`grep password out/${host}/var/lib/colonnade/audit-sink/audit.log`);
+  });
 });

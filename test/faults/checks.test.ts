@@ -71,15 +71,20 @@ test('leaks: a secret in a file of any part, also in base64', async () => {
 });
 
 test('answers over HTTP: a refusal that blames the caller, a fault that no retry would mend, and a secret in an error', async () => {
-  const found = async (status: number, problem: object) => {
+  const found = async (
+    status: number,
+    problem: object,
+    headers: Record<string, string> = { 'retry-after': '1' },
+  ) => {
     const history = createHistory();
-    const answer = { status, headers: new Headers(), value: fromPlain(problem) };
+    const answer = { status, headers: new Headers(headers), value: fromPlain(problem) };
     const send = createSender({ send: async () => answer } as unknown as ApiClient, history, CANARY);
     const { outcome } = await send('PUT', '/pillars/p1');
     return [outcome, ...kindsOf(history)];
   };
   assert.deepEqual(await found(412, { code: 'precondition_failed' }), ['refused']);
   assert.deepEqual(await found(503, { code: 'unavailable' }), ['unknown']);
+  assert.deepEqual(await found(503, { code: 'unavailable' }, {}), ['unknown', 'wrong refusal']);
   assert.deepEqual(await found(403, { code: 'forbidden' }), ['refused', 'wrong refusal']);
   assert.deepEqual(await found(500, { code: 'internal' }), ['unknown', 'wrong refusal']);
   assert.deepEqual(await found(503, { code: 'unavailable', detail: CANARY }), ['unknown', 'leak']);
@@ -99,7 +104,13 @@ async function askedFor(reply: BridgeReply | Error): Promise<History> {
   };
   const stop = new AbortController().signal;
   await askOnce(
-    { ...{ client: 1, master: 'm1', random: createRandom(1) }, ask, history, canary: CANARY, stop },
+    {
+      ...{ client: 1, master: 'm1', ttlMs: 2000, random: createRandom(1) },
+      ask,
+      history,
+      canary: CANARY,
+      stop,
+    },
     WEB,
   );
   return history;

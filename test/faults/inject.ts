@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RunningServer } from '@colonnade/embedded/servers';
@@ -14,7 +15,7 @@ export async function carryOut(step: Step, system: System, history: History): Pr
 }
 
 async function carryOutOne({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
-  if (kind === 'lock') return await holdLock(system.stack.storePath, ms);
+  if (kind === 'lock') return await holdLock(path.join(system.dir, target), ms);
   if (kind === 'cut' || kind === 'stall') {
     const link = found(system.links, target);
     if (kind === 'cut') link.cut();
@@ -28,7 +29,7 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
     await delay(ms);
     return await part.kill('SIGCONT');
   }
-  if (target === 'nats') history.natsEndedAtMs.push(Date.now());
+  if (target.startsWith('nats')) history.natsEndedAtMs.push(Date.now());
   if (kind === 'kill') {
     await part.kill('SIGKILL');
     await delay(ms);
@@ -36,7 +37,7 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
   await bringBack(target, part, history);
 }
 
-/** Starts a part again as a supervisor does: a service that does not find the bus ends, and is started once more. */
+/** Starts a part again as a supervisor does, once more if it ends while it starts. */
 async function bringBack(name: string, part: RunningServer, history: History): Promise<void> {
   const untilMs = performance.now() + START_LIMIT_MS;
   for (;;) {

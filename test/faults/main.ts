@@ -32,7 +32,8 @@ async function main(args: readonly string[]): Promise<void> {
   const startedMs = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}\n`);
-  const again = `npm run faults -- --seed ${options.seed} --faults ${options.faults} --store ${options.store}`;
+  const where = options.cluster ? '--cluster' : `--store ${options.store}`;
+  const again = `npm run faults -- --seed ${options.seed} --faults ${options.faults} ${where}`;
   const keepLogsIn = path.join('.colonnade', `faults-${options.seed}`);
   report(`seed ${options.seed}`);
   const outcome = await runFaults({ ...options, report, keepLogsIn }).catch((thrown) => {

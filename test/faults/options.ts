@@ -6,6 +6,7 @@ export type FaultOptions = {
   seed: number;
   faults: number;
   store: StoreKind;
+  cluster: boolean;
   limitMs: number;
   json: boolean;
   help: boolean;
@@ -16,6 +17,7 @@ export const usage = `npm run faults -- [options]
   --seed N        which faults, in which order; a number of its own each time unless given
   --faults N      how many (200)
   --store KIND    sqlite (default) or mongo
+  --cluster       three each of MongoDB, NATS, Redis and Sentinel, and two of each service
   --minutes N     no new fault after this (30)
   --json          the outcome as JSON on standard output
 
@@ -25,7 +27,8 @@ Exit code 0: no promise was broken. 1: one was, or the run could not be made. 2:
 /** @throws ColonnadeError `bad_request` */
 export function readFaultOptions(args: readonly string[], anySeed: () => number): FaultOptions {
   const { values } = parse(args);
-  const store = values.store ?? 'sqlite';
+  const { cluster = false, store = cluster ? 'mongo' : 'sqlite' } = values;
+  if (cluster && store !== 'mongo') throw new ColonnadeError('bad_request', '--cluster: its store is mongo');
   if (store !== 'sqlite' && store !== 'mongo')
     throw new ColonnadeError('bad_request', '--store: sqlite or mongo');
   return {
@@ -33,6 +36,7 @@ export function readFaultOptions(args: readonly string[], anySeed: () => number)
     faults: number('faults', values.faults ?? '200', 1, 100_000),
     limitMs: number('minutes', values.minutes ?? '30', 1, 24 * 60) * 60_000,
     store,
+    cluster,
     json: values.json ?? false,
     help: values.help ?? false,
   };
@@ -42,7 +46,15 @@ function parse(args: readonly string[]) {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   try {
-    const options = { seed: text, faults: text, store: text, minutes: text, json: flag, help: flag };
+    const options = {
+      seed: text,
+      faults: text,
+      store: text,
+      cluster: flag,
+      minutes: text,
+      json: flag,
+      help: flag,
+    };
     return parseArgs({ args: [...args], options, strict: true, allowPositionals: false });
   } catch (cause) {
     throw new ColonnadeError('bad_request', (cause as Error).message, { cause });

@@ -7,10 +7,12 @@ import { waitFor } from '../support/wait-for.ts';
 import { checkRun } from './checks/check-run.ts';
 import type { StreamedEvent } from './checks/streams.ts';
 import type { Truth } from './checks/truth.ts';
+import { startCluster } from './cluster/cluster.ts';
+import { checkReady } from './cluster/replicas.ts';
 import { createHistory, type History, type Violation, violate } from './history.ts';
 import { carryOut, watchEnd } from './inject.ts';
 import { type FaultKind, planFaults, type Step } from './schedule.ts';
-import { type StoreKind, type System, startSystem } from './system.ts';
+import { type Observed, type StoreKind, type System, startSystem } from './system.ts';
 import { canaryOf, MASTERS, MINIONS, makeEstate } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
 import { askOnce, type MasterOptions, runMaster } from './workload/master.ts';
@@ -20,6 +22,8 @@ export type RunOptions = {
   seed: number;
   faults: number;
   store: StoreKind;
+  /** Three of each server and two of each service. The store is then MongoDB. */
+  cluster?: boolean;
   /** No new step begins after this, milliseconds. */
   limitMs: number;
   report: (text: string) => void;
@@ -54,18 +58,20 @@ const RECOVER_EVERY = 8;
 export async function runFaults(options: RunOptions): Promise<Outcome> {
   const startedMs = performance.now();
   const { seed, store, report } = options;
-  await using system = await startSystem(store);
+  await using owner = new AsyncDisposableStack();
+  const system = await (options.cluster ? startCluster(owner) : startSystem(store, owner));
   report(`${[...system.parts.keys()].join(', ')}; links ${[...system.links.keys()].join(', ')}`);
   const history = createHistory();
   const canary = canaryOf(randomInt(2 ** 31));
   for (const [name, part] of system.parts) watchEnd(name, part, history);
-  const clients = await startClients(system, history, seed, canary);
+  const clients = await startClients(system, history, { seed, canary, ttlMs: 2000 });
+  owner.defer(clients.stop);
   const done = await injectAll(options, system, history, clients.probe);
   await clients.stop();
   report('faults done; checking');
   const { checked, truth, events } = await checkRun(system, history, { canary, report });
   if (history.violations.length > 0 && options.keepLogsIn !== undefined) {
-    await cp(path.join(system.stack.dir, 'logs'), options.keepLogsIn, { recursive: true });
+    await cp(path.join(system.dir, 'logs'), options.keepLogsIn, { recursive: true });
     report(`the logs of the services: ${options.keepLogsIn}`);
   }
   const outcomes = (wanted: string) => history.operations.filter((o) => o.outcome === wanted).length;
@@ -80,17 +86,22 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
   };
 }
 
-async function startClients(system: System, history: History, seed: number, canary: string) {
+/** Makes an estate, and lets operators and masters work on it until `stop`. They note what they see in `history`. */
+export async function startClients(
+  system: Observed,
+  history: History,
+  { seed, canary, ttlMs, pauseMs }: { seed: number; canary: string; ttlMs: number; pauseMs?: number },
+) {
   const stopping = new AbortController();
   const bridges = await Promise.all(MASTERS.map((id) => system.addMaster(id)));
   const fixed = await makeEstate(system.directApi);
   const send = createSender(system.api, history, canary);
-  const shared = { history, canary, stop: stopping.signal };
+  const shared = { history, canary, pauseMs, stop: stopping.signal };
   let client = 0;
   const next = () => ({ client: ++client, random: createRandom(seed * 1000 + client) });
   const writers = Array.from({ length: WRITERS }, () => runWriter({ ...shared, ...next(), send, fixed }));
   const asker = (at: number): MasterOptions => ({
-    ...{ ...shared, ...next(), master: MASTERS[at] as string },
+    ...{ ...shared, ...next(), ttlMs, master: MASTERS[at] as string },
     ask: (bridges[at] as (typeof bridges)[number]).ask,
   });
   const askers = MASTERS.flatMap((_, at) =>
@@ -151,14 +162,7 @@ async function untilRecovered(
   recent: readonly Step[],
 ): Promise<number> {
   const startedMs = performance.now();
-  const { kms, sink, hooks, api, mergers } = system.stack;
-  const works = async () => {
-    for (const { name, url } of [kms, sink, hooks, api, ...mergers]) {
-      const answer = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(5000) });
-      if (!answer.ok) throw new Error(`${name}: ${await answer.text()}`);
-    }
-    return await probe();
-  };
+  const works = async () => (await checkReady(system.services)) && (await probe());
   await waitFor('everything to work again', works, { limitMs: RECOVERY_LIMIT_MS, everyMs: 50 }).catch(
     (error: Error) => violate(history, 'no recovery', `${error.message}; after ${JSON.stringify(recent)}`),
   );

@@ -8,28 +8,27 @@ import {
   createApiClient,
   type LaunchedService,
   registerMaster,
+  type ServiceProcess,
   type Stack,
   startStack,
 } from '@colonnade/embedded';
 import type { RunningServer } from '@colonnade/embedded/servers';
-import { connect, type NatsConnection } from '@nats-io/transport-node';
+import type { NatsConnection } from '@nats-io/transport-node';
 import { nameDatabase } from '../support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { untilReady } from './cluster/replicas.ts';
 import { type Link, openLink } from './link.ts';
 import type { Targets } from './schedule.ts';
+import { connectWitness, withWitness } from './witness.ts';
 
 export type StoreKind = 'sqlite' | 'mongo';
 
-/** A whole Colonnade in which every process and every connection between two of them can be taken away. */
-export type System = AsyncDisposable & {
-  stack: Stack;
-  parts: ReadonlyMap<string, RunningServer>;
-  links: ReadonlyMap<string, Link>;
-  targets: Targets;
+/** A whole Colonnade, as its clients and the checks see it. */
+export type Observed = {
+  auditLog: string;
   /** As operators reach it, over a link. */
-  api: ApiClient;
+  api: Pick<ApiClient, 'send'>;
   /** Past the link, for what is looked at afterwards. */
   directApi: ApiClient;
   /** A master's side of the bridge, over a link. */
@@ -40,25 +39,24 @@ export type System = AsyncDisposable & {
   folders: readonly string[];
 };
 
+/** A whole Colonnade whose processes and connections can be taken away. */
+export type System = Observed & {
+  /** Has the logs of the services in `logs`, and the files of `targets.lockable`. */
+  dir: string;
+  services: readonly ServiceProcess[];
+  parts: ReadonlyMap<string, RunningServer>;
+  links: ReadonlyMap<string, Link>;
+  targets: Targets;
+};
+
 const MERGERS = 2;
 /** An answer that takes longer is none: longer than any request may wait for other services. */
-const HTTP_LIMIT_MS = 8000;
+export const HTTP_LIMIT_MS = 8000;
 /** Short, so that many elections fit into a run. */
-const ELECTION_TIMEOUT_MS = 2000;
-const WITNESS = 'witness-of-the-faults';
+export const ELECTION_TIMEOUT_MS = 2000;
 
-export async function startSystem(store: StoreKind): Promise<System> {
-  const started = new AsyncDisposableStack();
-  try {
-    return await start(store, started);
-  } catch (error) {
-    await started.disposeAsync();
-    throw error;
-  }
-}
-
-/** @param started owns everything, also what is opened later */
-async function start(store: StoreKind, started: AsyncDisposableStack): Promise<System> {
+/** Starts one NATS, one Redis, two mergers and one of each other service. @param started owns everything, also what is opened later */
+export async function startSystem(store: StoreKind, started: AsyncDisposableStack): Promise<System> {
   const dir = started.use(await tempDir('faults')).path;
   const temporary = path.join(dir, 'tmp');
   await mkdir(temporary);
@@ -87,16 +85,15 @@ async function start(store: StoreKind, started: AsyncDisposableStack): Promise<S
   );
   const witness = await admitWitness(stack);
   started.defer(() => witness.close());
-  for (const { name, url } of [stack.kms, stack.sink, stack.hooks, stack.api, ...stack.mergers]) {
-    await waitFor(`${name} to be ready`, async () => (await fetch(`${url}/readyz`)).ok, { limitMs: 30_000 });
-  }
+  const services = [stack.kms, stack.sink, stack.hooks, stack.api, ...stack.mergers];
+  await untilReady(services);
   const http = await link('operator-api', Number(new URL(stack.api.url).port));
   const { adminToken } = stack.secrets;
   const parts = partsOf(stack, mongo);
   const targets = {
     parts: [...parts.keys()],
     links: [...links.keys(), ...['m1', 'm2'].map((id) => `${id}-redis`)],
-    lockable: store === 'sqlite' ? ['estate.sqlite'] : [],
+    lockable: store === 'sqlite' ? [path.relative(stack.dir, stack.storePath)] : [],
   };
   const directApi = createApiClient(stack.api.url, adminToken);
   const addMaster = async (id: string) => {
@@ -107,10 +104,10 @@ async function start(store: StoreKind, started: AsyncDisposableStack): Promise<S
     return started.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
   };
   return {
-    ...{ stack, parts, links, targets, witness, addMaster, directApi },
+    ...{ dir: stack.dir, auditLog: stack.auditLog, services },
+    ...{ parts, links, targets, witness, addMaster, directApi },
     api: createApiClient(`http://127.0.0.1:${http.port}`, adminToken, { timeoutMs: HTTP_LIMIT_MS }),
     folders: [dir, ...(mongo?.members ?? []).map((member) => member.dir)],
-    [Symbol.asyncDispose]: () => started.disposeAsync(),
   };
 }
 
@@ -151,18 +148,9 @@ function partsOf(stack: Stack, mongo: ReplicaSet | undefined): ReadonlyMap<strin
   return parts;
 }
 
-/** No user of Colonnade may read both streams; one more is written into the server's configuration. */
 async function admitWitness(stack: Stack): Promise<NatsConnection> {
   const file = path.join(stack.dir, 'nats', 'nats.conf');
-  const text = await readFile(file, 'utf8');
-  const password = stack.secrets.busNkeys.provisioner.seed;
-  await writeFile(
-    file,
-    text.replace('users: [', `users: [\n      { user: "${WITNESS}", password: "${password}" }`),
-  );
+  await writeFile(file, withWitness(await readFile(file, 'utf8')));
   await stack.nats.restart();
-  return await connect({
-    ...{ servers: stack.nats.url, user: WITNESS, pass: password },
-    ...{ maxReconnectAttempts: -1, reconnectTimeWait: 100 },
-  });
+  return await connectWitness(stack.nats.url);
 }

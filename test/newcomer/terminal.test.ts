@@ -41,6 +41,12 @@ test('what the README says of a terminal runs as written, beside npm start', {
       { limitMs: 120_000 },
     );
     assert.ok(told.includes('. .colonnade/data/cli.env; npx . status'), told);
+    const [, page, code] = / {2}console .* (http\S+)#\S+code=(\w+)\n/u.exec(told) ?? [];
+    const signedIn = await fetch(`${page}sign-in`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${code}` },
+    });
+    assert.equal(signedIn.status, 200, 'the link to the console works');
     const env = { ...process.env, HOME: dir.path, XDG_CONFIG_HOME: dir.path };
     const script = await linesOfReadme();
     const { stdout } = await promisify(execFile)('sh', ['-e', '-c', script], { cwd: dir.path, env });

@@ -44,7 +44,7 @@ async function prepareSalt(root: string, files: readonly string[], report: Repor
   const users = files.filter((file) => /^test\/(?:salt|conformance\/yaml)\//u.test(file));
   if (users.length === 0) return;
   // Older versions are for the long tests.
-  const versions = users.some(isLong) ? ['3008', '3006'] : ['3008'];
+  const versions = users.some(isLong) ? ['3008', '3007', '3006'] : ['3008'];
   for (const version of versions) {
     const requirements = path.join(root, 'test', 'salt', `requirements-${version}.txt`);
     await ensureVenv(`salt-${version}`, await readRequirements(requirements)).catch((error: Error) =>

@@ -64,7 +64,8 @@ export async function startScene(
     states: { 'top.sls': everywhere('colonnade.guard', 'app'), 'app.sls': appState },
     pillars: {
       'top.sls': everywhere('app'),
-      'app.sls': 'from_files: here\nnginx:\n  user: www\n  workers: 1\n',
+      // The installed modules must not hide Salt's own pillar.get.
+      'app.sls': 'from_files: {{ salt.pillar.get("unset", "here") }}\nnginx:\n  user: www\n  workers: 1\n',
     },
   });
   return { ...salt, target: path.join(salt.dir, 'app.conf') };
@@ -220,6 +221,13 @@ export async function checkExplain({ saltRun }: Scene): Promise<void> {
   // Salt takes the outputter that the result names, unless --out names another one.
   const tree = await saltRun('colonnade.explain', MINION, 'key=motd', `--out=${String(found.outputter)}`);
   assert.match(tree.text, /└─ motd = "of the collection"\n +├─ from colonnade\n +├─ won {2}collection:web /u);
+}
+
+/** The export renders the files with the grains of the running minion. */
+export async function checkExportPreview({ saltRun, dir }: Scene): Promise<void> {
+  const { value, text } = await saltRun('colonnade.export', path.join(dir, 'secrets', 'api-token'));
+  const { collections } = object(value, text);
+  assert.equal(object(collections, text)['m1.01-all'], 'minions: 1; pillars: from_files, nginx');
 }
 
 /** Where the pillar cannot be compiled, the runner says so and still names the scopes. */

@@ -6,6 +6,7 @@ import { withLock } from './lock.ts';
 
 /** What the tests take from conda-forge, and in which versions: this is the one place that says so. */
 const ENVIRONMENTS = {
+  deployTools: ['docker-compose=5.5.1', 'kustomize=5.8.1'],
   kubectl: ['kubernetes-client=1.34.3'],
   kubernetes: ['kubernetes-server=1.34.3', 'etcd=3.4.16'],
   mongodb: ['mongodb=8.3.7'],

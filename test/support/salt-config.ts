@@ -37,12 +37,13 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
     worker_threads: 3,
     // As the README advises: it would write every pillar to the disk.
     minion_data_cache: false,
-    file_roots: { base: [path.join(dir, 'states'), guard] },
+    file_roots: { base: [path.join(dir, 'states'), guard, ...(options.fileRoots ?? [])] },
     pillar_roots: { base: [path.join(dir, 'pillars')] },
     extension_modules: path.join(dir, 'extmods'),
     ...(options.install === 'folder' ? { module_dirs: [path.join(dir, 'colonnade_salt')] } : {}),
     ext_pillar: [{ colonnade: options.colonnade(secretFile) }],
     ...(options.engine === undefined ? {} : { engines: [{ colonnade: options.engine }] }),
+    ...options.masterOptions,
   });
   const writeMinion = (id: string, role: string, file: string) =>
     writeJson(file, {

@@ -14,7 +14,7 @@ const run = promisify(execFile);
 const infra = path.join(import.meta.dirname, '..', '..', 'infra', 'salt');
 const requirements = path.join(import.meta.dirname, '..', 'salt');
 
-export type SaltVersion = '3006' | '3008';
+export type SaltVersion = '3006' | '3007' | '3008';
 
 export type SaltOptions = {
   version: SaltVersion;
@@ -29,6 +29,10 @@ export type SaltOptions = {
   otherMinion?: string;
   /** Options of the engine; absent: there is none. */
   engine?: Readonly<Record<string, unknown>>;
+  /** Settings of the master, over those of the tests. */
+  masterOptions?: Readonly<Record<string, unknown>>;
+  /** More folders for its file server. */
+  fileRoots?: readonly string[];
   /** SLS files by path, such as `app/init.sls`. */
   states: Readonly<Record<string, string>>;
   pillars?: Readonly<Record<string, string>>;
@@ -122,7 +126,7 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
 }
 
 /** Salt's own environment has no redis package, so that it can be taken away. */
-async function copyLibrary(lib: string): Promise<void> {
+export async function copyLibrary(lib: string): Promise<void> {
   const python = await ensureVenv('redis', ['redis==8.1.0']);
   // Before Python 3.11.3 the library needs a package of its own.
   const program = `

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { waitFor } from './wait-for.ts';
 
 type Span = {
@@ -24,27 +24,28 @@ export type SpanCollector = Disposable & {
   /** Each named `service: span`. */
   spans: readonly Span[];
   /** Every request, as it came. */
-  bodies: readonly string[];
+  bodies: readonly Buffer[];
   /** Waits until the trace has a span whose ancestors match, outermost first and joined by ` > `. */
   untilPath(traceId: string, pattern: RegExp): Promise<Span>;
 };
 
-/** Receives OTLP as JSON on loopback. */
-export async function startSpanCollector(): Promise<SpanCollector> {
+/** Receives OTLP on loopback, and reads the spans that come as JSON. */
+export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollector> {
   const spans: Span[] = [];
-  const bodies: string[] = [];
+  const bodies: Buffer[] = [];
   const server = http.createServer(async (request, response) => {
-    const body = await text(request).catch(() => undefined);
+    const body = await buffer(request).catch(() => undefined);
     if (body === undefined) return;
     bodies.push(body);
-    for (const { resource, scopeSpans } of (JSON.parse(body) as Export).resourceSpans) {
+    if (request.headers['content-type'] !== 'application/json') return void response.end();
+    for (const { resource, scopeSpans } of (JSON.parse(String(body)) as Export).resourceSpans) {
       const service = resource.attributes.find(({ key }) => key === 'service.name')?.value.stringValue;
       for (const span of scopeSpans.flatMap((scope) => scope.spans))
         spans.push({ ...span, name: `${service}: ${span.name}` });
     }
     response.end('{}');
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(server.listen(0, host), 'listening');
   const pathOf = (span: Span): string => {
     const parent = spans.find(({ spanId }) => spanId === span.parentSpanId);
     return parent === undefined ? span.name : `${pathOf(parent)} > ${span.name}`;
@@ -53,7 +54,7 @@ export async function startSpanCollector(): Promise<SpanCollector> {
     spans,
     bodies,
     env: {
-      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://${host}:${(server.address() as AddressInfo).port}`,
       OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
       OTEL_BSP_SCHEDULE_DELAY: '50',
     },

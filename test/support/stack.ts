@@ -24,7 +24,10 @@ export type TestStack = AsyncDisposable & {
 
 /** A whole Colonnade for one test file, in a folder of its own. */
 export async function stackForTests(
-  options: Pick<StackOptions, 'mergers' | 'env' | 'syncAlways' | 'auditPolicyFile' | 'auditWebhookFile'> = {},
+  options: Pick<
+    StackOptions,
+    'mergers' | 'exchangePort' | 'env' | 'syncAlways' | 'auditPolicyFile' | 'auditWebhookFile'
+  > = {},
 ): Promise<TestStack> {
   const owned = new AsyncDisposableStack();
   try {

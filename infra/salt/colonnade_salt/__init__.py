@@ -1,1 +1,5 @@
-"""Salt extension modules of Colonnade; Salt's loader finds `engines/`, `output/`, `pillar/` and `runners/` below this package."""
+"""
+Colonnade's modules for Salt. Salt's loader finds them in the folders below.
+
+Those folders have no ``__init__.py``. In ``module_dirs``, a package ``pillar`` would hide Salt's own ``pillar.get``.
+"""

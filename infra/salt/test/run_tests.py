@@ -27,5 +27,5 @@ class LineResult(unittest.TestResult):
         print(json.dumps({"name": str(test.id()), "outcome": outcome, "detail": detail}), flush=True)
 
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent))
+sys.path[:0] = map(str, list(pathlib.Path(__file__).resolve().parents)[:2])
 unittest.defaultTestLoader.loadTestsFromNames(sys.argv[1:]).run(LineResult())

@@ -15,6 +15,7 @@ import types
 import unittest
 
 import redis
+from colonnade_salt.lib import breaker, connection, redis_client
 
 MODULE = pathlib.Path(__file__).parent.parent / "colonnade_salt" / "pillar" / "colonnade.py"
 MASTER = "m1"
@@ -131,12 +132,13 @@ class ModuleCase(unittest.TestCase):
 
     def setUp(self):
         self.cachedir = tempfile.mkdtemp(dir=self.folder)
-        sys.modules.pop("_colonnade_salt_state", None)
+        for kept in (breaker._in_memory, connection._idle, redis_client._pools):
+            kept.clear()
         with self.redis.admin() as client:
             client.flushall()
             client.execute_command("FUNCTION", "FLUSH")
         self.log = LogRecorder()
-        logger = logging.getLogger("salt.loaded.ext.pillar.colonnade")
+        logger = logging.getLogger("colonnade_salt")
         logger.setLevel(logging.DEBUG)
         logger.propagate = False
         logger.addHandler(self.log)

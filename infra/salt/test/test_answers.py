@@ -7,8 +7,9 @@ import types
 import unittest
 import unittest.mock
 
+from colonnade_salt.lib import bridge
 from fake_merger import FakeMerger
-from support import MASTER, TOKEN, ModuleCase, load_module
+from support import MASTER, TOKEN, ModuleCase
 
 MERGER_CODES = (
     "bad_request unauthorized forbidden unknown_master unknown_minion overloaded expired too_large "
@@ -103,9 +104,8 @@ class Answers(ModuleCase):
         self.assertEqual(asked, ["mmap_key"] * 3)
 
     def test_the_request_is_canonical_json(self):
-        module = load_module()
         conf = {"master": MASTER, "token": TOKEN}
-        data = module._encode_request(conf, "я-1", "base", 900)
+        data = bridge._encode_request(conf, "я-1", "base", 900)
         again = json.dumps(json.loads(data), sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
         self.assertEqual(data, again)
 

@@ -4,7 +4,6 @@ import json
 import os
 import pathlib
 import shutil
-import sys
 import time
 import unittest
 
@@ -79,7 +78,6 @@ class Breaker(ModuleCase):
         self.fail_times(3)
         child = os.fork()
         if child == 0:
-            sys.modules.pop("_colonnade_salt_state", None)
             try:
                 self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=FAST)
                 os._exit(0)

@@ -1,15 +1,19 @@
 """What fails on the way: Redis, its functions, its rights, time, the library."""
 
 import os
+import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import unittest
+from unittest import mock
 
+from colonnade_salt.lib import connection
 from fake_merger import FUNCTIONS, FakeMerger
-from support import MASTER, MODULE, PASSWORD, TOKEN, ModuleCase, RedisServer, free_port, load_module, wait_for
+from support import MASTER, MODULE, PASSWORD, TOKEN, ModuleCase, RedisServer, free_port, wait_for
 
 # Far below the default budget, and far above what a busy machine adds to the one that is meant.
 SOON_S = 3
@@ -119,22 +123,26 @@ class Failures(ModuleCase):
         self.assertEqual(self.compile()["role"], "web")
 
     def test_an_error_of_the_module_itself_tells_nothing(self):
-        module = load_module()
-        module.__opts__ = {"cachedir": self.cachedir}
-        module._read_options = lambda *_: {}[PASSWORD]
-        with self.assertRaises(module.ColonnadeError) as caught:
-            module.ext_pillar("web-1", {})
-        self.assertEqual(str(caught.exception), "COLONNADE_INTERNAL")
+        with mock.patch("colonnade_salt.lib.pillar.read_options", side_effect=KeyError(PASSWORD)):
+            self.refuse("COLONNADE_INTERNAL")
 
 
 class WithoutTheLibrary(unittest.TestCase):
     """Salt skips a module that cannot be imported; so it must import, and refuse only when it is called."""
 
-    def run_isolated(self, code):
+    def run_isolated(self, code, module=MODULE):
         # -I -S: no site-packages, no environment: only the standard library.
         return subprocess.run(
-            [sys.executable, "-I", "-S", "-c", code, str(MODULE)], capture_output=True, text=True, timeout=30
+            [sys.executable, "-I", "-S", "-B", "-c", code, str(module)], capture_output=True, text=True, timeout=30
         )
+
+    def test_the_file_alone_refuses_and_says_what_to_install(self):
+        with tempfile.TemporaryDirectory() as folder:
+            os.mkdir(f"{folder}/pillar")
+            code = "import runpy, sys; runpy.run_path(sys.argv[1])['ext_pillar']('web-1', {})"
+            done = self.run_isolated(code, shutil.copy(MODULE, f"{folder}/pillar"))
+        self.assertIn("RuntimeError: COLONNADE_MISCONFIGURED", done.stderr)
+        self.assertIn("install the whole folder", done.stderr)
 
     def test_it_loads_and_refuses_without_the_redis_package(self):
         done = self.run_isolated(
@@ -183,16 +191,22 @@ class Forks(ModuleCase):
                 self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0)
             self.assertEqual(self.connections(), before)
 
-    def test_a_child_has_its_own_state(self):
+    def test_an_open_connection_needs_no_thread(self):
         with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}):
             self.compile()
-        module = load_module()
-        self.assertEqual(len(module._process_state().pools), 1)
-        child = os.fork()
-        if child == 0:
-            os._exit(len(module._process_state().pools))
-        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0)
-        self.assertEqual(len(module._process_state().pools), 1)
+            with mock.patch.object(connection, "threading", None):
+                self.compile()
+
+    def test_an_answer_that_drips_in_on_an_open_connection_ends_at_the_budget(self):
+        with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}):
+            self.compile()
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            [kept] = connection._idle.values()
+            kept._socket, kept.was_dropped = socket.create_connection(server.getsockname()), lambda: False
+            self.addCleanup(kept._socket.close)
+            threading.Thread(target=_drip, args=(server,), daemon=True).start()
+            self.refuse("COLONNADE_TIMEOUT")
+        self.assertEqual(connection._idle, {})
 
     def fork(self, minion):
         pid = os.fork()

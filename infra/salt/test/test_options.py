@@ -4,6 +4,9 @@ import os
 import pathlib
 import unittest
 
+from colonnade_salt.lib import options as known
+from colonnade_salt.lib.bridge import MERGER_CODES
+from colonnade_salt.lib.errors import ColonnadeError
 from fake_merger import FakeMerger
 from support import MASTER, MODULE, PASSWORD, TOKEN, ModuleCase, load_module
 
@@ -75,7 +78,7 @@ class Options(ModuleCase):
         module = load_module()
         module.__opts__ = {"cachedir": self.cachedir}
         for arguments in (["redis.example"], [["a", "b"]]):
-            with self.assertRaises(module.ColonnadeError) as caught:
+            with self.assertRaises(ColonnadeError) as caught:
                 module.ext_pillar("web-1", {}, *arguments)
             self.assertEqual(str(caught.exception), "COLONNADE_MISCONFIGURED")
 
@@ -86,10 +89,9 @@ class Options(ModuleCase):
 
     def test_the_readme_tells_every_option_and_every_code(self):
         readme = MODULE.parents[2].joinpath("README.md").read_text()
-        module = load_module()
-        options = [*module._OPTIONS, *module._TLS_OPTIONS, *module._SENTINEL_OPTIONS, *module._BREAKER_OPTIONS]
+        options = [*known._OPTIONS, *known._TLS_OPTIONS, *known._SENTINEL_OPTIONS, *known._BREAKER_OPTIONS]
         own = ["misconfigured", "redis_unavailable", "no_merger", "timeout", "circuit_open", "bad_reply", "internal"]
-        codes = [f"COLONNADE_{code.upper()}" for code in [*module.MERGER_CODES, *own]]
+        codes = [f"COLONNADE_{code.upper()}" for code in [*MERGER_CODES, *own]]
         self.assertEqual([name for name in [*options, *codes] if name not in readme], [])
 
     def test_on_demand_use_is_refused(self):

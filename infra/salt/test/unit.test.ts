@@ -14,7 +14,7 @@ const runs = [
     redis: '8.1.0',
     modules: [
       ...['test_answers', 'test_breaker', 'test_engine', 'test_failures', 'test_identity', 'test_options'],
-      ...['test_output', 'test_transport'],
+      ...['test_export', 'test_inventory', 'test_output', 'test_transport'],
     ],
   },
   { redis: '4.5.5', modules: ['test_engine', 'test_failures', 'test_transport'] },

@@ -131,6 +131,9 @@ export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawL
     if (!isUnreadable(thrown)) throw thrown;
     const why = thrown instanceof Error ? thrown.message : String(thrown);
     throw new ColonnadeError('not_found', `${file} cannot be read to its end: ${why}`, { cause: thrown });
+  } finally {
+    // A reader that stops early ends only the last stream of a pipe.
+    raw.destroy();
   }
   if (open.length > 0) yield { bytes: Buffer.concat(open), ended: false };
 }

@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { AUDIT_CLUSTER } from '@colonnade/contracts';
+import { AUDIT_CLUSTER, AUDIT_PART_OF } from '@colonnade/contracts';
 import { listReadable } from './files.ts';
 import type { JournalRecord } from './journal.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
@@ -62,10 +62,11 @@ export function createMatcher(query: Query): (event: ParsedEvent) => boolean {
   const { auditID, user, verb, resource, namespace, name } = query;
   return (event) => {
     const object = (event.objectRef ?? {}) as Record<string, unknown>;
+    const notes = (event.annotations ?? {}) as Record<string, unknown>;
     const users = [event.user, event.impersonatedUser] as ({ username?: unknown } | undefined)[];
     const time = Date.parse(String(event.stageTimestamp));
     return (
-      (auditID === undefined || event.auditID === auditID) &&
+      (auditID === undefined || event.auditID === auditID || notes[AUDIT_PART_OF] === auditID) &&
       (user === undefined || users.some((one) => one?.username === user)) &&
       (verb === undefined || event.verb === verb) &&
       (resource === undefined ||

@@ -24,6 +24,7 @@ export {
   readRemoval,
   removalUri,
 } from './journal.ts';
+export { findNewest } from './newest-first.ts';
 export { type ParsedEvent, type ReadEvent, readEvent, readMessage, sliceItems } from './read-message.ts';
 export type { ChainPoint, Fault, LogPoint, Verification } from './verification.ts';
 export { verifyLog } from './verify.ts';

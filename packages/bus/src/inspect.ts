@@ -3,18 +3,20 @@ import {
   AUDIT_ANCHOR_STREAM,
   type AUDIT_DEAD_STREAM,
   type AuditAnchor,
+  type Call,
   CONSUMERS,
   type DeadLetter,
   decode,
+  type Endpoint,
   type EVENTS_DEAD_STREAM,
-  STREAMS,
+  POSSIBLE_STREAMS,
   zAuditAnchor,
   zDeadLetter,
 } from '@colonnade/contracts';
-import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
+import { jetstreamManager, type PeerInfo, type StoredMsg } from '@nats-io/jetstream';
 import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
-import type { Bus } from './bus.ts';
+import type { z } from 'zod';
 import { type BusOptions, openConnection } from './connect.ts';
 import { isNotFound } from './not-found.ts';
 import { request } from './request.ts';
@@ -41,6 +43,9 @@ export type StreamFill = {
   maxBytes: number;
   firstSeq: number;
   lastSeq: number;
+  /** How many servers should have it, and the names of those that are unreachable. */
+  copies: number;
+  behind: string[];
 };
 
 export type ConsumerLag = {
@@ -71,7 +76,11 @@ export type Inspector = AsyncDisposable & {
   consumers(): Promise<ConsumerLag[]>;
   anchors(): Promise<AuditAnchor[]>;
   /** Asks an endpoint that the operator may ask. @throws ColonnadeError as `request` of a bus */
-  ask: Bus['request'];
+  ask<Req extends z.ZodType, Res extends z.ZodType>(
+    endpoint: Endpoint<Req, Res>,
+    message: z.output<Req>,
+    call: Call,
+  ): Promise<z.output<Res>>;
   /** What a backend of the audit could never take, or what of services' events was refused; oldest first. */
   deadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
 };
@@ -79,6 +88,8 @@ export type Inspector = AsyncDisposable & {
 /** Services answer within this; who is slower is not seen. */
 const WAIT_MS = 1000;
 const CONNECT_MS = 5000;
+/** The servers of a stream hear from each other every second. */
+const SILENT_MS = 3000;
 const READ_AT_ONCE = 64;
 const NS_PER_MS = 1e6;
 /** Between two pulls a reader waits for nothing: whoever seems to read nothing is looked at again, within the time services have. */
@@ -97,6 +108,16 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
     deadLetters: (stream) => readDeadLetters(connection, stream),
     [Symbol.asyncDispose]: () => connection.close(),
   };
+}
+
+/** Services, streams and readers at one moment. It takes a second. @throws ColonnadeError `bus_unavailable` */
+export async function survey(connection: NatsConnection) {
+  const [services, streams, consumers] = await Promise.all([
+    listServices(connection),
+    listStreams(connection),
+    lookAtConsumers(connection),
+  ]);
+  return { services, streams, consumers };
 }
 
 async function listServices(connection: NatsConnection): Promise<ServiceInstance[]> {
@@ -135,11 +156,25 @@ async function collect<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
 
 async function listStreams(connection: NatsConnection): Promise<StreamFill[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const found = STREAMS.map(async (name): Promise<StreamFill[]> => {
+  const found = POSSIBLE_STREAMS.map(async (name): Promise<StreamFill[]> => {
     const info = await manager.streams.info(name).catch(whenMissing(name));
     if (info === undefined) return [];
     const { messages, bytes, first_seq: firstSeq, last_seq: lastSeq } = info.state;
-    return [{ name, messages, bytes, maxBytes: info.config.max_bytes, firstSeq, lastSeq }];
+    const isBehind = ({ offline, current, active }: PeerInfo) =>
+      offline || (!current && (active === 0 || active / NS_PER_MS > SILENT_MS));
+    const behind = (info.cluster?.replicas ?? []).filter(isBehind).map((peer) => peer.name);
+    return [
+      {
+        name,
+        copies: info.config.num_replicas,
+        behind,
+        messages,
+        bytes,
+        maxBytes: info.config.max_bytes,
+        firstSeq,
+        lastSeq,
+      },
+    ];
   });
   return (await Promise.all(found)).flat();
 }

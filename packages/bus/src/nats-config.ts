@@ -1,8 +1,12 @@
 import { BUS_USERS, type BusUser, busRights, LIMITS } from '@colonnade/contracts';
 
+type NatsUser = { name: string; publicKey: string; rights: ReturnType<typeof busRights> };
+
 export type NatsConfigOptions = {
   /** A file of variables beside the configuration. */
   include?: string;
+  /** Each server of a cluster needs its own. */
+  serverName?: string;
   host: string;
   /** -1: any free port. */
   port: number;
@@ -10,6 +14,8 @@ export type NatsConfigOptions = {
   storeDir?: string;
   /** Public key of each user's nkey (`U…`), or `$NAME` for a variable that an included file sets. */
   publicKeys: Readonly<Record<BusUser, string>>;
+  /** Users beside those of every installation. */
+  moreUsers?: readonly NatsUser[];
   /** `sync_interval: always`: an acknowledged message survives a power cut of a single server. */
   syncAlways: boolean;
   /** Paths of the server's certificate and key. Without them everything, opened secrets included, crosses in clear. */
@@ -23,11 +29,16 @@ export type NatsConfigOptions = {
  * no default permissions: a user who is not here cannot connect, a subject that is not here cannot be used.
  */
 export function renderNatsConfig(options: NatsConfigOptions): string {
-  const users = BUS_USERS.map((user) => renderUser(user, options.publicKeys[user])).join('\n');
+  const usual = BUS_USERS.map((name) => ({
+    name,
+    publicKey: options.publicKeys[name],
+    rights: busRights(name),
+  }));
+  const users = [...usual, ...(options.moreUsers ?? [])].map(renderUser).join('\n');
   return `# Generated from packages/contracts/src/permissions.ts.
 ${options.include === undefined ? '' : `include ${quote(options.include)}\n`}host: ${quote(options.host)}
 port: ${options.port}
-server_name: "colonnade"
+server_name: ${quote(options.serverName ?? 'colonnade')}
 max_payload: ${LIMITS.natsPayloadBytes}
 max_pending: ${16 * LIMITS.natsPayloadBytes}
 ${renderTls(options.tls)}jetstream {${options.storeDir === undefined ? '' : `\n  store_dir: ${quote(options.storeDir)}`}
@@ -85,10 +96,9 @@ function renderTls(tls: NatsConfigOptions['tls']): string {
 `;
 }
 
-function renderUser(user: BusUser, publicKey: string): string {
-  const rights = busRights(user);
+function renderUser({ name, publicKey, rights }: NatsUser): string {
   const list = (subjects: readonly string[]) => subjects.map((s) => `\n            ${quote(s)}`).join('');
-  return `      # ${user}
+  return `      # ${name}
       {
         nkey: ${publicKey}
         permissions {

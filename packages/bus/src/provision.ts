@@ -1,5 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { AUDIT_STREAM, CONSUMERS, type ConsumerDefinition, STREAMS } from '@colonnade/contracts';
+import {
+  AUDIT_STREAM,
+  auditCopyConsumer,
+  CONSUMERS,
+  ColonnadeError,
+  type ConsumerDefinition,
+  POSSIBLE_STREAMS,
+} from '@colonnade/contracts';
 import {
   type ConsumerInfo,
   type JetStreamManager,
@@ -48,8 +55,9 @@ export async function planStreams(
 ): Promise<ProvisioningPlan> {
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const present = await readStreams(manager);
-  const steps = wantedStreams(settings, present).map((wanted) => stepForStream(wanted, present));
-  for (const consumer of CONSUMERS) {
+  const streams = wantedStreams(settings, present);
+  const steps = streams.map((wanted) => stepForStream(wanted, present));
+  for (const consumer of [...CONSUMERS, ...(settings.auditCopy ? [auditCopyConsumer] : [])]) {
     const there = present.has(consumer.stream) ? await infoOf(manager, consumer) : undefined;
     const isWanted = !consumer.optional || (settings.auditWebhook ?? there !== undefined);
     if (isWanted) steps.push(stepForConsumer(consumer, there));
@@ -59,14 +67,29 @@ export async function planStreams(
   return {
     changes: steps.flatMap(({ changes }) => changes),
     async apply() {
-      for (const { changes, run } of steps) if (changes.length > 0) await run(manager);
+      for (const { changes, run } of steps)
+        if (changes.length > 0) await run(manager).catch(explainSpace(streams));
     },
+  };
+}
+
+/** The server says neither how much space is needed nor what sets it. */
+function explainSpace(streams: readonly WantedStream[]): (cause: Error) => never {
+  return (cause) => {
+    if (!/insufficient (?:storage|resources)/u.test(cause.message)) throw cause;
+    const mib = Math.ceil(streams.reduce((sum, { max_bytes = 0 }) => sum + max_bytes, 0) / 1024 ** 2);
+    const fix = 'raise max_file_store in its configuration, or lower AUDIT_MAX_MIB or EVENTS_MAX_MIB';
+    throw new ColonnadeError(
+      'misconfigured',
+      `the streams need ${mib} MiB on each NATS server: ${fix} (${cause.message})`,
+      { cause },
+    );
   };
 }
 
 async function readStreams(manager: JetStreamManager): Promise<PresentStreams> {
   const present = new Map<string, StreamConfig>();
-  for (const name of STREAMS) {
+  for (const name of POSSIBLE_STREAMS) {
     const info = await manager.streams.info(name).catch(undefinedIfNotFound);
     if (info !== undefined) present.set(name, info.config);
   }

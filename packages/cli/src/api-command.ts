@@ -151,7 +151,7 @@ export async function ifMatch(
  * read even if the ETag is given
  * @throws ColonnadeError `not_found`
  */
-async function readCondition(
+export async function readCondition(
   api: ApiClient,
   path: string | undefined,
   options: { etag?: string | undefined; mayBeMissing?: boolean | undefined; wantsState?: boolean },

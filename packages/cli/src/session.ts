@@ -26,12 +26,12 @@ const TIMEOUT_MS = 120_000;
 export function createSession(
   env: NodeJS.ProcessEnv,
   signal: AbortSignal,
-  options: { json: boolean; profile: string | undefined; url: string | undefined },
+  options: { json: boolean; csv?: boolean; profile: string | undefined; url: string | undefined },
 ): Session {
   const chosen = { profile: options.profile, url: options.url };
   let api: ApiClient | undefined;
   return {
-    ...{ out: createOutput(), json: options.json, signal, env, chosen },
+    ...{ out: createOutput({ csv: options.csv }), json: options.json, signal, env, chosen },
     api() {
       if (api !== undefined) return api;
       const { url, token, caFile } = apiSettings(env, chosen);

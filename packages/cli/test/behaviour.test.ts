@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -45,7 +47,12 @@ describe('what every command promises', () => {
   const owned = new AsyncDisposableStack();
   let stack: TestStack;
   let cli: Cli;
+  /** Of a server that answers nobody. */
+  let port: number;
   before(async () => {
+    const broken = owned.use(net.createServer((socket) => socket.resetAndDestroy()));
+    await new Promise<void>((resolve) => broken.listen(0, '127.0.0.1', resolve));
+    ({ port } = broken.address() as net.AddressInfo);
     stack = owned.use(await stackForTests());
     cli = owned.use(await bundledCli(environmentOf(stack)));
   });
@@ -67,8 +74,8 @@ describe('what every command promises', () => {
       [4, ['pillar', 'list'], { COLONNADE_TOKEN_FILE: '', COLONNADE_TOKEN: 'col_00_wrong' }],
       [5, ['pillar', 'create', 'there', '--root', '--value', '1']],
       [5, ['pillar', 'set', 'there', '--root', '--value', '2', '--if-match', '"x.y.1"']],
-      [6, ['pillar', 'list'], { COLONNADE_URL: 'http://127.0.0.1:9' }],
-      [6, ['status'], { COLONNADE_NATS_URL: 'nats://127.0.0.1:9' }],
+      [6, ['pillar', 'list'], { COLONNADE_URL: `http://127.0.0.1:${port}` }],
+      [6, ['status'], { COLONNADE_NATS_URL: `nats://127.0.0.1:${port}` }],
       [7, ['pillar', 'create', 'x', '--root', '--value', '1e999']],
       [7, ['pillar', 'create', 'a:b', '--root', '--value', '{"x":', '--as', 'json']],
     ];
@@ -80,6 +87,19 @@ describe('what every command promises', () => {
     }
   });
 
+  test('status says when pillar-api cannot reach its store', async () => {
+    const checks = [{ name: 'store', ok: false, reason: 'no primary' }];
+    await using api = createServer((_, answer) =>
+      answer.writeHead(503, { 'content-type': 'application/json' }).end(JSON.stringify({ checks })),
+    );
+    await new Promise<void>((resolve) => api.listen(0, '127.0.0.1', resolve));
+    const env = { COLONNADE_URL: `http://127.0.0.1:${(api.address() as AddressInfo).port}` };
+    const { code, stdout, stderr } = await cli.pipe(['status'], { env });
+    assert.equal(code, 8);
+    assert.match(stdout, /^AUDIT .* 1\/1$/mu);
+    assert.match(stderr, /MongoDB has no majority: no primary/u);
+  });
+
   test('what is missing is named as it was given, and help says what is required', async () => {
     const target = ['--root', '--to-minion', 'web-1'];
     const moved = await cli.pipe(['pillar', 'move', 'there', ...target]);
@@ -87,8 +107,11 @@ describe('what every command promises', () => {
     const nowhere = await cli.pipe(['pillar', 'move', 'there', '--root']);
     assert.match(nowhere.stderr, /--to-root, --to-collection ID, or --to-minion ID with --to-master ID/u);
     const gone = await cli.pipe(['history', 'gone', '--root']);
-    assert.match(gone.stderr, /one that was deleted is named by its pid/u);
-    for (const command of [['diff'], ['pillar', 'restore']]) {
+    assert.match(gone.stderr, /no pillar of this name on the root/u);
+    for (const command of [
+      ['minion', 'add'],
+      ['scope', 'restore'],
+    ]) {
       const { stdout } = await cli.pipe([...command, '--help']);
       assert.match(stdout, /\(required\)/u, command.join(' '));
     }
@@ -139,7 +162,7 @@ describe('what every command promises', () => {
     const login = await cli.pipe(['login', '--url', stack.stack.api.url], { env, stdin: token });
     assert.equal(login.code, 0, login.stderr);
     assert.equal((await cli.pipe(['collection', 'list'], { env })).code, 0);
-    const elsewhere = await cli.pipe(['collection', 'list', '--url', 'http://127.0.0.1:9'], { env });
+    const elsewhere = await cli.pipe(['collection', 'list', '--url', `http://127.0.0.1:${port}`], { env });
     assert.equal(elsewhere.code, 2);
     assert.match(elsewhere.stderr, /is not sent to/u);
     const file = path.join(home, 'colonnade', 'profiles.json');
@@ -232,7 +255,10 @@ describe('what every command promises', () => {
     });
     assert.equal(typed.code, 130, typed.output);
     assert.equal((await cli.pipe(['changes', '--since', 'noon', '--once'])).code, 2);
-    assert.equal((await cli.pipe(['changes'], { env: { COLONNADE_URL: 'http://127.0.0.1:9' } })).code, 6);
+    assert.equal(
+      (await cli.pipe(['changes'], { env: { COLONNADE_URL: `http://127.0.0.1:${port}` } })).code,
+      6,
+    );
   });
 
   test('tail goes on over a rotation, and loses nothing', async () => {

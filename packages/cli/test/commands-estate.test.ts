@@ -1,4 +1,5 @@
 import { after, before, describe } from 'node:test';
+import { startOidcIssuer } from '../../../services/pillar-api/test/oidc-issuer.ts';
 import { stackForTests } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
@@ -10,8 +11,9 @@ describe('commands on the estate', () => {
   before(async () => {
     const dir = owned.use(await tempDir('roles'));
     const roles = await privateFile(dir.path, 'roles.json', '[{"group":"operators","role":"viewer"}]');
-    // Nobody has to be there: only what an issuer gave is revoked, so one must be configured.
-    const issuer = { OIDC_ISSUER: 'http://127.0.0.1:9', OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
+    // Revocations need an issuer.
+    const { url } = owned.use(await startOidcIssuer('colonnade'));
+    const issuer = { OIDC_ISSUER: url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
     const stack = owned.use(await stackForTests({ env: { ...issuer, KMS_KEY_PREPUBLISH_S: '0' } }));
     cli = owned.use(await bundledCli(environmentOf(stack)));
     await privateFile(cli.dir, 'inventory.yaml', '{os: {name: Debian}}\n');

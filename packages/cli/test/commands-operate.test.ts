@@ -9,6 +9,7 @@ import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhoo
 import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { EVENT_STEPS } from './steps/events.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
 import { bundledCli, type Cli, environmentOf, MODES, privateFile, testSteps } from './support.ts';
 
@@ -78,6 +79,7 @@ async function publishBadEvent({ api }: TestStack): Promise<void> {
   const { token } = await call('POST', '/identity/enrol', {}, once);
   const event = { id: '1', type: 'order.placed', data: { total: 'much' } };
   assert.equal((await call('POST', '/events', event, token)).status, 422);
+  await call('POST', '/events', { ...event, data: { total: 1 } }, token);
 }
 
 describe('commands beside the estate', () => {
@@ -85,7 +87,7 @@ describe('commands beside the estate', () => {
   const kept: Record<string, string> = {};
   let cli: Cli;
   before(async () => {
-    const stack: TestStack = owned.use(await stackForTests());
+    const stack: TestStack = owned.use(await stackForTests({ exchangePort: 0 }));
     await writeEstate(stack.api).pillar({ tgt_type: 'root' }, 'motd', 'hello');
     cli = owned.use(await bundledCli(environmentOf(stack)));
     const webhook = owned.use(await startWebhook());
@@ -97,13 +99,21 @@ describe('commands beside the estate', () => {
     await writeDeadLetter(stack);
     await publishBadEvent(stack);
     await waitFor('the record of the write', async () => {
-      const { stdout } = await cli.pipe(['audit', 'find', '--verb', 'create', '--resource', 'pillars']);
+      const { stdout } = await cli.pipe([
+        'audit',
+        'find',
+        '--verb',
+        'create',
+        '--resource',
+        'pillars',
+        '--stages',
+      ]);
       return stdout.includes('ResponseComplete');
     });
   });
   after(() => owned.disposeAsync());
 
-  testSteps(() => cli, OPERATE_STEPS, {
+  testSteps(() => cli, [...OPERATE_STEPS, ...EVENT_STEPS], {
     kept: (mode) => ({ ...kept, mongo: kept[`mongo-${mode}`] ?? '' }),
     skip: ({ command }) => (command === 'adopt' ? skip : false),
   });

@@ -5,5 +5,6 @@ import './commands-history.test.ts';
 import './commands-hooks.test.ts';
 import './commands-operate.test.ts';
 import './commands-pillar.test.ts';
+import './commands-policies.test.ts';
 import './commands-tasks.test.ts';
 import './commands-tls.kube.test.ts';

@@ -69,7 +69,6 @@ test('files that are no part of a pillar tree are named', async () => {
 });
 
 const LINES = '{"kind":"master","id":"a"}\n{"kind":"master","id":"b"}\n';
-const SORTED = '{"id":"a","kind":"master"}\n{"id":"b","kind":"master"}';
 
 test('a JSON list of records is imported as lines of records are', async () => {
   const list = LINES.trim().split('\n').join(',\n  ');
@@ -80,8 +79,8 @@ test('a JSON list of records is imported as lines of records are', async () => {
   });
   const run = (file: string) => runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);
   const sent = async (file: string) => (await run(file)).changes[0]?.replace(/^\S+ \S+ /u, '');
-  assert.equal(await sent('list.json'), SORTED);
-  assert.equal(await sent('pretty.json'), SORTED);
+  assert.equal(await sent('list.json'), LINES.trimEnd());
+  assert.equal(await sent('pretty.json'), LINES.trimEnd());
   assert.equal(await sent('lines.json'), LINES.trimEnd());
   assert.equal(await sent('lists.json'), `[]\n${LINES.trimEnd()}`);
   for (const [file, why] of [

@@ -6,6 +6,7 @@ import { COMMANDS } from '../src/index.ts';
 /** By which command an operation is asked where that is more than one request; the others name theirs themselves. */
 const COMMAND_OF: Readonly<Record<string, string>> = {
   'POST /pillars/:pid/replace': 'pillar replace',
+  'POST /pillars/:pid/restore': 'pillar restore',
   'GET /pillars/:pid/versions': 'history',
   'GET /pillars/:pid/versions/:tick': 'history',
   'POST /scopes/restore': 'scope restore',
@@ -13,6 +14,8 @@ const COMMAND_OF: Readonly<Record<string, string>> = {
   'POST /pillars/search': 'pillar search',
   'POST /import': 'import',
   'GET /export': 'export',
+  'GET /minions': 'minion list',
+  'GET /masters/:master/minions': 'minion list',
   'POST /masters': 'master create',
   'PUT /masters/:id': 'master set',
   'GET /tasks/templates/:tpl_id': 'template get',
@@ -23,9 +26,11 @@ const COMMAND_OF: Readonly<Record<string, string>> = {
   'POST /tasks': 'task create',
   'GET /keys/:name/rewrap': 'key rewrap',
   'POST /keys/:name/rewrap': 'key rewrap',
+  'GET /services/:id/dead-letters': 'events dead',
   'GET /changes': 'changes',
   'GET /explain': 'explain',
   'POST /explain/preview': 'explain',
+  'GET /masters/:master/minions/:id/policies': 'minion compliance',
   'GET /hooks': 'hooks list',
   'POST /hooks/:event/run': 'hooks run',
 };
@@ -35,11 +40,19 @@ const WORKLOAD = 'asked by what runs, with the identity of a task, a master or a
 /** Operations that no command asks, and why. */
 const WITHOUT: Readonly<Record<string, string>> = {
   'POST /events': WORKLOAD,
+  'POST /events/next': WORKLOAD,
+  'POST /events/ack': WORKLOAD,
+  'POST /identity/token': WORKLOAD,
   'GET /identity': WORKLOAD,
   'POST /identity/renew': WORKLOAD,
   'POST /identity/enrol': 'asked by a host, with the token of "master enrol" or "service enrol"',
   'GET /identity/pillars': WORKLOAD,
   'GET /identity/minions': WORKLOAD,
+  'POST /shared-files': WORKLOAD,
+  'PUT /shared-files/:id/pieces/:index': WORKLOAD,
+  'POST /shared-files/:id/finish': WORKLOAD,
+  'POST /shared-files/open': WORKLOAD,
+  'GET /shared-files/:id/pieces/:index': WORKLOAD,
   'GET /identity/minions/:id/pillars': WORKLOAD,
 };
 

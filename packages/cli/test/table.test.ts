@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { DEPLOY } from '../src/host/deploy.ts';
 import { COMMANDS } from '../src/index.ts';
 import { GLOBAL_OPTIONS, GROUPS, parse } from '../src/terminal/command-line.ts';
 import { candidates } from '../src/terminal/completion.ts';
 import { AUDIT_KUBE_STEPS } from './steps/audit-kube.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
+import { EVENT_STEPS } from './steps/events.ts';
 import { HISTORY_STEPS } from './steps/history.ts';
 import { HOOK_STEPS } from './steps/hooks.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
+import { POLICY_STEPS } from './steps/policies.ts';
 import { TASK_STEPS } from './steps/tasks.ts';
 import { TLS_STEPS } from './steps/tls.ts';
 
@@ -25,16 +28,20 @@ describe('the table of commands', () => {
     const run = new Set(
       [
         ...ESTATE_STEPS,
+        ...EVENT_STEPS,
         ...PILLAR_STEPS,
         ...OPERATE_STEPS,
         ...BULK_STEPS,
         ...TASK_STEPS,
         ...HISTORY_STEPS,
         ...HOOK_STEPS,
+        ...POLICY_STEPS,
         ...AUDIT_KUBE_STEPS,
         ...TLS_STEPS,
       ].map(({ command }) => command),
     );
+    // These need hosts: test/deploy runs them.
+    for (const { path } of DEPLOY) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());
   });
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { secondsIfGiven, timeOf } from '../src/terminal/option-values.ts';
 import { type Answers, runWithStub } from './stub-api.ts';
 
 const ANSWERS: Answers = {
@@ -7,9 +8,6 @@ const ANSWERS: Answers = {
   'POST /tokens': { body: {} },
   'POST /masters/salt/tokens': { body: {} },
   'POST /pillars/search': { body: { items: [], next_cursor: null } },
-  'GET /masters/salt/minions?limit=500': {
-    body: { items: [{ id: 'shop-1.example' }, { id: 'db-1.example' }] },
-  },
 };
 const run = (words: readonly string[], answers = ANSWERS) => runWithStub(words, answers);
 
@@ -76,14 +74,13 @@ test('a name without its target is answered with where it is', async () => {
   assert.equal((await run(['pillar', 'get', 'p9'], adopted)).thrown, undefined);
 });
 
-test('a minion that does not exist is answered with the one that was probably meant', async () => {
-  for (const line of [
-    'explain shop-1 --master salt',
-    'minion get salt shop-1',
-    'minion delete salt shop-1 --yes',
-  ]) {
-    assert.match(String((await run(line.split(' '))).thrown), /; did you mean shop-1\.example\?/u, line);
-  }
-  const other = await run(['minion', 'get', 'salt', 'mail']);
-  assert.match(String(other.thrown), /"colonnade minion list salt" shows those there are/u);
+test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {
+  const time = (text: string) => timeOf('since', text, Date.parse('2026-12-24T08:00:00Z'));
+  for (const text of ['8h', '2026-12-24', '2026-12-24T01:00:00+01:00', 'Thu Dec 24 00:00:00 UTC 2026'])
+    assert.equal(time(text), '2026-12-24T00:00:00.000Z', text);
+  for (const text of ['8', '01/02/2026', '1.2.2026', '2026-02-30', 'week 1'])
+    assert.throws(() => time(text), /is no time/u, text);
+  const seconds = Number(secondsIfGiven('expires-in', '2999-01-01'));
+  assert.ok(Math.abs(Date.now() + seconds * 1000 - Date.parse('2999-01-01')) < 60_000);
+  assert.throws(() => secondsIfGiven('expires-in', '2020-01-01'), /in the past/u);
 });

@@ -68,12 +68,3 @@ test('YAML is read as Salt and an import read it', async () => {
   const words = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, 'salt.yaml')];
   assert.equal(valueIn((await runWithStub(words, ANSWERS)).changes), '{"mode":644,"on_boot":true}');
 });
-
-test('pillar list says what it leaves out', async () => {
-  const answers = { 'POST /pillars/list': { body: { items: [], next_cursor: null } } };
-  assert.match(
-    (await runWithStub(['pillar', 'list'], answers)).notes,
-    /pillars of collections .* pillar search/u,
-  );
-  assert.equal((await runWithStub(['pillar', 'list', '--root'], answers)).notes, '');
-});

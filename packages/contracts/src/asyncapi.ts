@@ -10,9 +10,16 @@ import {
   zAuditEventList,
 } from './audit.ts';
 import { zDeadLetter } from './dead-letters.ts';
-import { EVENT_TYPES, eventSubject, KEY_EVENT_TYPES, TLS_EVENT_TYPES, zCloudEvent } from './events.ts';
+import {
+  EVENT_TYPES,
+  eventSubject,
+  GENERATION_EVENT_TYPES,
+  KEY_EVENT_TYPES,
+  TLS_EVENT_TYPES,
+  zCloudEvent,
+} from './events.ts';
 import { ENDPOINTS } from './permissions.ts';
-import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS } from './service-events.ts';
+import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS, zServiceEvent } from './service-events.ts';
 
 type Json = Record<string, unknown>;
 
@@ -34,7 +41,7 @@ export function buildAsyncApi(): Json {
     };
   }
   const events = [
-    ...[...EVENT_TYPES, ...TLS_EVENT_TYPES, ...KEY_EVENT_TYPES].map((type) => ({
+    ...[...EVENT_TYPES, ...TLS_EVENT_TYPES, ...KEY_EVENT_TYPES, ...GENERATION_EVENT_TYPES].map((type) => ({
       type,
       subject: eventSubject(type),
     })),
@@ -52,7 +59,7 @@ export function buildAsyncApi(): Json {
   operations.audit = { action: 'send', channel: { $ref: '#/channels/audit' } };
   channels['audit-dead'] = channel(AUDIT_DEAD_SUBJECTS, { letter: message(zDeadLetter) });
   operations['audit-dead'] = { action: 'send', channel: { $ref: '#/channels/audit-dead' } };
-  channels['events-external'] = channel(SERVICE_EVENTS_SUBJECTS, { event: message(zCloudEvent) });
+  channels['events-external'] = channel(SERVICE_EVENTS_SUBJECTS, { event: message(zServiceEvent) });
   operations['events-external'] = { action: 'send', channel: { $ref: '#/channels/events-external' } };
   channels['events-dead'] = channel(EVENTS_DEAD_SUBJECTS, { letter: message(zDeadLetter) });
   operations['events-dead'] = { action: 'send', channel: { $ref: '#/channels/events-dead' } };

@@ -36,6 +36,10 @@ export const AUDIT_ON_BEHALF_OF = 'colonnade/on-behalf-of';
 export const AUDIT_FLOOR = 'colonnade/floor';
 /** Annotation: the id of the request's trace, while tracing is on. */
 export const AUDIT_TRACE_ID = 'colonnade/trace-id';
+/** On the record of one change of a batch: the audit id of the request that made the change. */
+export const AUDIT_PART_OF = 'colonnade/part-of';
+/** Set to `true` on the end of a request that only showed what it would change. */
+export const AUDIT_DRY_RUN = 'colonnade/dry-run';
 /** On an event of a kube-apiserver: the name of its cluster. */
 export const AUDIT_CLUSTER = 'colonnade/cluster';
 

@@ -34,6 +34,9 @@ export const auditFileConsumer: ConsumerDefinition = {
   optional: false,
 };
 
+/** Feeds a second log file on another host, so that one lost disk loses no record. It is never removed. */
+export const auditCopyConsumer: ConsumerDefinition = { ...auditFileConsumer, durable: 'copy' };
+
 export const auditWebhookConsumer: ConsumerDefinition = {
   stream: AUDIT_STREAM,
   durable: 'webhook',
@@ -60,7 +63,7 @@ export const touchesConsumer: ConsumerDefinition = { ...hooksConsumer, durable: 
 /** Events of services: beside those of the estate, so that many of them keep none of those waiting. */
 export const serviceHooksConsumer: ConsumerDefinition = { ...hooksConsumer, stream: SERVICE_EVENTS_STREAM };
 
-/** Every durable consumer there is; rights and provisioning are made from this list. */
+/** The durable consumers that provisioning and `status` look for in every installation. */
 export const CONSUMERS: readonly ConsumerDefinition[] = [
   auditFileConsumer,
   auditWebhookConsumer,
@@ -68,6 +71,9 @@ export const CONSUMERS: readonly ConsumerDefinition[] = [
   touchesConsumer,
   serviceHooksConsumer,
 ];
+
+/** Every durable consumer there can be; rights are made from this list. */
+export const POSSIBLE_CONSUMERS: readonly ConsumerDefinition[] = [...CONSUMERS, auditCopyConsumer];
 
 /** What the reader of a consumer may publish: ask for the next messages, look, acknowledge. */
 export function readerRights({ stream, durable }: ConsumerDefinition): readonly string[] {

@@ -40,6 +40,10 @@ export const EVENT_TYPES = [
 ] as const;
 export type EventType = (typeof EVENT_TYPES)[number];
 
+/** What hook-runner publishes when a generation ends. */
+export const GENERATION_EVENT_TYPES = ['generation.finished', 'generation.failed'] as const;
+type GenerationEventType = (typeof GENERATION_EVENT_TYPES)[number];
+
 /** What crypto-kms tells of its keyring on the stream EVENTS. The subject ends in the same words. */
 export const KEY_EVENT_TYPES = [
   /** A next version was made, by hand or by age; it seals later. */
@@ -72,7 +76,7 @@ export const TLS_EVENT_TYPES = [
 export type TlsEventType = (typeof TLS_EVENT_TYPES)[number];
 
 /** `colonnade.events.v1.pillar.created`; of what a service tells of itself, `colonnade.events.v1.tls.node_rotated` */
-export function eventSubject(type: EventType | KeyEventType | TlsEventType): string {
+export function eventSubject(type: EventType | GenerationEventType | KeyEventType | TlsEventType): string {
   return subjectOf('events', type);
 }
 
@@ -89,7 +93,7 @@ export const zCloudEvent = z.strictObject({
   type: z.string(),
   subject: z.string(),
   time: z.string(),
-  datacontenttype: z.literal('application/json'),
+  datacontenttype: z.string(),
   clock: z.string().regex(/^[0-9]+$/u),
   incarnation: z.string(),
   data: zValue,

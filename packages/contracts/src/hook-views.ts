@@ -147,6 +147,29 @@ const generationFields = {
 export const zGenerationView = z.strictObject(generationFields);
 export const zGenerationPage = pageOf(zGenerationView);
 
+/** The newest changes that a generation is for, such as `pillar.updated motd at clock 42`. */
+const zCauses = z.array(z.string());
+
+/** `GET /generations/current` */
+export const zGenerationProgress = z.strictObject({
+  /** `minions` is 0 until the touched minions are known. */
+  running: z
+    .strictObject({ id: zTime, step: z.string(), minions: int(), done: int(), causes: zCauses })
+    .nullable(),
+  /** Changes wait for the next generation. */
+  is_due: z.boolean(),
+  /** The last generation that has ended. */
+  last: zTime.nullable(),
+});
+
+export const hooksProgress = defineEndpoint({
+  subject: subjectOf('hooks', 'progress'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({}),
+  response: zGenerationProgress,
+});
+
 const zMinionRef = z.strictObject({ master: z.string(), minion_id: z.string() });
 export const zGenerationDetail = z.strictObject({
   ...generationFields,
@@ -155,6 +178,8 @@ export const zGenerationDetail = z.strictObject({
    * be for too long. `off`: the hook for it is switched off. Absent: there is nobody to refresh, or nobody knows.
    */
   refresh: z.enum(['notified', 'waiting', 'dropped', 'off']).optional(),
+  causes: zCauses.optional(),
+  timing: z.array(z.strictObject({ step: z.string(), ms: int() })).optional(),
   /** Minions with new policies, at most LIMITS.generationMinions. */
   updated: z.array(zMinionRef),
   /** Minions that keep their old ones, so many at most too. They are not told to refresh. */
@@ -177,7 +202,8 @@ export const hooksGeneration = defineEndpoint({
   subject: subjectOf('hooks', 'generation'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: z.strictObject({ id: zTime }),
+  /** Only with `explained` does the answer have `causes` and `timing`, which pillar-api 0.1 refuses. */
+  request: z.strictObject({ id: zTime, explained: z.boolean().optional() }),
   response: zGenerationDetail,
 });
 

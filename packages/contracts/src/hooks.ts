@@ -63,3 +63,12 @@ export const hooksGenerate = defineEndpoint({
   request: z.strictObject({ all: z.boolean() }),
   response: z.strictObject({}),
 });
+
+/** Has the failed hooks of a service's event run again, with the usual retries. */
+export const hooksRetry = defineEndpoint({
+  subject: subjectOf('hooks', 'retry'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: z.strictObject({ subject: z.string(), seq: int({ min: 1 }), event: z.string() }),
+  response: z.strictObject({}),
+});

@@ -24,6 +24,18 @@ export const LIMITS = {
   collectionsPerMinion: 64,
   /** Environments listed for one master. */
   envsPerMaster: 64,
+  /** A file between minions. */
+  sharedFileBytes: 50 * 1024 * 1024,
+  /** One piece of a shared file. */
+  sharedFilePieceBytes: 256 * 1024,
+  /** Files that one minion shares. */
+  sharedFilesPerMinion: 1000,
+  /** All files that one minion shares. */
+  sharedFilesPerMinionBytes: 100 * 1024 * 1024,
+  /** The `ttl` of a shared file. */
+  sharedFileLifeMs: 30 * 86_400_000,
+  /** The age of a minion's signature on a request for a shared file. */
+  sharedFileSignatureMs: 300_000,
   /** Minions of one task. */
   minionsPerTask: 500,
   /** Collections of one task. */
@@ -39,7 +51,7 @@ export const LIMITS = {
   /** Entries in each list of a scope. */
   scopeEntries: 64,
   /** Characters of a token of an OpenID Connect issuer. */
-  oidcTokenChars: 8192,
+  oidcTokenChars: 12_288,
   /** Characters of the name of a group. */
   oidcGroupChars: 512,
   /** Entries of `OIDC_ROLES_FILE`. */
@@ -66,6 +78,20 @@ export const LIMITS = {
   previewChanges: 200,
   /** Versions read to restore a scope or to explain the past. */
   scopeVersions: 20_000,
+  /** Time for which the sign-in link of `npm start` works. */
+  consoleCodeMs: 3_600_000,
+  /** Searches of the audit log that one audit-sink runs at once. */
+  auditSearches: 8,
+  /** Time after which a search of the audit log ends its page. */
+  auditSearchMs: 1000,
+  /** Characters of each text in a result of that search. */
+  auditSearchChars: 256,
+  /** Time before the end of a certificate or token from which health reports it. */
+  healthWarningMs: 14 * 86_400_000,
+  /** Messages waiting for one reader from which health reports them. */
+  healthBacklog: 10_000,
+  /** Latest runs of each event in which health looks for a failed hook. */
+  healthHookRuns: 50,
   /** Differences shown between two values. */
   diffChanges: 1000,
   /** Size of the differences shown between two values. */
@@ -106,12 +132,30 @@ export const LIMITS = {
   hookParameterBytes: 96 * 1024,
   /** One NATS message (`max_payload`). */
   natsPayloadBytes: 4 * 1024 * 1024,
+  /** The state of crypto-kms in a stream, compressed. */
+  kmsStateBytes: 2 * 1024 * 1024,
   /** What a dead letter of the audit keeps of its message. */
   auditDeadPayloadBytes: 2 * 1024 * 1024,
   /** The data of one event of a service, as canonical JSON. */
   serviceEventBytes: 64 * 1024,
   /** What the dead letter of such an event keeps of it. */
   serviceEventDeadBytes: 4 * 1024,
+  /** The attributes of such an event, with its extensions. */
+  eventAttributesBytes: 8 * 1024,
+  /** Events that one HTTP request publishes, takes or acknowledges. */
+  eventsPerRequest: 100,
+  /** Events that one service has sent over NATS and that have no answer yet, for each process. */
+  unansweredEvents: 512,
+  /** Patterns of one subscription. */
+  patternsPerSubscription: 64,
+  /** The inbox of one subscriber. Further events wait in their streams. */
+  inboxBytes: 64 * 1024 * 1024,
+  /** Events that a subscriber has got and not acknowledged. It gets no new ones beyond that. */
+  unacknowledgedEvents: 1000,
+  /** Requests to one webhook at a time. */
+  webhookRequests: 16,
+  /** Time for a webhook to answer. */
+  webhookAnswerMs: 10_000,
   /** Event types of one service. */
   typesPerService: 64,
   /** Enrolments of one service. */

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { zSecretSources } from './accepted.ts';
 import { int, zValue } from './codec.ts';
 import { compileWire } from './compile-wire.ts';
 import { defineEndpoint, itemResult, subjectOf } from './endpoints.ts';
@@ -32,8 +33,9 @@ export const zOrigin = z.strictObject({
 export type Origin = z.infer<typeof zOrigin>;
 
 /** Nobody knows yet whether what is only supposed is a secret; in the request of a preview it is taken for one too. */
-function isOfUnsavedChange({ winner }: Readonly<Record<string, unknown>>): boolean {
-  return (winner as { change?: unknown } | undefined)?.change !== undefined;
+function isOfUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, unknown>>): boolean {
+  const origins = [winner, merge === undefined ? [] : overrode].flat();
+  return origins.some((origin) => (origin as { change?: unknown } | undefined)?.change !== undefined);
 }
 
 export const zExplainedKey = z.strictObject({
@@ -128,7 +130,16 @@ export const mergerCompile = defineEndpoint({
   }),
   response: z.strictObject({
     clock: int(),
-    items: z.array(itemResult(z.strictObject({ pillar: zValue, secrets: z.array(z.string()) }))),
+    items: z.array(
+      itemResult(
+        z.strictObject({
+          pillar: zValue,
+          secrets: z.array(z.string()),
+          /** Only for a master with `serve: generation`. */
+          sources: zSecretSources.optional(),
+        }),
+      ),
+    ),
   }),
   wire: compileWire,
 });

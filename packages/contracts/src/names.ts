@@ -36,6 +36,8 @@ export const zNewTemplateId = zTemplateId
 export const zTaskId = identifier('task id');
 /** A plain environment such as `base` or `prod`. */
 export const zEnvName = identifier('environment name');
+/** A plain environment that can hold pillars. */
+export const zOwnEnv = zEnvName.refine((s) => s !== 'auto', 'environment name "auto" is reserved');
 /** Salt refuses minion ids with a path separator; so do we. */
 export const zMinionId = identifier('minion id')
   .refine((s) => !/[/\\]/u.test(s), 'minion id holds a slash')
@@ -61,6 +63,9 @@ const CONTROL_NAMES: ReadonlySet<string> = new Set([
   'proxy',
 ]);
 
+/** The key of a minion's pillar that holds its ordered policies. */
+export const POLICIES_KEY = 'colonnade_policies';
+
 export const zPillarName = z
   .string()
   .min(1, 'pillar name is empty')
@@ -68,11 +73,12 @@ export const zPillarName = z
   .refine((s) => utf8Length(s) <= LIMITS.nameBytes, `pillar name is longer than ${LIMITS.nameBytes} bytes`)
   .refine((s) => !CONTROL.test(s), 'pillar name holds a control character')
   .refine((s) => !REFUSED_NAMES.has(s), 'pillar name is reserved: Salt reads "_errors" as a failed pillar')
+  .refine((s) => s !== POLICIES_KEY, `pillar name is reserved: "${POLICIES_KEY}" is made from rules`)
   .refine((s) => s !== 'colonnade', 'pillar name is reserved: "colonnade" is the marker of the Salt module');
 
-/** True for names by which a pillar changes how Salt itself behaves (scheduler, beacons, mine, master options). */
+/** True for names by which a pillar changes how Salt itself behaves (scheduler, beacons, mine, master options), or admits code. */
 export function isSaltControlName(name: string): boolean {
-  return CONTROL_NAMES.has(name) || name.startsWith('master_');
+  return CONTROL_NAMES.has(name) || name.startsWith('master_') || name.startsWith('technique/');
 }
 
 export const TGT_TYPES = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CONSUMERS } from './consumers.ts';
+import { POSSIBLE_CONSUMERS } from './consumers.ts';
 import { BUS_USERS } from './endpoints.ts';
 import { EVENT_TYPES, EVENTS_SUBJECTS, eventSubject } from './events.ts';
 import { allBusRights, busRights, ENDPOINTS, inboxPrefix, replyPrefixes } from './permissions.ts';
@@ -23,7 +23,7 @@ test('a user reads no inbox but its own, and only provisioner touches streams', 
     const inboxes = rights.subscribe.filter((s) => s.startsWith('_INBOX'));
     assert.deepEqual(inboxes, [`${inboxPrefix(user)}.>`]);
     const api = rights.publish.filter(
-      (s) => s.startsWith('$JS.API.STREAM') && !/\.(INFO|NAMES|LIST)(\.|$)/u.test(s),
+      (s) => s.startsWith('$JS.API.STREAM') && !/\.(INFO|NAMES|LIST|MSG\.GET\.SHARED_FILES)(\.|$)/u.test(s),
     );
     assert.equal(api.length > 0, user === 'provisioner', user);
   }
@@ -41,7 +41,7 @@ test('replies go to callers only', () => {
 
 test('a consumer is read by its own user alone: next messages, information, acknowledgements, nothing else', () => {
   for (const [user, rights] of allBusRights()) {
-    const own = CONSUMERS.filter((c) => c.user === user);
+    const own = POSSIBLE_CONSUMERS.filter((c) => c.user === user);
     const acks = rights.publish.filter((s) => s.startsWith('$JS.ACK'));
     assert.deepEqual(
       acks,

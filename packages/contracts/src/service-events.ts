@@ -1,7 +1,8 @@
 import type { Value } from '@colonnade/value';
 import { z } from 'zod';
+import { zValue } from './codec.ts';
 import { subjectOf } from './endpoints.ts';
-import type { CloudEvent } from './events.ts';
+import { zCloudEvent } from './events.ts';
 
 /**
  * Events of services that are no part of Colonnade. They have a stream of their own: one that is full, or that somebody
@@ -15,14 +16,14 @@ export const SERVICE_EVENTS_SUBJECTS = subjectOf(AREA, '>');
 export const EVENTS_DEAD_STREAM = 'EVENTS_DEAD';
 export const EVENTS_DEAD_SUBJECTS = subjectOf('events-dead', '>');
 
-const TYPE = /^[a-z][a-z0-9_-]*(?:\.[a-z0-9_-]+)*$/u;
+const TYPE = /^[A-Za-z][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*$/u;
 
 /** A type of events, such as `order.placed`: part of a NATS subject. What Colonnade itself publishes begins with `colonnade.`. */
 export const zServiceEventType = z
   .string()
   .max(128, 'an event type is at most 128 characters')
-  .regex(TYPE, 'an event type is words of a–z 0–9 _ - joined by dots, and begins with a letter')
-  .refine((type) => !/^colonnade(?:\.|$)/u.test(type), 'types that begin with "colonnade" are its own');
+  .regex(TYPE, 'an event type is words of A–Z a–z 0–9 _ - joined by dots, and begins with a letter')
+  .refine((type) => !/^colonnade(?:\.|$)/iu.test(type), 'types that begin with "colonnade" are its own');
 
 /** `colonnade.events-external.v1.shop.order.placed` */
 export function serviceEventSubject(service: string, type: string): string {
@@ -39,19 +40,33 @@ export function serviceSource(service: string): string {
   return `urn:colonnade:service:${service}`;
 }
 
+/** The service that has published an event with this source. Undefined for Colonnade's own events. */
+export function serviceOfSource(source: string): string | undefined {
+  return /^urn:colonnade:service:([^#]+)/u.exec(source)?.[1];
+}
+
+/** A stored event of a service. It may have extension attributes, and `data_base64` with a `data` of null. */
+export const zServiceEvent = zCloudEvent.catchall(zValue);
+
 /**
- * The event as it stands in the stream. Its clock is 0, for it is not of the estate.
- * @param from the service, and the enrolment its identity came of
+ * The event as the stream keeps it. Its clock is 0, for it is not of the estate. A source of the sender's choice follows
+ * the service's own after `#`: nobody can pose as another, and source and id together stay unique.
+ * @param from the service, and the enrolment of its host
  */
 export function buildServiceEvent(
   from: { service: string; enrolment: string },
-  event: { id: string; type: string; subject: string; time: string; data: Value },
-): CloudEvent {
+  {
+    source,
+    ...event
+  }: { id: string; type: string; subject: string; time: string; data: Value; source?: string },
+): z.infer<typeof zServiceEvent> {
+  const own = serviceSource(from.service);
   return {
     specversion: '1.0',
-    ...event,
-    source: serviceSource(from.service),
     datacontenttype: 'application/json',
+    ...event,
+    source:
+      source === undefined || source === own ? own : `${own}#${encodeURI(source).replaceAll('#', '%23')}`,
     clock: '0',
     incarnation: from.enrolment,
   };

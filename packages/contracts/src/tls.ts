@@ -92,7 +92,7 @@ export type TlsReport = z.infer<typeof zTlsReport>;
 export const tlsStatus = defineEndpoint({
   subject: subjectOf('tls', 'status'),
   server: 'tls-rotator',
-  callers: ['operator'],
+  callers: ['operator', 'pillar-api'],
   request: z.strictObject({ name: zTlsName.optional(), served: z.boolean().optional() }),
   response: z.strictObject({
     /** Holder of the Lease; null: nobody leads now, so nothing is done. */

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from './codec.ts';
 import { batchOf, defineEndpoint, itemResult, subjectOf } from './endpoints.ts';
 import { defineGranted, zGrant } from './grant.ts';
+import { HOST_KEY, zHostSecret, zPlatformTrust } from './host-keys.ts';
 import { zOpenContext } from './kms.ts';
 import { zMasterId, zMinionId, zTaskId, zTemplateId, zUserSub } from './names.ts';
 import { minionEnv, type ParsedEnv, parseEnv, taskEnv, taskTemplateEnv } from './pillarenv.ts';
@@ -179,17 +180,32 @@ export const kmsMakeEnrolment = defineGranted({
     workload: zWorkload,
     sid: zSid,
     lifetime_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }),
+    /** Enrols the holders of these tokens until it is revoked. `token` is then the prefix of their keys, with the expiry 0. */
+    trust: zPlatformTrust.optional(),
   }),
   response: z.strictObject({ token: z.string(), expires_at_ms: int({ min: 0 }) }),
 });
 
-/** Takes a one-time token for the first identity of the host that has it. It is used up, whatever becomes of the answer. */
+/** Takes a one-time token for the first identity of the host that has it. With a secret, the host gets a lasting key and may ask again. */
 export const kmsEnrol = defineEndpoint({
   subject: subjectOf('kms', 'enrolment-use.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: z.strictObject({ token: z.string().regex(ENROLMENT_TOKEN, 'is no one-time token') }),
+  request: z.strictObject({
+    token: z.string().regex(ENROLMENT_TOKEN, 'is no one-time token'),
+    secret: zHostSecret.optional(),
+  }),
+  response: zIssued.extend({ workload: zWorkload }),
+});
+
+/** Exchanges the lasting key of a host for a token. */
+export const kmsUseHostKey = defineEndpoint({
+  subject: subjectOf('kms', 'host-key-use.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is no key of a host') }),
   response: zIssued.extend({ workload: zWorkload }),
 });
 
@@ -212,5 +228,6 @@ export const WORKLOAD_ENDPOINTS = [
   kmsRenewWorkload,
   kmsMakeEnrolment,
   kmsEnrol,
+  kmsUseHostKey,
   kmsOpenForWorkload,
 ] as const;

@@ -20,8 +20,12 @@ export type BridgeClientOptions = {
   master: string;
   token: string;
   tls?: RedisOptions['tls'];
+  /** Sentinels that name the Redis; they replace `host` and `port`. */
+  through?: Pick<RedisOptions, 'sentinels' | 'name' | 'sentinelPassword'>;
   /** All replies over one connection, for a client that lives long and asks much at once; Salt's workers have one each. */
   sharedReader?: boolean;
+  /** Instead of the strict parser, which keeps every number exactly. */
+  readReply?: (text: string) => BridgeReply;
 };
 
 export type AskBridge = (question: {
@@ -57,6 +61,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       enableReadyCheck: false,
       lazyConnect: true,
       enableAutoPipelining,
+      ...options.through,
       ...(tls === undefined ? {} : { tls }),
     });
   const commands = quiet(open(sharedReader));
@@ -72,7 +77,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
     const reply = await reader
       .receive(bridgeReplyKey(master, entryId), Math.max(waitMs, 1))
       .catch((thrown: unknown) => Promise.reject(fromRedisError(thrown)));
-    return reply === undefined ? undefined : readBridgeReply(reply);
+    return reply === undefined ? undefined : (options.readReply ?? readBridgeReply)(reply);
   };
   return {
     sendRaw,

@@ -5,8 +5,10 @@ export {
   type BridgeClientOptions,
   connectBridge,
 } from './bridge-client.ts';
+export { createConsoleLink } from './console-link.ts';
 export { keepRunning } from './keep-running.ts';
 export { admitMaster, loadSample, type MasterCredentials, registerMaster } from './sample/load.ts';
+export { type InstallationSecrets, loadSecrets } from './secrets.ts';
 export {
   type ServiceOptions,
   type ServiceProcess,

@@ -8,6 +8,7 @@ export type StartOptions = {
   data: string | undefined;
   mergers: number;
   httpPort: number;
+  exchangePort?: number;
   /** Absolute. */
   auditPolicy: string | undefined;
   auditWebhook: string | undefined;
@@ -21,6 +22,7 @@ export const usage = `npm start [-- OPTIONS]: Colonnade on this host, with a sam
   --data DIR            keep everything in DIR (default: .colonnade/data; with --once a temporary folder)
   --mergers N           processes that answer the masters, 1 to 16 (default: 1)
   --port N              HTTP port of pillar-api on 127.0.0.1 (default: that of the last start, or any free one)
+  --exchange PORT       also start the exchange on 127.0.0.1, so that services can subscribe to events
   --audit-policy FILE   what goes on record (audit.k8s.io/v1 Policy; default: metadata of everything); read again
                         when it changes
   --audit-webhook FILE  kubeconfig file of a webhook that gets the records beside the audit log; read again after a
@@ -47,6 +49,7 @@ export function readOptions(args: readonly string[]): StartOptions {
         data: { type: 'string' },
         mergers: { type: 'string', default: '1' },
         port: { type: 'string', default: '0' },
+        exchange: { type: 'string' },
         'audit-policy': { type: 'string' },
         'audit-webhook': { type: 'string' },
         json: { type: 'boolean', default: false },
@@ -59,6 +62,9 @@ export function readOptions(args: readonly string[]): StartOptions {
       data: values.data,
       mergers: count('--mergers', values.mergers, 1, 16),
       httpPort: count('--port', values.port, 0, 65_535),
+      ...(values.exchange === undefined
+        ? {}
+        : { exchangePort: count('--exchange', values.exchange, 0, 65_535) }),
       auditPolicy: file('--audit-policy', values['audit-policy']),
       auditWebhook: file('--audit-webhook', values['audit-webhook']),
       json: values.json,

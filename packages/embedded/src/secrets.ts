@@ -16,6 +16,8 @@ export type InstallationSecrets = {
   rootKeyFile: string;
   adminTokenFile: string;
   adminToken: string;
+  /** It exists only while a link to the console is unused. */
+  consoleCodeFile: string;
 };
 
 /**
@@ -49,6 +51,7 @@ export async function loadSecrets(dir: string): Promise<InstallationSecrets> {
     rootKeyFile: rootKey.file,
     adminTokenFile: admin.file,
     adminToken: admin.text,
+    consoleCodeFile: path.join(dir, 'console-code'),
   };
 }
 

@@ -13,6 +13,8 @@ export type ServiceProcess = RunningServer & { readonly name: BusUser; readonly 
 
 export type ServiceOptions = {
   name: BusUser;
+  /** The program, where it is that of another version. */
+  main?: string;
   /** The whole environment, beside PATH and where Node.js keeps compiled code. */
   env: Readonly<Record<string, string>>;
   /** Which variable holds the port, so that a restart comes back at the same address. */
@@ -32,7 +34,7 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     );
     const child = await startChild({
       command: process.execPath,
-      args: [path.join(SERVICES, name, 'src', 'main.ts')],
+      args: [options.main ?? path.join(SERVICES, name, 'src', 'main.ts')],
       logFile,
       env: { ...launchEnv(), ...options.env, [portVariable]: port },
     });

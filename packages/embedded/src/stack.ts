@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connectBus, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
 import { ColonnadeError, mergerAclRules } from '@colonnade/contracts';
 import { holdApiPort } from './api-port.ts';
+import { startExchange } from './exchange.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
 import {
   findNatsServer,
@@ -26,6 +27,8 @@ export type StackOptions = {
   mergers?: number;
   /** Port of pillar-api's HTTP; 0: any free one. */
   httpPort?: number;
+  /** Port of the exchange; 0: any free one. Left out: no exchange. */
+  exchangePort?: number | undefined;
   /** Audit policy of all services; kubeconfig file of the webhook beside the log. Absolute paths. */
   auditPolicyFile?: string | undefined;
   auditWebhookFile?: string | undefined;
@@ -57,6 +60,7 @@ export type Stack = AsyncDisposable & {
   secrets: InstallationSecrets;
   nats: NatsServer;
   redis: RedisServer;
+  exchange: NatsServer | undefined;
   kms: ServiceProcess;
   sink: ServiceProcess;
   hooks: ServiceProcess;
@@ -108,7 +112,10 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const hooks = started.use(await launch('hook-runner', hooksEnv(dir, hooksDir)));
   report(`hook-runner on ${hooks.url}`);
   await apiPort[Symbol.asyncDispose]();
-  const api = started.use(await launch('pillar-api', apiEnv(storePath, secrets, apiPort.port)));
+  const exchange = started.use(await startExchange(options));
+  const api = started.use(
+    await launch('pillar-api', { ...apiEnv(storePath, secrets, apiPort.port), ...exchange?.apiEnv }),
+  );
   report(`pillar-api on ${api.url}`);
   const mergers: ServiceProcess[] = [];
   const startMerger = async () => {
@@ -123,7 +130,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   // A merger that is started later must be stopped too, so it is kept apart from what has moved.
   const later = new AsyncDisposableStack();
   return {
-    ...{ dir, storePath, secrets, nats, redis, kms, sink, auditLog, hooks, hooksDir, api, mergers },
+    ...{ dir, storePath, secrets, nats, redis, exchange, kms, sink, auditLog, hooks, hooksDir, api, mergers },
     async startMerger() {
       const merger = await launch('pillar-merger', mergerEnv(storePath, redis, secrets), mergers.length + 1);
       mergers.push(later.use(merger));
@@ -265,6 +272,7 @@ function apiEnv(storePath: string, secrets: InstallationSecrets, httpPort: numbe
   return {
     STORE_PATH: storePath,
     BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile,
+    CONSOLE_CODE_FILE: secrets.consoleCodeFile,
     HTTP_HOST: '127.0.0.1',
     HTTP_PORT: String(httpPort),
   };

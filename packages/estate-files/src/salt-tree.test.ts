@@ -115,11 +115,7 @@ test('what only Salt can render is told once for each file with the commands tha
     'b.sls': '#!py\n',
   });
   assert.deepEqual(
-    problems.map(({ file, line, reason }) => [
-      file,
-      line,
-      /salt-run .* --out=yaml.*--minion-yaml/u.test(reason),
-    ]),
+    problems.map(({ file, line, reason }) => [file, line, /salt-run colonnade\.export/u.test(reason)]),
     [
       ['a.sls', 1, true],
       ['a.sls', 3, false],

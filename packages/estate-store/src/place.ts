@@ -35,7 +35,7 @@ function readPath(text: string): string {
  */
 export function openEstateStore(
   place: EstatePlace,
-  options: { newIncarnation?: boolean } = {},
+  options: { newIncarnation?: boolean; onMigrate?: (schema: number) => void } = {},
 ): Promise<EstateStore> {
   return place.kind === 'sqlite'
     ? openSqliteStore({ ...place, ...options })

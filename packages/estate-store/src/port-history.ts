@@ -1,5 +1,6 @@
 import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars.ts';
 import type { Clock } from './records/traces.ts';
+import type { Page, PageAsk } from './rules/page.ts';
 
 /** What was: the part of the port that is about versions. */
 
@@ -30,10 +31,17 @@ export type Retention = {
 };
 
 export interface HistoryStore {
-  /** Oldest first; with a page those after a tick, at most `limit`. */
-  listVersions(pid: string, page?: { after: number; limit: number }): Promise<readonly PillarVersion[]>;
+  /** Oldest first, or newest first; with a page those that follow a tick in that order, at most `limit`. */
+  listVersions(
+    pid: string,
+    page?: { after: number | undefined; limit: number; newestFirst?: boolean },
+  ): Promise<readonly PillarVersion[]>;
   /** One version of a pillar; without a tick its newest, which says of a deleted one how it was deleted. */
   getVersion(pid: string, tick?: number): Promise<PillarVersion | undefined>;
+  /** The newest version of a pillar that is older than a tick. */
+  getVersionBefore(pid: string, tick: number): Promise<PillarVersion | undefined>;
+  /** The last version of each deleted pillar, by pid. A page may be short, or empty, and still have a next one. */
+  listDeleted(filter: { name?: string }, page: PageAsk): Promise<Page<PillarVersion>>;
   /** At most `limit` versions, of these pillars only when they are named. */
   readScopeHistory(
     pillarenv: string,

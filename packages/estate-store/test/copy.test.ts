@@ -111,7 +111,12 @@ async function fill(store: EstateStore): Promise<void> {
     { kind: 'task.create', record: task },
     { kind: 'task.create', record: { ...task, id: 'k2', minions: [], expiresAtMs: undefined } },
   );
-  const service = { id: 'shop', types: parseValue('[{"schema":{"$id":1.0}}]'), enrolmentIds: ['e'] };
+  const service = {
+    id: 'shop',
+    types: parseValue('[{"schema":{"$id":1.0}}]'),
+    enrolmentIds: ['e'],
+    subscription: '{}',
+  };
   await write(store, { kind: 'service.put', expect: 'absent', record: service });
   await write(store, { kind: 'task.setState', id: 'k2', expectTick: undefined, state: 'failed' });
   await write(store, create('gone'), create('é'), create('🦊'), create('\uffff'));

@@ -143,10 +143,14 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     await create(store, 'p1');
   });
 
-  test('a newer schema is refused by writer and reader, also by those that are open', async () => {
+  test('the next schema serves; a later one is refused by writer and reader, also by those that are open', async () => {
     await using store = await openMongoStore(options);
     await using reader = await openMongoReader(options);
     await reader.ping();
+    await db.collection('colonnade_meta').updateOne({}, { $inc: { schema_version: 1 } });
+    await using again = await openMongoStore(options);
+    await create(again, 'p0');
+    await look(reader);
     await db.collection('colonnade_meta').updateOne({}, { $set: { schema_version: 99 } });
     await refuses(openMongoStore(options), 'misconfigured', /schema 99, this program knows up to \d+:/u);
     await refuses(look(reader), 'misconfigured', /schema 99/u);

@@ -86,7 +86,8 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     const others = set.members.filter((member) => member !== primary);
     for (const member of others) await member.kill('SIGSTOP');
     const startedMs = performance.now();
-    assert.equal(await codeOf(create(store, 'p2')), 'unavailable');
+    const behind = delay(1000).then(() => codeOf(create(store, 'behind')));
+    assert.deepEqual([await codeOf(create(store, 'p2')), await behind], ['unavailable', 'unavailable']);
     const tookMs = performance.now() - startedMs;
     assert.ok(tookMs < WRITE_TIMEOUT_MS + GRACE_MS, `${tookMs} ms`);
     for (const member of others) await member.kill('SIGCONT');

@@ -158,6 +158,16 @@ describe('the estate file', () => {
     await Promise.all(stores.map((store) => store[Symbol.asyncDispose]()));
   });
 
+  test('the next schema is written and read, and keeps its number', async () => {
+    await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
+    using db = new DatabaseSync(path);
+    db.exec('UPDATE meta SET schema_version = schema_version + 1');
+    await using store = await openSqliteStore({ path, newIncarnation: true });
+    const { clock } = await create(store, 'p1');
+    assert.equal((await look(store)).clock.tick, clock.tick);
+    assert.equal(db.prepare('SELECT schema_version AS n FROM meta').get()?.n, SCHEMA_VERSION + 1);
+  });
+
   test('a newer schema is refused by writer and reader, and left as it is', async () => {
     await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
     const db = new DatabaseSync(path);
@@ -167,7 +177,7 @@ describe('the estate file', () => {
     await assertRefused(
       openSqliteStore({ path }),
       'misconfigured',
-      new RegExp(`schema 99, this program knows up to ${SCHEMA_VERSION}`, 'u'),
+      new RegExp(`schema 99, this program knows up to ${SCHEMA_VERSION + 1}`, 'u'),
     );
     await assertRefused(openSqliteStore({ path, newIncarnation: true }), 'misconfigured', /schema 99/u);
     await assertRefused(look(reader), 'misconfigured', /schema 99/u);

@@ -1,5 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { pino } from 'pino';
+import { startPatiently } from './start-patiently.ts';
 import { createLogger, LOG_LEVELS, type Logger, type LogLevel } from './telemetry.ts';
 import { startTracing } from './tracing.ts';
 
@@ -28,12 +29,13 @@ export async function runService(options: {
   try {
     const asked = stopSignal();
     const tracing = await startTracing(options.name, logger);
-    const running = await options.start(process.env, logger);
-    logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
+    const running = await startPatiently(() => options.start(process.env, logger), asked, logger);
+    if (running !== undefined)
+      logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
     const signal = await asked;
     logger.info({ signal }, 'stopping');
     setTimeout(() => process.exit(1), FORCE_EXIT_MS).unref();
-    await running[Symbol.asyncDispose]();
+    await running?.[Symbol.asyncDispose]();
     await tracing?.[Symbol.asyncDispose]();
     logger.info({}, 'stopped');
     logger.flush();

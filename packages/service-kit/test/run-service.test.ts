@@ -53,6 +53,21 @@ describe('the life of a service', () => {
     assert.match(one.output(), /^PORT: must be a port$/mu);
   });
 
+  test('a service waits for a neighbour, says so once, and can be stopped meanwhile', async () => {
+    const away = `throw new ColonnadeError('bus_unavailable', 'NATS is away')`;
+    const late = run(
+      `((tries) => async () => { if (++tries < 3) ${away}; return new AsyncDisposableStack(); })(0)`,
+    );
+    const never = run(`async () => { ${away}; }`);
+    const exits = [exitOf(late.child), exitOf(never.child)];
+    await untilReady(late);
+    while (!never.output().includes('NATS is away'))
+      await once(never.child.stdout as NodeJS.ReadableStream, 'data');
+    for (const { child } of [late, never]) child.kill('SIGTERM');
+    assert.deepEqual(await Promise.all(exits), [0, 0]);
+    assert.equal(late.output().match(/NATS is away/gu)?.length, 1);
+  });
+
   test('a failed start and an unhandled rejection exit 1', async () => {
     assert.equal(await exitOf(run(`async () => { throw new Error('no'); }`).child), 1);
     const later = run(

@@ -1,4 +1,3 @@
-import { TextDecoder } from 'node:util';
 import { errorAt, ValueError } from './errors.ts';
 import type { Limits } from './value.ts';
 
@@ -34,7 +33,7 @@ function decodeUtf8(bytes: Uint8Array): string {
   }
 }
 
-function strictDecoder(): TextDecoder {
+function strictDecoder() {
   return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 }
 

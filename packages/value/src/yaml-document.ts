@@ -1,5 +1,6 @@
 import { type Document, isMap, isScalar, isSeq, parseDocument, Scalar } from 'yaml';
 import { errorAt } from './errors.ts';
+import { findPasteSlip } from './yaml-pasted.ts';
 
 /** Nodes and characters that all aliases and merges of a text together may add. */
 export const ALIAS_BUDGET = 100_000;
@@ -24,6 +25,8 @@ export function parseDocumentOf(text: string): Document.Parsed {
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined) {
     const code = problem.code === 'RESOURCE_EXHAUSTION' ? 'too_deep' : 'syntax';
+    const slip = findPasteSlip(text);
+    if (slip !== undefined) throw errorAt(code, `not valid YAML: ${slip.what}`, text, slip.offset);
     // The library's own message may quote the text, which may be a secret.
     throw errorAt(
       code,

@@ -103,6 +103,10 @@ export const auditSinkSettings = {
   logPath: setting('AUDIT_LOG_PATH', filePath, {
     help: 'The log file. `-`: standard output, with each record at least once',
   }),
+  logCopy: setting('AUDIT_LOG_COPY', trueOrFalse, {
+    help: 'Write a second log file, from the reader `copy` and without anchors. `colonnade deploy` creates that reader',
+    default: 'false',
+  }),
   logFormat: setting('AUDIT_LOG_FORMAT', oneOf(LOG_FORMATS), {
     help: '`json`: one event a line. `legacy`: the one-line text of Kubernetes',
     default: 'json',
@@ -152,6 +156,7 @@ export type AuditSinkConfig = ConfigOf<typeof auditSinkSettings>;
 export function readAuditSinkConfig(env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {
   const config = readConfig(auditSinkSettings, env);
   const faults = [...webhookFaults(config), ...ingestFaults(config)];
+  if (config.logCopy && config.logPath === '-') faults.push('AUDIT_LOG_COPY needs a file as AUDIT_LOG_PATH');
   if (faults.length === 0) return config;
   throw new ColonnadeError(
     'misconfigured',

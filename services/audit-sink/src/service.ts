@@ -2,6 +2,7 @@ import { createAuditWatch, openPolicySource } from '@colonnade/audit';
 import { type EventFilter, filterBy } from '@colonnade/audit-log';
 import { createReloadingPoster } from '@colonnade/audit-webhook';
 import { type Bus, connectService } from '@colonnade/bus';
+import { LIMITS } from '@colonnade/contracts';
 import {
   createHealth,
   createMetrics,
@@ -17,6 +18,7 @@ import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts
 import { watchBacklog } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
+import { searchRoute } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 
 export type AuditSink = Running & { url: string; ingestUrl: string | undefined };
@@ -41,8 +43,9 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   await using started = new AsyncDisposableStack();
   const bus = started.use(await connectService('audit-sink', config, logger));
   const telemetry = raisingAlerts(told, started.use(createAlerts(bus, told)));
-  // It serves nothing there, but says that it is here.
-  started.use(await bus.serve(SERVICE, []));
+  // Pages of one search must come from one log.
+  const routes = config.logCopy ? [] : [searchRoute(config)];
+  started.use(await bus.serve({ ...SERVICE, maxInFlight: LIMITS.auditSearches }, routes));
   const health = createHealth();
   const { opsHost: host, opsPort: port } = config;
   const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
@@ -110,6 +113,7 @@ function logBackend(
       },
       fsync: config.logFsync,
       acceptGapTo: config.logAcceptGapTo,
+      isCopy: config.logCopy,
       anchorMs: config.anchorMs,
     },
     deps,

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import {
   apiTokenId,
   BOOTSTRAP_SUB,
@@ -11,14 +12,7 @@ import {
 } from '@colonnade/contracts';
 import { readPrivateText } from '@colonnade/service-kit';
 import { z } from 'zod';
-import {
-  createStateFile,
-  listStateDir,
-  openStateDir,
-  readStateFile,
-  removeStateFile,
-  replaceStateFile,
-} from './state-dir.ts';
+import type { State } from './state/state.ts';
 
 const zTokenId = z.string().regex(/^[A-Za-z0-9]{8,32}$/u);
 
@@ -53,13 +47,16 @@ export type Readers = {
 };
 
 /** @throws ColonnadeError `misconfigured` when a file of the registry is broken; nothing is changed */
-export async function openReaders(stateDir: string): Promise<Readers> {
-  const dir = path.join(stateDir, 'readers');
-  openStateDir(dir);
+export async function openReaders(state: State): Promise<Readers> {
+  const dir = 'readers';
+  state.open(dir);
   const fileOf = (tokenId: string) => path.join(dir, `${tokenId}.json`);
-  for (const name of listStateDir(dir)) await readStateFile(path.join(dir, name), zReader);
-  const read = async (tokenId: string) =>
-    zTokenId.safeParse(tokenId).success ? await readStateFile(fileOf(tokenId), zReader) : undefined;
+  for (const name of state.list(dir)) await state.read(path.join(dir, name), zReader);
+  const read = async (tokenId: string) => {
+    if (!zTokenId.safeParse(tokenId).success) return undefined;
+    await state.refresh();
+    return await state.read(fileOf(tokenId), zReader);
+  };
   return {
     async find(tokenId) {
       const reader = await read(tokenId);
@@ -67,17 +64,18 @@ export async function openReaders(stateDir: string): Promise<Readers> {
     },
     async put(entry, revive = false) {
       const reader: Reader = { format: 'colonnade-reader/1', ...entry, deleted: false };
-      if (await createStateFile(fileOf(reader.token_id), zReader, reader)) return;
+      if (await state.create(fileOf(reader.token_id), zReader, reader)) return;
       const known = await read(reader.token_id);
       if (known === undefined || (known.deleted && !revive))
         throw new ColonnadeError('conflict', 'the API token was deleted; its id is never used again');
       if (known.grant_key_hex !== reader.grant_key_hex)
         throw new ColonnadeError('conflict', 'the API token is registered with another key');
-      await replaceStateFile(fileOf(reader.token_id), zReader, reader);
+      // Writing the same again could bring back a token that another process deletes at this moment.
+      if (!isDeepStrictEqual(known, reader)) await state.replace(fileOf(reader.token_id), zReader, reader);
     },
     async hasAdmin(nowMs) {
-      for (const name of listStateDir(dir)) {
-        const reader = await readStateFile(path.join(dir, name), zReader);
+      for (const name of state.list(dir)) {
+        const reader = await state.read(path.join(dir, name), zReader);
         if (reader === undefined || reader.deleted || !reader.rights.includes('admin')) continue;
         if (reader.expires_at_ms === null || reader.expires_at_ms > nowMs) return true;
       }
@@ -86,8 +84,8 @@ export async function openReaders(stateDir: string): Promise<Readers> {
     async remove(tokenId) {
       const known = await read(tokenId);
       if (known === undefined || known.deleted) return false;
-      if (known.origin === 'api') return removeStateFile(fileOf(tokenId));
-      await replaceStateFile(fileOf(tokenId), zReader, { ...known, deleted: true });
+      if (known.origin === 'api') return state.remove(fileOf(tokenId));
+      await state.replace(fileOf(tokenId), zReader, { ...known, deleted: true });
       return true;
     },
   };

@@ -6,13 +6,13 @@ import {
   parseEnv,
   pillarAad,
   ROOT_TGT_ID,
-  rootTarget,
   type TgtType,
   taskEnv,
   taskTemplateEnv,
   zCollectionId,
   zMasterId,
   zMinionId,
+  zOwnEnv,
   zPillarName,
   zTaskId,
   zTemplateId,
@@ -61,7 +61,7 @@ export function checkOpenContext(context: OpenContext): void {
  * are never part of a merge.
  * @throws ColonnadeError `kms_refused`
  */
-export function checkMergeScope(context: OpenContext, master: string, minionId: string): void {
+export function checkMergeScope(context: Omit<OpenContext, 'name'>, master: string, minionId: string): void {
   // The parts of an AAD are joined with ":", so a tgt_id that holds one could carry a foreign minion's scope inside.
   if (context.tgt_id.includes(':'))
     throw new ColonnadeError('kms_refused', 'tgt_id holds ":"', { field: 'context' });
@@ -82,7 +82,7 @@ function isCanonical({ tgt_type, tgt_id, pillarenv }: OpenContext): boolean {
   const env = parseEnv(pillarenv);
   switch (tgt_type) {
     case 'root':
-      return tgt_id === ROOT_TGT_ID && pillarenv === rootTarget.pillarenv;
+      return tgt_id === ROOT_TGT_ID && zOwnEnv.safeParse(pillarenv).success;
     case 'minion':
       return (
         env.kind === 'minion' &&

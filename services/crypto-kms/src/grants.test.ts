@@ -9,6 +9,7 @@ import { type JWTPayload, SignJWT } from 'jose';
 import { openReaders, type Reader, type Readers } from './api-tokens.ts';
 import { createGrants, type Grants, type RevealPlace } from './grants.ts';
 import { openUsedGrants } from './spent-tokens.ts';
+import { folderState } from './state/folder.ts';
 
 const RES = 'minion:web1:minion_id:web1;master:m1:db';
 
@@ -24,7 +25,7 @@ let temp: Token;
 
 before(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'colonnade-grants-'));
-  readers = await openReaders(path.join(dir, 'state'));
+  readers = await openReaders(folderState(path.join(dir, 'state')));
   grants = createGrants(readers, openUsedGrants(path.join(dir, 'state')), () => now);
   alice = await addReader('alice', ['reveal']);
   admin = await addReader('root', ['admin']);
@@ -90,7 +91,7 @@ test('a grant is good once', async () => {
 
 test('of many tries at once, at two replicas, exactly one is let through', async () => {
   const other = createGrants(
-    await openReaders(path.join(dir, 'state')),
+    await openReaders(folderState(path.join(dir, 'state'))),
     openUsedGrants(path.join(dir, 'state')),
     () => now,
   );

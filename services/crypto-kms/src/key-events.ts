@@ -16,14 +16,14 @@ import { repeat } from '@colonnade/service-kit';
 import { z } from 'zod';
 import type { Keyring, KeyVersion } from './keyring/keyring.ts';
 import { zKeyName } from './keyring/versions.ts';
-import { openStateDir, readStateFile, replaceStateFile } from './state-dir.ts';
+import type { State } from './state/state.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const EVERY_MS = 1000;
 const BUDGET_MS = 2000;
 
 type Options = {
-  stateDir: string;
+  state: State;
   keyrings: readonly Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'refresh'>[];
   bus: Pick<Bus, 'publishDurable'>;
   telemetry: Pick<Telemetry, 'keysRead' | 'keyTold' | 'keyUntold'>;
@@ -36,8 +36,8 @@ type Options = {
  * @throws ColonnadeError `misconfigured`: what was told cannot be read
  */
 export async function tellKeys(options: Options): Promise<AsyncDisposable> {
-  const dir = path.join(options.stateDir, 'keys-told');
-  openStateDir(dir);
+  const dir = 'keys-told';
+  options.state.open(dir);
   const tellers = await Promise.all(options.keyrings.map((keyring) => openTeller(dir, keyring, options)));
   const telling = repeat(EVERY_MS, async () => {
     for (const tell of tellers) await tell();
@@ -46,10 +46,14 @@ export async function tellKeys(options: Options): Promise<AsyncDisposable> {
   return telling;
 }
 
-async function openTeller(dir: string, keyring: Options['keyrings'][number], { bus, telemetry }: Options) {
+async function openTeller(
+  dir: string,
+  keyring: Options['keyrings'][number],
+  { state, bus, telemetry }: Options,
+) {
   const file = path.join(dir, `${keyring.name}.json`);
-  const read = () => readStateFile(file, zToldKey);
-  const write = (content: ToldKey) => replaceStateFile(file, zToldKey, content);
+  const read = () => state.read(file, zToldKey);
+  const write = (content: ToldKey) => state.replace(file, zToldKey, content);
   let told = await read();
   if (told === undefined) {
     told = newsOf(undefined, keyring, Date.now()).told;
@@ -59,6 +63,7 @@ async function openTeller(dir: string, keyring: Options['keyrings'][number], { b
   const turn = async (): Promise<void> => {
     if (newsOf(told, keyring, Date.now()).news.length === 0) return;
     // Another replica may have told of it; what it told of is looked at as it has seen it.
+    await state.refresh();
     told = await read();
     if (await keyring.refresh()) telemetry.keysRead(keyring.versions());
     const now = newsOf(told, keyring, Date.now());

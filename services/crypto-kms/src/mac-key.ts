@@ -1,7 +1,6 @@
 import { createHmac, createSecretKey, randomBytes } from 'node:crypto';
-import path from 'node:path';
 import { z } from 'zod';
-import { readOrMakeStateFile } from './state-dir.ts';
+import { readOrCreate, type State } from './state/state.ts';
 
 const zMacFile = z.strictObject({
   format: z.literal('colonnade-mac-key/1'),
@@ -12,13 +11,13 @@ const zMacFile = z.strictObject({
 type Mac = (sha256Hex: string) => string;
 
 /**
- * Loads `mac-key.json` of the state folder, and makes it at the first start. It is no derivative of the KEK: a change of
+ * Loads `mac-key.json` of the state, and makes it at the first start. It is no derivative of the KEK: a change of
  * the KEK must not change the fingerprints of requests that may still be repeated.
  * @throws ColonnadeError `misconfigured` for a file that is broken or open to others; it is left as it is
  */
-export async function loadMac(stateDir: string): Promise<Mac> {
-  const file = path.join(stateDir, 'mac-key.json');
-  const { key_hex } = await readOrMakeStateFile(file, zMacFile, () => ({
+export async function loadMac(state: State): Promise<Mac> {
+  const file = 'mac-key.json';
+  const { key_hex } = await readOrCreate(state, file, zMacFile, () => ({
     format: 'colonnade-mac-key/1' as const,
     key_hex: randomBytes(32).toString('hex'),
   }));

@@ -19,6 +19,7 @@ import {
   type MasterTokens,
 } from './master-tokens.ts';
 import { openRevocations, type Revocations } from './spent-tokens.ts';
+import { folderState } from './state/folder.ts';
 
 /** No identity of a workload is among these. */
 const noIdentity = () => assert.fail();
@@ -32,8 +33,8 @@ let now = 1_800_000_000;
 before(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'colonnade-tokens-'));
   const state = path.join(dir, 'state');
-  revocations = await openRevocations(state, () => now);
-  keys = await loadIdentityKeys(state);
+  revocations = await openRevocations(folderState(state), () => now);
+  keys = await loadIdentityKeys(folderState(state));
   tokens = createMasterTokens(keys, revocations, () => now, noIdentity);
 });
 after(() => rm(dir, { recursive: true }));
@@ -163,8 +164,8 @@ test('one that was good is refused once it has expired or is revoked', async () 
   await revocations.revoke(second.jti, now + 600);
   assert.equal(await outcome(second.token), 'is revoked');
   const again = createMasterTokens(
-    await loadIdentityKeys(path.join(dir, 'state')),
-    await openRevocations(path.join(dir, 'state'), () => now),
+    await loadIdentityKeys(folderState(path.join(dir, 'state'))),
+    await openRevocations(folderState(path.join(dir, 'state')), () => now),
     () => now,
     noIdentity,
   );
@@ -174,17 +175,17 @@ test('one that was good is refused once it has expired or is revoked', async () 
 test('revocations are forgotten when no token can need them any more', async () => {
   const jti = 'deadbeef-0000-4000-8000-000000000000';
   await revocations.revoke(jti, now + 10);
-  assert.equal(revocations.isRevoked(jti), true);
+  assert.equal(await revocations.isRevoked(jti), true);
   now += 11;
   await revocations.revoke('deadbeef-0000-4000-8000-000000000001', now + 10);
-  assert.equal(revocations.isRevoked(jti), false);
+  assert.equal(await revocations.isRevoked(jti), false);
   await assert.rejects(revocations.revoke('../../etc/passwd-long-enough', now), /jti is not one/u);
 });
 
 test('a state folder that is gone does not read as "nothing is revoked"', async () => {
   const lost = path.join(dir, 'lost');
-  const gone = await openRevocations(lost, () => now);
-  assert.equal(gone.isRevoked('deadbeef-0000-4000-8000-000000000000'), false);
+  const gone = await openRevocations(folderState(lost), () => now);
+  assert.equal(await gone.isRevoked('deadbeef-0000-4000-8000-000000000000'), false);
   await rm(lost, { recursive: true });
-  assert.throws(() => gone.isRevoked('deadbeef-0000-4000-8000-000000000000'), { code: 'unavailable' });
+  await assert.rejects(gone.isRevoked('deadbeef-0000-4000-8000-000000000000'), { code: 'unavailable' });
 });

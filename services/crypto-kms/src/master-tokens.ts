@@ -5,7 +5,6 @@ import {
   type KeyObject,
   randomUUID,
 } from 'node:crypto';
-import path from 'node:path';
 import {
   BRIDGE_AUDIENCE,
   ColonnadeError,
@@ -18,7 +17,7 @@ import { createMasterVerifier, type VerifyKey } from '@colonnade/identity';
 import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from './spent-tokens.ts';
-import { readOrMakeStateFile } from './state-dir.ts';
+import { readOrCreate, type State } from './state/state.ts';
 
 /** The keys identities are signed with: one signs, all verify. They are never the KEK. */
 export type IdentityKeys = {
@@ -43,17 +42,17 @@ const zKeyFile = z.strictObject({
 });
 
 /**
- * Loads `identity-key.json` of the state folder, and makes it at the first start. Processes that start at once end with
+ * Loads `identity-key.json` of the state, and makes it at the first start. Processes that start at once end with
  * the same key.
  * @throws ColonnadeError `misconfigured` for a file that is broken or open to others; it is left as it is
  */
-export async function loadIdentityKeys(stateDir: string): Promise<IdentityKeys> {
-  const file = path.join(stateDir, 'identity-key.json');
-  const content = await readOrMakeStateFile(file, zKeyFile, async () => {
+export async function loadIdentityKeys(state: State): Promise<IdentityKeys> {
+  const file = 'identity-key.json';
+  const content = await readOrCreate(state, file, zKeyFile, async () => {
     const first = await makePrivateJwk();
     return { format: 'colonnade-identity-key/1' as const, active: first.kid, keys: [first] };
   });
-  return toIdentityKeys(file, content);
+  return toIdentityKeys(state.place(file), content);
 }
 
 async function toIdentityKeys(file: string, content: z.output<typeof zKeyFile>): Promise<IdentityKeys> {
@@ -121,7 +120,7 @@ export function createMasterTokens(
     async verify(token, master) {
       const { sub, tokenId } = await verify(token);
       if (sub !== masterSubject(master)) throw refuse("is another master's");
-      if (revocations.isRevoked(tokenId)) throw refuse('is revoked');
+      if (await revocations.isRevoked(tokenId)) throw refuse('is revoked');
       return { jti: tokenId };
     },
   };

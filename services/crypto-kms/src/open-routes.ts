@@ -23,7 +23,7 @@ import type { Telemetry } from './telemetry.ts';
 type Request = z.output<typeof kmsOpenForMerger.request>;
 type Response = z.output<typeof kmsOpenForMerger.response>;
 
-type MergerOpenDeps = {
+export type MergerOpenDeps = {
   keys: Keys;
   tokens: MasterTokens;
   limit: RateLimit;
@@ -53,7 +53,8 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
     const span = begin({ username: masterSubject(master), groups: ['colonnade:masters'] }, request, call);
     let items: ItemResult<Value>[];
     try {
-      checkLimits(request, limit);
+      checkBatchBytes(request.items);
+      checkRate(limit, master, request.items.length);
       items = await answerEach(request.items, call, ({ context, enc }) => {
         checkMergeScope(context, master, minion_id);
         return openValue(keys, aadOf(context), enc);
@@ -74,9 +75,9 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
   };
 }
 
-function checkLimits(request: Request, limit: RateLimit): void {
-  checkBatchBytes(request.items);
-  if (!limit.take(request.master, request.items.length)) {
+/** Counts secrets against the rate of a master. @throws ColonnadeError `rate_limited` */
+export function checkRate(limit: RateLimit, master: string, secrets: number): void {
+  if (!limit.take(master, secrets)) {
     throw new ColonnadeError('rate_limited', 'the master asks for more items per second than it may');
   }
 }

@@ -1,17 +1,18 @@
 import { createHash } from 'node:crypto';
-import { statSync } from 'node:fs';
 import { open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { ColonnadeError, int } from '@colonnade/contracts';
+import type { Bus } from '@colonnade/bus';
+import { ColonnadeError, int, KMS_USED_KEEP_MS, KMS_USED_PREFIX } from '@colonnade/contracts';
 import { z } from 'zod';
-import { createStateFile, listStateDir, openStateDir, pruneStateDir, stateFault } from './state-dir.ts';
+import { listStateDir, openStateDir, stateFault } from './state/files.ts';
+import { removeExpired, type State } from './state/state.ts';
 
 /** Which tokens are no longer good. */
 export type Revocations = {
-  /** Durable, and seen by every process on the same state folder, when this returns. Again is no error. */
+  /** Durable, and seen by every process, when this returns. Again is no error. */
   revoke(jti: string, untilS: number): Promise<void>;
   /** @throws ColonnadeError `unavailable` when that cannot be known */
-  isRevoked(jti: string): boolean;
+  isRevoked(jti: string): Promise<boolean>;
 };
 
 const JTI = /^[A-Za-z0-9_-]{16,64}$/u;
@@ -21,29 +22,19 @@ const zRevocation = z.strictObject({ until_s: int({ min: 0 }) });
  * One file per revoked token, `revoked/<jti>`: no list to rewrite, so two processes cannot undo each other, and nothing
  * to read again to stay in step. Files are removed once no token with that jti can still be in its time.
  */
-export async function openRevocations(stateDir: string, nowS: () => number): Promise<Revocations> {
-  const dir = path.join(stateDir, 'revoked');
-  openStateDir(dir);
-  const prune = () => pruneStateDir(dir, zRevocation, ({ until_s }) => until_s < nowS());
+export async function openRevocations(state: State, nowS: () => number): Promise<Revocations> {
+  const dir = 'revoked';
+  state.open(dir);
+  const prune = () => removeExpired(state, dir, zRevocation, ({ until_s }) => until_s < nowS());
   await prune();
   return {
     async revoke(jti, untilS) {
       if (!JTI.test(jti))
         throw new ColonnadeError('bad_request', 'jti is not one of this service', { field: 'jti' });
-      await createStateFile(path.join(dir, jti), zRevocation, { until_s: untilS });
-      await prune();
+      await state.create(path.join(dir, jti), zRevocation, { until_s: untilS });
+      await Promise.all([prune(), state.settle()]);
     },
-    isRevoked(jti) {
-      if (!JTI.test(jti)) return true;
-      try {
-        if (statSync(path.join(dir, jti), { throwIfNoEntry: false }) !== undefined) return true;
-        // A folder that is gone would read as "nothing is revoked".
-        statSync(dir);
-        return false;
-      } catch (thrown) {
-        throw stateFault(thrown);
-      }
-    },
+    isRevoked: async (jti) => !JTI.test(jti) || (await state.has(`${dir}/${jti}`)),
   };
 }
 
@@ -53,8 +44,6 @@ export type UsedGrants = {
   use(kid: string, jti: string): Promise<boolean>;
 };
 
-/** Above the longest life of a grant plus both sides' clock skew. */
-const KEEP_MS = 120_000;
 const PRUNE_EVERY_MS = 30_000;
 const MAX_LIVE = 50_000;
 
@@ -71,7 +60,7 @@ export function openUsedGrants(stateDir: string): UsedGrants {
         live = await prune(dir);
       }
       if (live >= MAX_LIVE) throw new ColonnadeError('overloaded', 'too many grants in a short time');
-      const name = createHash('sha256').update(`${kid}\n${jti}`).digest('hex');
+      const name = nameOf(kid, jti);
       try {
         const handle = await open(path.join(dir, name), 'wx', 0o600);
         await handle.close();
@@ -85,6 +74,18 @@ export function openUsedGrants(stateDir: string): UsedGrants {
   };
 }
 
+/** One empty message per used grant: NATS refuses a second one of its subject, and forgets the first by itself. */
+export function usedGrantsInStream(bus: Pick<Bus, 'putEntry'>): UsedGrants {
+  return {
+    use: (kid, jti) =>
+      bus.putEntry(`${KMS_USED_PREFIX}.${nameOf(kid, jti)}`, new Uint8Array(), { ifAbsent: true }),
+  };
+}
+
+function nameOf(kid: string, jti: string): string {
+  return createHash('sha256').update(`${kid}\n${jti}`).digest('hex');
+}
+
 /** Removes what no grant can match any more. @returns how many are left */
 async function prune(dir: string): Promise<number> {
   let live = 0;
@@ -94,7 +95,7 @@ async function prune(dir: string): Promise<number> {
       ({ mtimeMs }) => mtimeMs,
       () => undefined,
     );
-    if (usedMs !== undefined && Date.now() - usedMs > KEEP_MS) await rm(file, { force: true });
+    if (usedMs !== undefined && Date.now() - usedMs > KMS_USED_KEEP_MS) await rm(file, { force: true });
     else live += 1;
   }
   return live;

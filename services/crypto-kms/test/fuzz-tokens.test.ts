@@ -20,6 +20,7 @@ import { openKeyring } from '../src/keyring/keyring.ts';
 import { toRootKey } from '../src/keyring/versions.ts';
 import { createMasterTokens, type IdentityKeys, loadIdentityKeys } from '../src/master-tokens.ts';
 import { openRevocations, openUsedGrants, type Revocations } from '../src/spent-tokens.ts';
+import { folderState } from '../src/state/folder.ts';
 import { createSigningKeys } from '../src/workloads/signing-keys.ts';
 import { createWorkloadTokens, openEnrolments } from '../src/workloads/tokens.ts';
 import { makeApiToken } from './support.ts';
@@ -30,8 +31,8 @@ let identity: IdentityKeys;
 let revocations: Revocations;
 before(async () => {
   dir = await tempDir('fuzz');
-  identity = await loadIdentityKeys(dir.path);
-  revocations = await openRevocations(dir.path, nowS);
+  identity = await loadIdentityKeys(folderState(dir.path));
+  revocations = await openRevocations(folderState(dir.path), nowS);
 });
 after(() => dir[Symbol.asyncDispose]());
 
@@ -105,7 +106,7 @@ describe('grants of every act', () => {
   const key = deriveGrantKey(api.token);
   let grants: Grants;
   before(async () => {
-    const readers = await openReaders(dir.path);
+    const readers = await openReaders(folderState(dir.path));
     await readers.put({
       ...{
         token_id: api.id,
@@ -161,7 +162,12 @@ describe('grants of every act', () => {
 describe('identities of workloads', () => {
   test('mutants are refused, of each kind and in both algorithms', async () => {
     const root = toRootKey(createSecretKey(randomBytes(32)));
-    const keyring = await openKeyring({ stateDir: dir.path, name: 'identity', root, prepublishMs: 0 });
+    const keyring = await openKeyring({
+      state: folderState(dir.path),
+      name: 'identity',
+      root,
+      prepublishMs: 0,
+    });
     const issuer = 'https://colonnade.example';
     const now = () => Math.floor(Date.now() / 1000);
     const tokens = createWorkloadTokens({ keys: createSigningKeys(keyring), issuer, revocations, nowS: now });
@@ -187,7 +193,7 @@ describe('identities of workloads', () => {
 
 describe('one-time tokens', () => {
   test('mutants are refused and use nothing up; the genuine one is good once', async () => {
-    const enrolments = await openEnrolments(dir.path, Date.now);
+    const enrolments = await openEnrolments(folderState(dir.path), Date.now);
     const workloads: Workload[] = [
       { kind: 'master', master: 'm1' },
       { kind: 'service', service: 'shop' },

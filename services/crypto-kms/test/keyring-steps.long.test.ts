@@ -10,6 +10,7 @@ import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { openValue, sealValue } from '../src/envelope.ts';
 import { type Keyring, openKeyring } from '../src/keyring/keyring.ts';
 import { toRootKey } from '../src/keyring/versions.ts';
+import { folderState } from '../src/state/folder.ts';
 import { ACTS, type ActName, act, type OPENINGS, UNDO_MS } from './keyring-acts.ts';
 
 const program = new URL('./fixtures/keyring-act.ts', import.meta.url).pathname;
@@ -64,7 +65,7 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
     const sealed: { kid: string; value: Value }[] = [];
     if (name === 'first') return { stateDir, nowMs: clock.ms, sealed };
     const options = {
-      stateDir,
+      state: folderState(stateDir),
       name: 'pillars',
       root: rootKey(ROOT),
       prepublishMs: 1000,
@@ -86,7 +87,7 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
 
   type World = Awaited<ReturnType<typeof prepare>> & { root: string; oldRoot: string };
   const optionsOf = (world: World, stateDir: string) => ({
-    ...{ stateDir, name: 'pillars', prepublishMs: 1000, nowMs: () => world.nowMs },
+    ...{ state: folderState(stateDir), name: 'pillars', prepublishMs: 1000, nowMs: () => world.nowMs },
     ...{ root: rootKey(world.root), oldRoot: world.oldRoot === '' ? undefined : rootKey(world.oldRoot) },
   });
 

@@ -130,7 +130,7 @@ test('in a batch each bad item has its own error, and one that is too large is r
   const done = await reseal([
     { from: own, to: base, enc },
     { from: base, to: own, enc },
-    { from: own, to: { ...base, pillarenv: 'prod' }, enc },
+    { from: own, to: { ...base, pillarenv: 'task:prod' }, enc },
     { from: own, to: { ...base, name: '_errors' }, enc },
     { from: { ...own, tgt_type: 'root' }, to: base, enc },
     { from: own, to: base, enc: 'plain' },

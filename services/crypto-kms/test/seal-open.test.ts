@@ -145,7 +145,7 @@ test("the master's token decides, not what the request says", async () => {
 describe('sealing refuses one by one', () => {
   const deep = Array.from({ length: 40 }).reduce<Value>((inner) => [inner], null);
   const table: [string, OpenContext, Value, string][] = [
-    ['a root pillar outside base', { ...base, pillarenv: 'prod' }, 1n, 'bad_request'],
+    ['a root pillar outside a plain environment', { ...base, pillarenv: 'task:prod' }, 1n, 'bad_request'],
     ['another tgt_id for root', { ...base, tgt_id: 'x' }, 1n, 'bad_request'],
     ['a minion that is not in its pillarenv', { ...own, tgt_id: 'web2' }, 1n, 'bad_request'],
     [

@@ -19,7 +19,7 @@ import {
 import { createLogger } from '@colonnade/service-kit';
 import { SignJWT } from 'jose';
 import type { z } from 'zod';
-import { startRealBus } from '../../../test/support/real-bus.ts';
+import { type RealBusOptions, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { createKms, readKmsConfig } from '../src/index.ts';
 
@@ -71,10 +71,10 @@ export async function signGrant(apiToken: string, claims: GrantClaims): Promise<
 }
 
 /** A real bus, a state folder and the token file of a first admin; `start` runs a KMS on them. */
-export async function prepareKms() {
+export async function prepareKms(options: RealBusOptions = {}) {
   const stack = new AsyncDisposableStack();
   const dir = stack.use(await tempDir('kms'));
-  const bus = stack.use(await startRealBus());
+  const bus = stack.use(await startRealBus(options));
   const admin = makeApiToken();
   const bootstrapFile = path.join(dir.path, 'bootstrap-token');
   await writeFile(bootstrapFile, `${admin.token}\n`, { mode: 0o600 });

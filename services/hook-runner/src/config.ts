@@ -8,6 +8,7 @@ import {
   logSettings,
   milliseconds,
   opsSettings,
+  optionalSetting,
   plainText,
   readConfig,
   setting,
@@ -77,6 +78,9 @@ export const hookRunnerSettings = {
   ...busSettings('hook-runner'),
   ...opsSettings(8086),
   ...logSettings,
+  generationLogLevel: optionalSetting('GENERATION_LOG_LEVEL', logSettings.logLevel.parse, {
+    help: 'How much is logged about generations. Unset: as `LOG_LEVEL`',
+  }),
 };
 
 export type HookRunnerConfig = ConfigOf<typeof hookRunnerSettings>;

@@ -74,8 +74,11 @@ export function checkSubject(event: CloudEvent, subject: string): void {
 }
 
 /** The hooks an event of a service outside asks for: whatever its type says, they are those of all such events. */
-export function planExternalRun(event: CloudEvent): PlannedRun {
-  const { COLONNADE_EVENT_CLOCK: _, ...parameters } = ownParameters(event);
+export function planExternalRun(event: CloudEvent & { data_base64?: Value }): PlannedRun {
+  const { COLONNADE_EVENT_CLOCK: _, ...parameters } = ownParameters({
+    ...event,
+    data: event.data_base64 ?? event.data,
+  });
   return {
     ...{ id: `event:${eventMsgId(event)}`, event: 'external-event' },
     // Of two events about the same thing of a service the order is kept; of what it does not say, all of its own.

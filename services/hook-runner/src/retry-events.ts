@@ -1,13 +1,15 @@
-import type { Bus } from '@colonnade/bus';
+import { type Bus, type Route, route } from '@colonnade/bus';
 import {
   type CloudEvent,
   clipText,
   decode,
   encode,
   eventsDeadSubject,
+  hooksRetry,
+  serviceOfSource,
   startCall,
-  zCloudEvent,
   zDeadLetter,
+  zServiceEvent,
 } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import type { HookRunnerConfig } from './config.ts';
@@ -57,9 +59,19 @@ export async function retryEvents(
   }
 }
 
+/** Takes an event back among those that are retried, when an admin asks for it. */
+export function retryRoute(retries: EventRetries): Route {
+  return route(hooksRetry, async ({ subject, seq, event }) => {
+    const { id: run } = planExternalRun(decode(zServiceEvent, event));
+    retries.add({ run, subject, seq, payload: Buffer.from(event) }, 0);
+    retries.postpone(run, 1, 0);
+    return {};
+  });
+}
+
 async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: AbortSignal): Promise<void> {
   const { retries, runner, telemetry } = deps;
-  const event = decode(zCloudEvent, one.payload);
+  const event = decode(zServiceEvent, one.payload);
   try {
     const result = await runner.run({ ...planExternalRun(event), isRetry: true }, false, signal);
     if (result.status !== 'error') return retries.drop(one.run);
@@ -92,7 +104,7 @@ async function bury(
       payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
     },
   };
-  const service = event.source.slice(event.source.lastIndexOf(':') + 1);
+  const service = serviceOfSource(event.source) ?? '-';
   await bus.publishDurable(
     {
       ...{ subject: eventsDeadSubject(service), msgId: `dead:${run}`, allowDuplicate: true },

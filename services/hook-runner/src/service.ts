@@ -4,9 +4,9 @@ import { type Bus, connectService, type Route, route, type ServedService } from 
 import {
   hooksConsumer,
   hooksGenerate,
+  hooksProgress,
   hooksRun,
   serviceHooksConsumer,
-  type Touched,
 } from '@colonnade/contracts';
 import {
   createHealth,
@@ -18,16 +18,20 @@ import {
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
 import { startGenerations } from './generation/loop.ts';
+import { type Progress, viewProgress } from './generation/progress.ts';
+import { publishGenerationEnds } from './generation/publish-ends.ts';
 import { keepTidy } from './keep-tidy.ts';
 import { leadUntil } from './lead.ts';
 import { checkSubject, planExternalRun, planRun } from './plan-run.ts';
 import { prepareFolders } from './prepare-folders.ts';
 import { tellRefreshes } from './refresh-queue.ts';
-import { eventRetryInMs, retryEvents } from './retry-events.ts';
+import { eventRetryInMs, retryEvents, retryRoute } from './retry-events.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
 import type { RunStore } from './store/run-store.ts';
+import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
+import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
 
 export type HookRunner = Running & { url: string };
@@ -46,7 +50,7 @@ export async function createHookRunner(
 ): Promise<HookRunner> {
   const { logger, env } = deps;
   const metrics = createMetrics('hook-runner');
-  const telemetry = createTelemetry(logger, metrics);
+  const telemetry = createTelemetry(logger, metrics, config.generationLogLevel);
   await using started = new AsyncDisposableStack();
   const bus = started.use(await connectService('hook-runner', config, logger));
   const { auditor } = started.use(openAuditor({ bus, service: 'hook-runner', config, logger, metrics }));
@@ -92,20 +96,24 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
   const { telemetry } = deps;
   const runner = createRunner(config, deps);
   const { generations, retries } = deps.store;
+  const running = new Set<Progress>();
   await using generating = startGenerations(config, {
-    ...{ bus, store: generations, runner, telemetry, stop },
+    ...{ bus, store: generations, runner, telemetry, stop, running },
   });
-  const note = (touched: readonly Touched[], how: { rewrite?: boolean; gone?: boolean } = {}) => {
+  const note = (touched: readonly Touch[], how: { rewrite?: boolean; gone?: boolean } = {}) => {
     generations.touch(touched, how);
     generating.wake();
   };
   using _tidy = keepTidy(config, deps.store, telemetry);
   const routes = [
     route(hooksRun, createRunAnswerer(runner, stop.hooks, randomUUID)),
-    route(hooksGenerate, async ({ all }) => {
-      note([{ kind: 'all' }], { rewrite: all });
+    route(hooksGenerate, async ({ all }, { user = 'a user' }) => {
+      note([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
       return {};
     }),
+    ...acceptedRoutes(config.stateDir, bus, generations),
+    route(hooksProgress, async () => viewProgress([...running][0], generations)),
+    retryRoute(retries),
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),
   ];
   await using _served = await serve(bus, routes, telemetry);
@@ -120,13 +128,15 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
       takeTouches(bus, checkSubject, note, telemetry, stop.taking),
       take({
         ...{ consumer: hooksConsumer, check: checkSubject, plan: planRun },
-        noteGone: (minion) => note([{ kind: 'minion', ...minion }], { gone: true }),
+        noteGone: (minion) =>
+          note([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
       }),
       take({
         ...{ consumer: serviceHooksConsumer, plan: planExternalRun },
         noteFailed: ({ id: run }, { subject, seq, payload }) =>
           retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),
       }),
+      publishGenerationEnds(bus, generations, telemetry, AbortSignal.any([stop.taking, ending.signal])),
       retryEvents(config, { bus, retries, runner, telemetry }, stop),
     ]);
   } finally {

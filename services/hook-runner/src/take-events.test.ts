@@ -109,7 +109,12 @@ test('whom events touch is noted whatever their hooks do, all of a batch at once
     ['minion.registered', { id: 7 }],
     ['pillar.updated', undefined as never],
   ]);
-  const wanted = [{ kind: 'minion', ...east('gone') }, { kind: 'collection', id: 'web' }, all, all];
+  const wanted = [
+    { kind: 'minion', ...east('gone'), cause: 'minion.deleted /0 at clock 1' },
+    { kind: 'collection', id: 'web', cause: 'pillar.updated /1 at clock 1' },
+    { ...all, cause: 'minion.registered /2 at clock 1' },
+    all,
+  ];
   assert.deepEqual(found, { noted: [wanted], kinds: ['done', 'done', 'done', 'done'] });
 });
 

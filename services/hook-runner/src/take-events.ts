@@ -4,15 +4,14 @@ import {
   type ConsumerDefinition,
   decode,
   LIMITS,
-  type Touched,
   touchesConsumer,
-  zCloudEvent,
+  zServiceEvent,
 } from '@colonnade/contracts';
 import { inSpan } from '@colonnade/service-kit/spans';
-import { EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
+import { causeOf, EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { Runner } from './runner.ts';
-import type { MinionName } from './store/touches.ts';
+import type { MinionName, Touch } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /** A stream of events, and what its events are for. */
@@ -82,7 +81,7 @@ export function takeEvents(
 function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
   let event: CloudEvent | undefined;
   try {
-    event = decode(zCloudEvent, delivery.payload);
+    event = decode(zServiceEvent, delivery.payload);
     check?.(event, delivery.subject);
     return { delivery, event, fault: undefined };
   } catch (fault) {
@@ -190,7 +189,7 @@ const AT_ONCE = 64;
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
   check: EventSource['check'],
-  note: (touched: readonly Touched[]) => void,
+  note: (touched: readonly Touch[]) => void,
   telemetry: Pick<Telemetry, 'failed'>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -222,7 +221,7 @@ export function takeTouches(
 }
 
 /** An event that its publisher may not have told touches nobody; one that cannot be read may have been about anybody. */
-function touchedOf({ event, fault }: Taken): readonly Touched[] {
+function touchedOf({ event, fault }: Taken): readonly Touch[] {
   if (event === undefined) return EVERYBODY;
-  return fault === undefined ? touchedBy(event) : [];
+  return fault === undefined ? touchedBy(event).map((one) => ({ ...one, cause: causeOf(event) })) : [];
 }

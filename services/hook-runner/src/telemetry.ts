@@ -13,10 +13,13 @@ export type Telemetry = ReturnType<typeof createTelemetry>;
 const NAMED_MOST = 20;
 const HOOK_SECONDS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
 
-export function createTelemetry(logger: Logger, metrics: Metrics) {
+export function createTelemetry(logger: Logger, metrics: Metrics, generationLevel?: string) {
   return {
     ...hookEvents(logger, metrics),
-    ...generationEvents(logger, metrics),
+    ...generationEvents(
+      generationLevel === undefined ? logger : logger.child({}, { level: generationLevel }),
+      metrics,
+    ),
     ...serviceEvents(logger, metrics),
   };
 }
@@ -85,8 +88,14 @@ function generationEvents(logger: Logger, metrics: Metrics) {
   const general = logger.child({ namespace: 'policy.generation' });
   const timing = logger.child({ namespace: 'policy.generation.timing' });
   return {
-    generationBegan: (generation: string, touched: number) =>
-      general.info({ generation, touched }, 'Start policy generation'),
+    generationBegan: (generation: string, touched: number, causes: readonly string[]) =>
+      general.info({ generation, touched, causes }, 'Start policy generation'),
+    generationPlanned: (generation: string, totals: Readonly<Record<string, number>>) =>
+      general.info({ generation, ...totals }, 'Totals'),
+    generationWrites: (generation: string, nodes: number) =>
+      general.info({ generation, nodes }, 'Changed nodes will be written'),
+    generationUnpublished: (err: unknown) =>
+      general.warn({ err }, 'The event of a generation waits for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {
       const { id: generation, status, updated, failed, endedAt, reason } = record;
       generations.inc({ status });

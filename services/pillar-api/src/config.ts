@@ -23,6 +23,7 @@ import {
 } from '@colonnade/service-kit';
 import { OIDC_ALGORITHMS } from './auth/oidc.ts';
 import { DELETION_HOOKS } from './minions/lifecycle.ts';
+import { exchangeSettings } from './subscriptions/settings.ts';
 
 /** @returns the text as Fastify takes it */
 const proxies: Parse<string> = (text) => listOf(networkAddress, { min: 1 })(text).join(',');
@@ -39,6 +40,9 @@ export const settings = {
   ...busSettings('pillar-api'),
   bootstrapTokenFile: optionalSetting('BOOTSTRAP_TOKEN_FILE', filePath, {
     help: 'File (0600) with the first admin token',
+  }),
+  consoleCodeFile: optionalSetting('CONSOLE_CODE_FILE', filePath, {
+    help: 'For `npm start`: file (0600) with a code that signs in to the console once, from this host, as the first admin',
   }),
   metricsAnonymous: setting('METRICS_ANONYMOUS', trueOrFalse, {
     default: 'false',
@@ -64,7 +68,7 @@ export const settings = {
     help: 'JSON file that says what each group may do',
   }),
   oidcMaxTokenAgeS: setting('OIDC_MAX_TOKEN_AGE_S', seconds({ min: 60 }), {
-    default: '3600',
+    default: '5700',
     help: 'Greatest age of such a token, whatever its `exp` says, seconds',
   }),
   requestsPerMinute: setting('REQUESTS_PER_MINUTE', wholeNumber({ min: 1 }), {
@@ -79,6 +83,7 @@ export const settings = {
     default: '600',
     help: 'Events that one service may publish in a minute, for each process. More get 429',
   }),
+  ...exchangeSettings,
   denialsPerMinute: setting('DENIALS_PER_MINUTE', wholeNumber(), {
     default: '60',
     help: 'Denied requests of one address or user that are recorded in a minute. More get 429',

@@ -18,6 +18,7 @@ import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
 import { startSweeping } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
+import { serveConsole } from './console/serve.ts';
 import { createChanges } from './estate/changes/changes.ts';
 import { createEstate } from './estate/estate.ts';
 import { type Relay, startRelay } from './estate/outbox-relay.ts';
@@ -36,6 +37,7 @@ import { openApiRoutes } from './openapi/serve.ts';
 import { allRoutes } from './resources/index.ts';
 import { createKms, type Kms } from './secrets/kms.ts';
 import { startRewrap } from './secrets/rewrap/worker.ts';
+import { startSubscriptions } from './subscriptions/exchange.ts';
 import { createTaskIdentities } from './tasks/task-identities.ts';
 import { startTaskStates } from './tasks/task-states.ts';
 import { createSchemas } from './tasks/templates/schemas.ts';
@@ -47,7 +49,10 @@ function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore
   const place = placeOf(config);
   const fault = place.kind === 'sqlite' ? findSqliteFault() : undefined;
   if (fault !== undefined) logger.warn({}, fault);
-  return openEstateStore(place, { newIncarnation: config.storeRestored });
+  return openEstateStore(place, {
+    newIncarnation: config.storeRestored,
+    onMigrate: (schema) => logger.info({ schema }, 'migrating the store'),
+  });
 }
 
 /** Starts pillar-api: store, bus, relay, HTTP. Disposing stops taking requests, finishes those under way, drains. */
@@ -99,9 +104,12 @@ export async function createPillarApi(
   const idempotency = createIdempotency(store, kms);
   const { eventsPerMinute: perMinute } = config;
   const eventRates = createRates({ perMinute, burst: perMinute });
+  const subscriptions = stack.use(
+    startSubscriptions(config, { store, bus, kms, schemas, eventRates, events, logger }),
+  );
   const routes = allRoutes({
     ...{ estate, kms, bus, oidc, changes, config, idempotency, retention, rewrap },
-    ...{ eventRates, events, schemas, lifecycle, identities },
+    ...{ eventRates, events, schemas, lifecycle, identities, subscriptions },
   });
   const app = createApp({
     authenticator: { store, oidc, workloads: createWorkloads(store, keys), noteUse: createTokenUse(store) },
@@ -115,9 +123,11 @@ export async function createPillarApi(
     events,
     requestBudgetMs: config.requestBudgetMs,
   });
+  serveConsole(app, config);
   stack.defer(() => app.close());
   // Before the app: it waits for open answers to end.
   stack.use(changes);
+  stack.use(subscriptions);
   const url = await app.listen({ host: config.httpHost, port: config.httpPort });
   stack.defer(() => health.setDraining());
   const owned = stack.move();

@@ -1,6 +1,7 @@
 import type { DeadLetterReason } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
 import type { Logger, Metrics } from '@colonnade/service-kit';
+import { createDeliveryTelemetry } from './subscriptions/telemetry.ts';
 
 /** One function for each thing that happens: the log line and the metric together. Labels stay low in cardinality. */
 export type Events = ReturnType<typeof createEvents>;
@@ -19,6 +20,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
   const relay = createRelayEvents(logger, metrics);
   return {
     ...relay,
+    delivery: createDeliveryTelemetry(logger, metrics),
     answered(e: {
       method: string;
       route: string;

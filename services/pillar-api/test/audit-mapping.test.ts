@@ -18,9 +18,11 @@ test('every route is a request for a resource, but for those that concern nobody
 
 /** Questions with a body: they change nothing. */
 const QUESTIONS = ['POST /pillars/list', 'POST /pillars/search', 'POST /explain/preview'];
+/** A subscriber reads its own inbox. */
+const PULLS = ['POST /events/next', 'POST /events/ack'];
 /** What reads, and shows a secret, a credential, who has one, or the whole estate. */
 const READS_WITH_FLOOR = [
-  ...['GET /tokens', 'GET /revocations', 'GET /export'],
+  ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /audit'],
   ...['GET /identity/pillars', 'GET /identity/minions/:id/pillars'],
 ];
 
@@ -28,7 +30,7 @@ test('whatever changes something has a floor', () => {
   const named = (wanted: (route: (typeof routes)[number]) => boolean) =>
     routes.filter(wanted).map(({ method, path: url }) => `${method} ${url}`);
   const without = named(({ method, floor }) => method !== 'GET' && !floor);
-  assert.deepEqual(without.toSorted(), QUESTIONS.toSorted());
+  assert.deepEqual(without.toSorted(), [...QUESTIONS, ...PULLS].toSorted());
   const reads = named(({ method, floor }) => method === 'GET' && floor);
   assert.deepEqual(reads.toSorted(), READS_WITH_FLOOR.toSorted());
 });

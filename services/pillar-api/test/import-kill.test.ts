@@ -62,7 +62,8 @@ describe(`an import of ${PILLARS} pillars`, () => {
   test('killed in the middle it leaves nothing, else all of it is there; its memory is bounded', {
     timeout: 600_000,
   }, async (t) => {
-    await using world = await startWorld();
+    // Room for an audit record of each pillar: nobody reads the stream.
+    await using world = await startWorld({ bus: { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 } });
     const { tick } = counted(world);
 
     // While it is staged.

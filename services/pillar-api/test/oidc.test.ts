@@ -94,11 +94,24 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     await refused(await tokenOf(['admins'], { exp: nowS() - 120 }), /expired/u);
     await refused(await tokenOf(['admins'], { nbf: nowS() + 120 }), /"nbf"/u);
     await refused(await tokenOf(['admins'], { iat: nowS() + 120 }), /"iat"/u);
-    await refused(await tokenOf(['admins'], { iat: nowS() - 700, exp: nowS() + 300 }), /expired|"iat"/u);
+    await refused(
+      await tokenOf(['admins'], { iat: nowS() - 700, exp: nowS() + 300 }),
+      /OIDC_MAX_TOKEN_AGE_S/u,
+    );
     await refused(await tokenOf(['admins'], { exp: undefined as never }), /"exp"/u);
     await refused(await tokenOf(['admins'], { iat: undefined as never }), /"iat"/u);
     await refused(await issuer.sign({ realm: { groups: ['admins'] } }), /"sub"/u);
     await refused(await tokenOf(['admins'], { sub: 'a;user:b' }), /"sub"/u);
+  });
+
+  test('a user in 200 groups signs in, and one in more is told what to do', async () => {
+    const groups = (count: number) => ['staff', ...Array.from({ length: count }, () => crypto.randomUUID())];
+    assert.equal((await client(await tokenOf(groups(199))).send('GET', '/whoami')).status, 200);
+    await refused(await tokenOf(groups(250)), /12288 characters.*app roles/u);
+    await refused(
+      await tokenOf([], { _claim_names: { 'realm.groups': 'src1' } }),
+      /too many groups.*app roles/u,
+    );
   });
 
   test('clocks may differ by half a minute', async () => {

@@ -22,6 +22,29 @@ test('the document in the repository is that of the code, and every operation ha
   assert.deepEqual(routes.toSorted(), OPERATIONS.map(({ name }) => name).toSorted());
 });
 
+type Described = {
+  parameters?: { name: string; required: boolean }[];
+  responses: Record<string, { links?: Record<string, { parameters: object }> }>;
+};
+const PATHS = buildOpenApi().paths as Record<string, Record<string, Described>>;
+
+function requiresIfMatch({ operation }: Step): boolean {
+  const found = PATHS[operation.path.replace(/:(\w+)/gu, '{$1}')]?.[operation.method.toLowerCase()];
+  return found?.parameters?.some(({ name, required }) => name === 'If-Match' && required) === true;
+}
+
+test('a new pillar links to its change, which requires If-Match', () => {
+  assert.deepEqual(PATHS['/pillars']?.post?.responses[201]?.links?.putPillarsPid?.parameters, {
+    'path.pid': '$response.body#/pid',
+    'header.If-Match': '$response.header.ETag',
+  });
+  const required = exampleSteps()
+    .filter(requiresIfMatch)
+    .map(({ operation }) => operation.name);
+  assert.ok(required.includes('PUT /pillars/:pid'));
+  assert.ok(!required.includes('POST /pillars/:pid/restore'), 'a deleted pillar has no ETag');
+});
+
 describe('the document, served', () => {
   let stack: TestStack;
   const owned = new AsyncDisposableStack();
@@ -35,7 +58,7 @@ describe('the document, served', () => {
     await writeFile(roles, '[{"group":"g","role":"viewer"}]');
     const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
     // With all its neighbours: some examples ask a merger or the hook-runner.
-    stack = owned.use(await stackForTests({ env }));
+    stack = owned.use(await stackForTests({ env, exchangePort: 0 }));
   });
   after(() => owned.disposeAsync());
 
@@ -72,6 +95,12 @@ describe('the document, served', () => {
         headers['if-match'] = etagOfAnswer(await stack.api.send('GET', fill(ifMatch)));
       }
       if (example.bearer !== undefined) headers.authorization = `Bearer ${fill(example.bearer)}`;
+      if (ifMatch !== undefined && refused === undefined && requiresIfMatch(step)) {
+        const { 'if-match': _, ...without } = headers;
+        const how =
+          'the document says that If-Match is required; if it is not, give the operation `conditions`';
+        assert.equal((await ask(step, without)).status, 428, how);
+      }
       const shows = (one: ApiAnswer, field: string) =>
         field.split('.').reduce<unknown>((at, step) => (at as Record<string, unknown>)?.[step], plain(one));
       let answer = await ask(step, headers);
@@ -89,6 +118,12 @@ describe('the document, served', () => {
       }
     });
   }
+
+  test('a wrong method or path is answered with the right one', async () => {
+    assert.equal((await stack.api.send('PATCH', '/pillars/list')).headers.get('allow'), 'POST');
+    await assert.rejects(stack.api.call('GET', '/masters/'), /404 .* the list is GET \/masters$/u);
+    await assert.rejects(stack.api.call('GET', '/nothing'), /404 .*\/docs/u);
+  });
 
   test('the document and its page are open to all, from here only, and nothing else is', async () => {
     const get = (url: string) => fetch(new URL(url, stack.stack.api.url));

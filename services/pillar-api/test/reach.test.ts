@@ -62,6 +62,17 @@ describe('the minions a pillar reaches', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
+  test('minions of all masters are found by a part of the id, by callers who may see them', async () => {
+    const found = async (query: string, client = world.admin) => {
+      const { items } = plain(await client.call('GET', `/minions?${query}`));
+      return (items as { master: string; id: string }[]).map(({ master, id }) => `${master}/${id}`);
+    };
+    assert.deepEqual(await found('search=EB-1'), ['m1/web-1', 'm2/web-1']);
+    assert.deepEqual(await found('search=web&master=m1&collection=shop'), ['m1/web-2']);
+    assert.deepEqual(await found('', await world.scoped([{ role: 'viewer', tgt_types: ['root'] }])), []);
+    assertProblem(await world.admin.send('GET', '/minions?master=m9'), 404, 'not_found');
+  });
+
   test('of the root all, of a minion itself, of a template none', async () => {
     const root = await make({ tgt_type: 'root' });
     const all = ['db-1', 'shop-1', 'web-1', 'web-2', '\u{ff5e}', '\u{1f600}'].map((id) => `m1/${id}`);

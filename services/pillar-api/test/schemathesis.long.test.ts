@@ -24,8 +24,10 @@ const CHECKS = [
   ...['response_headers_conformance', 'response_schema_conformance', 'negative_data_rejection'],
   ...['unsupported_method', 'ignored_auth'],
 ];
-/** A stream of changes has no end, and the tool waits for one; changes.test.ts reads it. */
-const EXCLUDED = ['/changes'];
+/** The tool's own list lacks 413, which is a refusal too. */
+const REFUSALS = `[checks.negative_data_rejection]
+expected-statuses = [400, 401, 403, 404, 405, 406, 409, 413, 415, 422, 428, 429, "5xx"]
+`;
 /** How bodies that are streams of records are made up and read. */
 const HOOKS = path.join(import.meta.dirname, 'schemathesis_hooks.py');
 
@@ -50,7 +52,7 @@ describe('requests that schemathesis makes up from the document', () => {
   const run = async (name: string, token: string): Promise<Run> => {
     // In a file of mode 0600: arguments can be seen by everybody on the host.
     const config = path.join(stack.stack.dir, `schemathesis-${name}.toml`);
-    await writeFile(config, `[headers]\nAuthorization = "Bearer ${token}"\n`, { mode: 0o600 });
+    await writeFile(config, `[headers]\nAuthorization = "Bearer ${token}"\n${REFUSALS}`, { mode: 0o600 });
     const args = [
       ...['-m', 'schemathesis.cli', '--config-file', config, 'run', `${stack.stack.api.url}/openapi.json`],
       ...['--checks', CHECKS.join(','), '--phases', 'examples,coverage,fuzzing', '--seed', SEED],
@@ -67,7 +69,6 @@ describe('requests that schemathesis makes up from the document', () => {
         'off',
       ],
       ...['--generation-database', ':memory:', '--suppress-health-check', 'all'],
-      ...EXCLUDED.flatMap((one) => ['--exclude-path', one]),
     ];
     return new Promise((resolve) => {
       const env = { ...process.env, SCHEMATHESIS_HOOKS: HOOKS };

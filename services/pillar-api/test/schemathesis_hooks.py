@@ -43,3 +43,10 @@ schemathesis.openapi.media_type("application/yaml", PARTS.map(encode("\n---\n"))
 def deserialize(ctx, response):
     """A text of UTF-8, as the document says; what stands in it other tests say."""
     return response.content.decode("utf-8")
+
+
+@schemathesis.hook
+def before_call(ctx, case, kwargs):
+    """A stream of changes has no end unless it is asked for once."""
+    if case.path == "/changes" and (case.query or {}).get("once") in (None, [], "false", ["false"], False):
+        case.query = {**(case.query or {}), "once": "true"}

@@ -231,11 +231,17 @@ describe('services outside', () => {
 
   test('it may use no route but its own', async () => {
     const { token } = await identity();
-    const own = new Set(['GET /identity', 'POST /identity/renew', 'POST /events']);
+    const own = new Set([
+      'GET /identity',
+      'POST /identity/renew',
+      'POST /events',
+      'POST /events/next',
+      'POST /events/ack',
+    ]);
     for (const { method, path: url } of OPERATIONS) {
       const answer = await as(token).send(method, url.replace(/:[a-z_]+/gu, 'nothing'));
       const name = `${method} ${url}`;
-      if (own.has(name)) assert.ok([200, 201, 400].includes(answer.status), `${name}: ${answer.status}`);
+      if (own.has(name)) assert.ok([200, 201, 400, 404].includes(answer.status), `${name}: ${answer.status}`);
       else assert.equal(answer.status, 403, name);
     }
     const renew = (body: object) => sendPlain(as(token), 'POST', '/identity/renew', body);

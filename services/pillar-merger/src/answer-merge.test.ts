@@ -27,11 +27,13 @@ function start() {
   const deps: MergeDeps = {
     estate: { read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(view) }) },
     verifyToken: async () => ({ tokenId: 'jti' }),
+    openFromBundles: async () => undefined,
     async askKms() {
       begun.kms.resolve();
       await opened.promise;
       return { items: [{ ok: true, result: 'opened' }] };
     },
+    askAccepted: () => assert.fail('the master serves the live merge'),
     registerMinion: async () => ({}),
     policy: 'entitled',
     beginRecord: () => ({

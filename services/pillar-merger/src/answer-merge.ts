@@ -1,19 +1,23 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { MergeRecord } from '@colonnade/audit';
 import {
   type Call,
   ColonnadeError,
   type ErrorCode,
   type estateRegisterMinion,
+  mergeValues,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
-import type { MergeRecord } from './audit-records.ts';
+import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
+import { type LayeredKey, layeredKeys } from './layers.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
-import { type Merged, type PillarenvPolicy, type Plan, planMerge } from './plan.ts';
+import { type PillarenvPolicy, type Plan, planMerge } from './plan.ts';
+import { withPolicies } from './policies.ts';
+import { type AskAccepted, acceptedKeys, servesGeneration } from './serve-generation.ts';
 import type { VerifyToken } from './verify-token.ts';
 
 export type MergeRequest = {
@@ -29,7 +33,9 @@ export type MergeAnswer = { clock: number; pillar: { readonly [name: string]: Va
 export type MergeDeps = {
   estate: Pick<EstateCache, 'read'>;
   verifyToken: VerifyToken;
+  openFromBundles: OpenFromBundles;
   askKms: AskKms;
+  askAccepted: AskAccepted;
   /** Asks the owner of the estate to take in a minion that is not there yet, or what that would make it. */
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
   policy: PillarenvPolicy;
@@ -38,12 +44,12 @@ export type MergeDeps = {
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
 type Registered = z.output<typeof estateRegisterMinion.response>;
-type MergedPlan = Extract<Plan, { kind: 'merged' }>;
+type MergedPlan = Extract<Plan, { kind: 'merged' }> & { fromGeneration: boolean };
 
 /**
  * The merged pillar of a minion, secrets opened. Whole or not at all, and on record before it is
- * returned. The record is stored while the KMS opens, since all it says is known by then: a merge whose secrets are not
- * opened after all has a record of that refusal beside it.
+ * returned. crypto-kms records a merge that is opened from bundles. Any other is recorded here while crypto-kms opens: one whose
+ * secrets are not opened after all has a record of that refusal beside it.
  * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` |
  *   `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not on record)
  */
@@ -51,15 +57,24 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   const record = deps.beginRecord(request);
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const { clock, plan } = await planOrRegister(request, tokenId, deps, call);
-  const secrets = secretsOf(plan.merged);
-  // The KMS is asked first, and its request has left before the record is made: then all of that overlaps its work.
-  const opening = openSecrets(secrets, request, deps.askKms, call);
-  const recorded = nextTurn().then(() => record.store({ clock, secrets: secrets.length }));
-  // Whichever fails first must not leave the other's failure to nobody.
-  recorded.catch(() => {});
-  const opened = await opening;
-  await recorded;
-  return { clock, pillar: buildPillar(plan.merged, opened) };
+  const { keys, ...served } = plan.fromGeneration
+    ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
+    : { keys: layeredKeys(plan.merged) };
+  const secrets = secretsOf(keys);
+  // A generation may hold secrets that the estate no longer has, and its record names it.
+  const isBundled = secrets.length > 0 && !plan.fromGeneration;
+  let opened = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
+  if (opened === undefined) {
+    const opening = openSecrets(secrets, request, deps.askKms, call);
+    const recorded = record.store({ clock, secrets: secrets.length, ...served });
+    // Whichever fails first must not leave the other's failure to nobody.
+    recorded.catch(() => {});
+    opened = await opening;
+    await recorded;
+  }
+  const pillar = buildPillar(keys, opened);
+  if (plan.fromGeneration) return { clock, pillar };
+  return { clock, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
 
 async function planOrRegister(
@@ -69,9 +84,13 @@ async function planOrRegister(
   call: Call,
 ): Promise<{ clock: number; plan: MergedPlan }> {
   const read = (supposed?: readonly string[]) =>
-    deps.estate.read(call, (view) =>
-      planMerge(supposeMinion(view, request, supposed), { ...request, tokenId }, deps.policy),
-    );
+    deps.estate.read(call, (view) => {
+      const plan = planMerge(supposeMinion(view, request, supposed), { ...request, tokenId }, deps.policy);
+      return {
+        ...plan,
+        fromGeneration: plan.kind === 'merged' && servesGeneration(view, request, plan.scopes),
+      };
+    });
   let { clock, result } = await read();
   if (result.kind === 'unknown_minion' && result.onUnknownMinion === 'register') {
     const { collections } = await deps.registerMinion(request, call);
@@ -100,14 +119,18 @@ function supposeMinion(
   };
 }
 
-function buildPillar(merged: Merged, opened: ReadonlyMap<PillarRecord, Value>): MergeAnswer['pillar'] {
+function buildPillar(
+  keys: readonly LayeredKey[],
+  opened: ReadonlyMap<PillarRecord, Value>,
+): MergeAnswer['pillar'] {
   const pillar: { [name: string]: Value } = Object.create(null);
-  for (const [name, { winner }] of merged) {
-    const value = winner.isSecret ? opened.get(winner) : winner.value;
-    // Cannot be: every sealed winner was opened. A pillar without it would be a partial one.
+  const plainOf = (record: PillarRecord) => {
+    const value = record.isSecret ? opened.get(record) : record.value;
+    // Cannot be: every secret was opened. A pillar without it would be a partial one.
     if (value === undefined) throw new ColonnadeError('internal', 'a secret was not opened');
-    pillar[name] = value;
-  }
+    return value;
+  };
+  for (const { name, strategy, layers } of keys) pillar[name] = mergeValues(layers.map(plainOf), strategy);
   return pillar;
 }
 

@@ -50,7 +50,7 @@ test('a merge whose cached secrets stand under a key that is gone is made again 
     const beginRecord = () => ({ store: async () => {} });
     const answer = await answerRewrapped(
       request,
-      { ...deps, verifyToken, beginRecord } as never,
+      { ...deps, verifyToken, beginRecord, openFromBundles: async () => undefined } as never,
       startCall(10_000),
     );
     return answer.pillar;

@@ -1,4 +1,4 @@
-import { type Auditor, type AuditRequest, mergeRef } from '@colonnade/audit';
+import { type Auditor, MAX_PILLARENV_CHARS, mergeRequest } from '@colonnade/audit';
 import type { BridgeErrorCode } from '@colonnade/contracts';
 
 /** A merge that gave nothing. */
@@ -133,47 +133,6 @@ function annotationsOf({ reason, pillarenv }: Refusal, missed: Missed): Record<s
           'colonnade/not-recorded': String(missed.count),
           'colonnade/not-recorded-first': [...missed.what].join('\n'),
         }),
-  };
-}
-
-/** Of the pillarenv in a record, characters. */
-const MAX_PILLARENV_CHARS = 1024;
-
-/** A merge as an audit record and a policy see it: the master reads the pillar of one of its minions. */
-function mergeRequest({ master, minionId }: { master: string; minionId: string | undefined }) {
-  return {
-    verb: 'get',
-    requestURI: `/bridge/${encodeURIComponent(master)}/${encodeURIComponent(minionId ?? '')}`,
-    user: { username: `master:${master}`, groups: ['colonnade:masters'] },
-    objectRef: mergeRef(master, minionId),
-  } satisfies AuditRequest;
-}
-
-/** One merge that is to be put on record. */
-export type MergeRecord = {
-  /**
-   * Stores what is about to be given: counts and names, never a value. All merges that wait at the same moment share one
-   * acknowledgement.
-   * @throws ColonnadeError `bus_unavailable`: there is no record, so nothing may be given
-   */
-  store(given: { clock: number; secrets: number }): Promise<void>;
-};
-
-export function beginMergeRecord(
-  auditor: Auditor,
-  request: { master: string; minionId: string; pillarenv: string },
-): MergeRecord {
-  const span = auditor.begin(mergeRequest(request));
-  return {
-    store: ({ clock, secrets }) =>
-      span.completeBatched({
-        code: 200,
-        annotations: {
-          'colonnade/pillarenv': request.pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed(),
-          'colonnade/clock': String(clock),
-          'colonnade/secrets': String(secrets),
-        },
-      }),
   };
 }
 

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { startCall } from '@colonnade/contracts';
 import { compilePillars } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
+import { createCollectionTree } from './estate-view.ts';
 
 test('what is asked for fresh is compiled from the store, and nothing else is', async () => {
   const read: unknown[] = [];
@@ -17,4 +18,31 @@ test('what is asked for fresh is compiled from the store, and nothing else is', 
     await compilePillars({ minions, ...more }, { estate, policy: undefined as never }, startCall(1000));
   }
   assert.deepEqual(read, [{ fresh: true }, { fresh: false }, { fresh: false }]);
+});
+
+test('hooks get merged values, and the parts of a merged value with a secret', async () => {
+  const sealed = { $enc: { ct_b64: 'c' } };
+  const root = { colonnade_merge: { plain: 'deep', mixed: 'deep' }, plain: { a: 1n }, mixed: { a: 1n } };
+  const own = { plain: { b: 2n }, mixed: sealed };
+  const view = {
+    master: () => ({ envs: [] }),
+    minion: () => ({ master: 'east', id: 'web-1', collections: [] }),
+    tree: () => createCollectionTree([]),
+    scope: (env: string) =>
+      Object.entries(env === 'base' ? root : own).map(([name, value]) => {
+        return { pid: env + name, name, value, isSecret: value === sealed };
+      }),
+  };
+  const read = async (_: unknown, compute: (given: object) => unknown) => ({
+    clock: {},
+    result: compute(view),
+  });
+  const deps = { estate: { read } as never, policy: 'entitled' } as const;
+  const { items } = await compilePillars(
+    { minions: [{ master: 'east', minion_id: 'web-1' }] },
+    deps,
+    startCall(1000),
+  );
+  const pillar = { plain: { a: 1n, b: 2n }, mixed: { $enc: { merge: 'deep', parts: [{ a: 1n }, sealed] } } };
+  assert.deepEqual(structuredClone(items), [{ ok: true, result: { pillar, secrets: ['mixed'] } }]);
 });

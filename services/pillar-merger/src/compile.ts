@@ -1,10 +1,20 @@
-import { type Call, ColonnadeError, LIMITS, type mergerCompile } from '@colonnade/contracts';
+import {
+  type Call,
+  ColonnadeError,
+  LIMITS,
+  type mergerCompile,
+  mergeValues,
+  splitOrder,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { canonicalText, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import type { EstateView } from './estate-view.ts';
+import { layeredKeys } from './layers.ts';
 import { type Merged, type PillarenvPolicy, planMerge } from './plan.ts';
+import { hasDefinitions, withPolicies } from './policies.ts';
+import { secretSources } from './serve-generation.ts';
 
 type Request = z.output<typeof mergerCompile.request>;
 type Answer = z.output<typeof mergerCompile.response>;
@@ -51,7 +61,7 @@ function compileOne(
   try {
     const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
     const plan = planMerge(view, request, policy);
-    if (plan.kind === 'merged') return weigh(plan.merged);
+    if (plan.kind === 'merged') return weigh(plan.merged, view.master(master)?.serve === 'generation');
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (thrown) {
     // What the view lacks is read, and then this is computed again.
@@ -64,10 +74,13 @@ function compileOne(
 const ERROR_BYTES = 256;
 
 /** One that fits no message is an error that lasts: until its pillars are fewer or smaller. */
-function weigh(merged: Merged): Weighed {
+function weigh(merged: Merged, isServed: boolean): Weighed {
   let bytes = ERROR_BYTES;
-  for (const { winner } of merged.values()) bytes += recordBytes(winner);
-  if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result: resultOf(merged) }, bytes };
+  const result = isServed ? { ...resultOf(merged), sources: secretSources(merged) } : resultOf(merged);
+  // Directives that no rule of this minion names do not count.
+  if (isServed || hasDefinitions(merged)) bytes += Buffer.byteLength(canonicalText(result));
+  else for (const record of layeredKeys(merged).flatMap(({ layers }) => layers)) bytes += recordBytes(record);
+  if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
   const why = `its ${merged.size} pillars are ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
   return { item: failed(new ColonnadeError('too_large', why)), bytes };
 }
@@ -79,11 +92,15 @@ function failed({ code, message }: ColonnadeError): Item {
 function resultOf(merged: Merged): { pillar: Value; secrets: string[] } {
   const pillar: { [name: string]: Value } = Object.create(null);
   const secrets: string[] = [];
-  for (const [name, { winner }] of merged) {
-    pillar[name] = winner.value;
-    if (winner.isSecret) secrets.push(name);
+  for (const { name, strategy, layers } of layeredKeys(merged)) {
+    const values = layers.map(({ value }) => splitOrder(value).value);
+    const isSecret = layers.some((record) => record.isSecret);
+    // Sealed values cannot be merged, so hooks get the parts.
+    const inParts = isSecret && values.length > 1;
+    pillar[name] = inParts ? { $enc: { merge: strategy, parts: values } } : mergeValues(values, strategy);
+    if (isSecret) secrets.push(name);
   }
-  return { pillar, secrets: secrets.sort() };
+  return { pillar: withPolicies(pillar, merged, true), secrets: secrets.sort() };
 }
 
 /** Stored records do not change, so that each value is measured once. */

@@ -46,6 +46,10 @@ export const mergerSettings = {
     help: 'Name of that Redis at the Sentinels',
     default: 'colonnade-bridge',
   }),
+  redisSentinelUser: optionalSetting('REDIS_SENTINEL_USER', plainText, { help: 'User at the Sentinels' }),
+  redisSentinelPassword: optionalSecretSetting('REDIS_SENTINEL_PASSWORD', {
+    help: 'Password at the Sentinels',
+  }),
   redisUser: optionalSetting('REDIS_USER', plainText, { help: 'Redis user' }),
   redisPassword: optionalSecretSetting('REDIS_PASSWORD', { help: 'Password of the Redis user' }),
   redisCaFile: optionalSetting('REDIS_CA_FILE', filePath, {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, type ErrorCode, LIMITS, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import { layeredKeys } from './layers.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 import { mergeScopes } from './plan.ts';
 
@@ -25,7 +26,7 @@ function pillar(name: string, scope: string, sealed?: string, isSecret = sealed 
 
 function secretsAmong(...records: PillarRecord[]) {
   const scopes = [...new Set(records.map(({ pillarenv }) => pillarenv))];
-  return secretsOf(mergeScopes(scopes, (scope) => records.filter((r) => r.pillarenv === scope)));
+  return secretsOf(layeredKeys(mergeScopes(scopes, (scope) => records.filter((r) => r.pillarenv === scope))));
 }
 
 /** A KMS that answers each item with its name. */

@@ -5,12 +5,14 @@ import {
   hasEncMarker,
   type kmsOpenForMerger,
   LIMITS,
+  restoreOrder,
+  splitOrder,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
-import type { Merged } from './plan.ts';
+import type { LayeredKey } from './layers.ts';
 
 type OpenRequest = z.output<typeof kmsOpenForMerger.request>;
 type OpenItem = OpenRequest['items'][number];
@@ -21,14 +23,14 @@ export type AskKms = (
 ) => Promise<z.output<typeof kmsOpenForMerger.response>>;
 
 /** Who a merge is for; the KMS checks the token itself. */
-type OpenFor = { token: string; master: string; minionId: string };
+export type OpenFor = { token: string; master: string; minionId: string };
 
 /** Room for the token and the frame of a request. */
 const FRAME_BYTES = 16 * 1024;
 
-/** The secrets among the winners, and no others: what was overridden stays sealed. */
-export function secretsOf(merged: Merged): readonly PillarRecord[] {
-  return [...merged.values()].map(({ winner }) => winner).filter((winner) => winner.isSecret);
+/** The secrets that the minion gets, and no others: what was overridden stays sealed. */
+export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] {
+  return keys.flatMap(({ layers }) => layers.filter(({ isSecret }) => isSecret));
 }
 
 /**
@@ -52,7 +54,9 @@ export async function openSecrets(
         ask,
         call,
       );
-      batch.forEach(({ record }, i) => void opened.set(record, values[i] as Value));
+      batch.forEach(
+        ({ record }, i) => void opened.set(record, restoreOrder(values[i] as Value, record.value)),
+      );
     }),
   );
   return opened;
@@ -87,7 +91,7 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** Total: what may pass by itself is `kms_unavailable`, everything else `kms_refused`. The code of the KMS stays in the message. */
-function kmsError(error: ColonnadeError): ColonnadeError {
+export function kmsError(error: ColonnadeError): ColonnadeError {
   const code = UNAVAILABLE.has(error.code) ? 'kms_unavailable' : 'kms_refused';
   return new ColonnadeError(code, `crypto-kms does not open the secrets: ${error.code}`, { cause: error });
 }
@@ -95,7 +99,8 @@ function kmsError(error: ColonnadeError): ColonnadeError {
 /** Stored records do not change, so each is one item, which the bus writes out once. */
 const known = new WeakMap<PillarRecord, OpenItem>();
 
-function itemOf(record: PillarRecord): OpenItem {
+/** A secret as crypto-kms takes it. @throws ColonnadeError `kms_refused`: it is not sealed */
+export function itemOf(record: PillarRecord): OpenItem {
   const item = known.get(record) ?? makeItem(record);
   known.set(record, item);
   return item;
@@ -106,11 +111,14 @@ function makeItem(record: PillarRecord): OpenItem {
     throw new ColonnadeError('kms_refused', 'a secret is not stored in its sealed form');
   }
   const { tgtType, tgtId, pillarenv, name } = record;
-  return { context: { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name }, enc: record.value };
+  return {
+    context: { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name },
+    enc: splitOrder(record.value).value,
+  };
 }
 
 /** Splits by both limits of a batch; an opened value is shorter than its sealed form, so the answers fit as well. */
-function splitBatches<T extends { item: OpenItem }>(entries: readonly T[]): readonly T[][] {
+export function splitBatches<T extends { item: OpenItem }>(entries: readonly T[]): readonly T[][] {
   const batches: T[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const entry of entries) {

@@ -1,7 +1,8 @@
-import { type Auditor, openAuditor } from '@colonnade/audit';
+import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, route } from '@colonnade/bus';
 import {
   estateRegisterMinion,
+  hooksAccepted,
   kmsJwks,
   kmsOpenForMerger,
   mergerCompile,
@@ -19,8 +20,9 @@ import {
   type Running,
 } from '@colonnade/service-kit';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
-import { beginMergeRecord, createRefusals } from './audit-records.ts';
+import { createRefusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
+import { createBundleOpener } from './bundles/open.ts';
 import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
@@ -33,6 +35,8 @@ export type Merger = Running & { url: string };
 
 /** A read of the store that takes longer counts as no answer. */
 const STORE_TIMEOUT_MS = 1500;
+/** Of `CACHE_BYTES`; the estate has the rest. */
+const BUNDLES_SHARE = 1 / 4;
 
 /**
  * Starts a merger. Redis, the store and the other services may come later: until then it is not ready.
@@ -51,7 +55,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const estate = createEstateCache({
     reader,
     mode: config.cache,
-    maxBytes: config.cacheBytes,
+    maxBytes: config.cacheBytes * (1 - BUNDLES_SHARE),
     readTimeoutMs: STORE_TIMEOUT_MS,
     onMastersChanged: watch.changed,
     onRead: telemetry.estateRead,
@@ -92,7 +96,12 @@ function openBridge(config: MergerConfig, parts: BridgeParts): Bridge {
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
   const mergeDeps = createMergeDeps(config, parts);
   const { redisUrl: url, redisUser: user, redisCaFile: caFile } = config;
-  const sentinels = config.redisSentinels && { hosts: config.redisSentinels, name: config.redisSentinelName };
+  const sentinels = config.redisSentinels && {
+    hosts: config.redisSentinels,
+    name: config.redisSentinelName,
+    user: config.redisSentinelUser,
+    password: config.redisSentinelPassword?.reveal(),
+  };
   return createBridge({
     redis: { url, user, password: config.redisPassword?.reveal(), caFile, sentinels },
     concurrency: config.concurrency,
@@ -113,7 +122,9 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate }: BridgeP
   return {
     estate,
     verifyToken: createTokenVerifier(keys),
+    openFromBundles: createBundleOpener(bus, config.cacheBytes * BUNDLES_SHARE),
     askKms: (request, call) => bus.request(kmsOpenForMerger, request, call),
+    askAccepted: (minion, call) => bus.request(hooksAccepted, minion, call),
     registerMinion: (request, call) =>
       registerMinion(request, (message, c) => bus.request(estateRegisterMinion, message, c), call),
     policy: config.pillarenvPolicy,

@@ -32,6 +32,7 @@ function requestTelemetry(logger: Logger, metrics: Metrics) {
   const seconds = metrics.histogram('merger_request_seconds', 'Time from taking a request to its reply.', [
     'code',
   ]);
+  const backlog = metrics.gauge('merger_backlog_seconds', 'Longest recent wait of a request in Redis.', []);
   const claimed = metrics.counter('merger_claimed_total', 'Requests taken over from another merger.', []);
   const refusals = metrics.counter('merger_refusals_total', 'Refusals to be put on record.', ['code']);
   const busRequests = metrics.counter('merger_bus_requests_total', 'Requests on the bus.', [
@@ -60,6 +61,7 @@ function requestTelemetry(logger: Logger, metrics: Metrics) {
       claimed.inc();
       logger.info({ master, entry: id, deliveries }, 'request taken over');
     },
+    waited: (longestMs: number) => backlog.set(longestMs / 1000),
     mergeRefused: (code: string) => refusals.inc({ code }),
     recordFailed: (error: unknown) => logger.error({ err: error }, 'refusals could not be put on record'),
     handled({ endpoint, code }: { endpoint: string; code: string }) {

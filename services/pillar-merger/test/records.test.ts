@@ -54,6 +54,15 @@ test('a wave of merges is on record, each one, in fewer messages', async () => {
   assert.ok(sent < 250, `${sent} messages for 300 merges`);
 });
 
+test('a wave of merges with secrets has one record for each, in fewer messages', async () => {
+  const all = async () => (await world.records()).filter((r) => r.objectRef?.name === 'secret-1').length;
+  const [before, messagesBefore] = [await all(), await messages()];
+  const replies = await Promise.all(Array.from({ length: 100 }, () => ask('secret-1')));
+  assert.ok(replies.every((reply) => reply.ok));
+  assert.ok((await messages()) - messagesBefore < 80);
+  assert.equal(await all(), before + 100);
+});
+
 test('a merge that fails is on record too, with its code', async () => {
   await world.kms.kill('SIGKILL');
   const reply = await ask('secret-1');

@@ -1,9 +1,9 @@
-import type { BridgeClient } from '@colonnade/embedded';
-import { canonicalText } from '@colonnade/value';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
+import type { Stack } from '@colonnade/embedded';
+import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
 import { startMergeFloor } from '../floor/merge-floor.ts';
 import { drive, interleave, type Load, type Spread } from '../measure.ts';
 import { askForPillar, type BenchStore, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
+import { withProcessorTime } from '../parts/processor.ts';
 
 const FLOOR_IS =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';
@@ -21,7 +21,8 @@ export const merge: Figure = {
   about: 'one merge over the bridge, on SQLite and MongoDB, beside the least any such pair of processes does',
   async measure(options) {
     const rows: Row[] = [];
-    for (const store of ['sqlite', 'mongo'] as const) rows.push(...(await measureStore(store, options)));
+    for (const store of ['sqlite', 'mongo'] as const)
+      rows.push(...(await rowsOrNone(`merge on ${store}`, options, () => measureStore(store, options))));
     return rows;
   },
 };
@@ -30,25 +31,59 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
   await using bench = await startBenchStack(store);
   const credentials = await bench.addMaster('m1');
   await fillBenchEstate(bench.api, 'm1');
-  const [apart, together] = [bench.connect(credentials), bench.connect(credentials, true)];
-  const replyBytes = await askOnce(apart);
+  const bridge = bench.connect(credentials);
+  const replyBytes = JSON.stringify((await askForPillar(bridge)).pillar).length;
   report(`${store}: a reply has ${replyBytes} bytes`);
   await using floor = await startMergeFloor(replyBytes - SECRET_BYTES);
-  const at = (concurrency: number) => {
-    const load = { concurrency, ms: trialMs };
-    return interleave(repeats, {
-      ours: () => drive(load, () => askOnce(apart)),
-      floor: () => drive(load, () => floor.ask()),
-      together: () => drive(load, () => askOnce(together)),
-    });
-  };
-  return [...rowsAtOne(store, await at(1)), ...rowsAtMany(store, await at(MANY))];
+  await using recorded = await startMergeFloor(replyBytes - SECRET_BYTES, { recorded: true });
+  const pids = pidsOf(bench.stack);
+  const [one, many] = [
+    { concurrency: 1, ms: trialMs },
+    { concurrency: MANY, ms: trialMs },
+  ];
+  const atMany = await interleave(repeats, {
+    ours: () => withProcessorTime(pids, () => drive(many, () => askForPillar(bridge))),
+    floor: () => withProcessorTime(floor.pids, () => drive(many, floor.ask)),
+  });
+  const atOne = await interleave(repeats, {
+    ours: () => drive(one, () => askForPillar(bridge)),
+    floor: () => drive(one, recorded.ask),
+  });
+  return [
+    ...rowsAtOne(store, atOne),
+    ...rowsAtMany(store, atMany as Found),
+    processorRow(store, atMany, Object.keys(pids)),
+  ];
 }
 
-type Found = Record<'ours' | 'floor' | 'together', Record<keyof Load, Spread>>;
+/** MongoDB's own processes are not counted. */
+function pidsOf({ mergers, kms, sink, nats, redis }: Stack): Record<string, number> {
+  return {
+    'pillar-merger': mergers[0]?.pid ?? 0,
+    'crypto-kms': kms.pid,
+    'audit-sink': sink.pid,
+    NATS: nats.pid,
+    Redis: redis.pid,
+    client: process.pid,
+  };
+}
+
+type Found<Measure extends string = keyof Load> = Record<'ours' | 'floor', Record<Measure, Spread>>;
+
+function processorRow(store: BenchStore, { ours, floor }: Found<string>, processes: readonly string[]): Row {
+  return {
+    what: `merge, ${store}, processor time at ${MANY}`,
+    unit: 'µs',
+    better: 'lower',
+    ours: ours.all as Spread,
+    floor: floor.all,
+    floorIs: FLOOR_IS,
+    note: processes.map((name) => `${name} ${ours[name]?.median.toFixed(0)}`).join(', '),
+  };
+}
 
 function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
-  const row = { unit: 'ms', better: 'lower', floorIs: FLOOR_IS } as const;
+  const row = { unit: 'ms', better: 'lower', floorIs: `${FLOOR_IS}, and one synced publish` } as const;
   const tail = ours.p99Ms.median / ours.p50Ms.median;
   return [
     against(
@@ -66,29 +101,14 @@ function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
   ];
 }
 
-function rowsAtMany(store: BenchStore, { ours, floor, together }: Found): Row[] {
+function rowsAtMany(store: BenchStore, { ours, floor }: Found): Row[] {
   const row = { unit: '/s', better: 'higher', floorIs: FLOOR_IS, floor: floor.perSecond } as const;
   const what = `merge, ${store}, at ${MANY}`;
   return [
     against({ ...row, what, ours: ours.perSecond, reason: MANY_REASON }, { atLeast: 0.6 }),
-    { ...row, what: `${what}, all replies over one connection`, ours: together.perSecond },
     {
       ...{ what: `merge, ${store}, p99 at ${MANY}`, unit: 'ms', better: 'lower', ours: ours.p99Ms },
       ...{ floor: floor.p99Ms, floorIs: FLOOR_IS },
     },
   ];
-}
-
-/** @returns bytes of the reply */
-async function askOnce(bridge: BridgeClient): Promise<number> {
-  const reply = await askForPillar(bridge);
-  return sizes.get(reply.clock) ?? remember(reply.clock, canonicalText(reply.pillar).length);
-}
-
-/** Measured once for each state of the estate, so that measuring costs nothing. */
-const sizes = new Map<unknown, number>();
-
-function remember(clock: unknown, bytes: number): number {
-  sizes.set(clock, bytes);
-  return bytes;
 }

@@ -34,8 +34,7 @@ const WARMING_MERGES = 3000;
 /** As long as the modules of the others have their turns, milliseconds. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
-const REASON =
-  "Salt's loader takes some 3 ms for every module, and the exchange with the merger 3.4 to 4.7 ms. The time limit, the breaker and reading the credentials take the rest";
+const REASON = 'ours waits for Redis, the merger and crypto-kms';
 
 /** Our external pillar and Salt's own, for the same minion, through the same Salt. */
 export const peers: Figure = {
@@ -173,7 +172,7 @@ async function prepareSalt(
   // Beside Salt's own environment, which the tests use too; Salt itself is there.
   await run(command, ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', lib, ...LIBRARIES]);
   // Salt takes paths outside of its root folder for paths within.
-  await cp(path.join(modules, 'pillar'), path.join(dir, 'extmods', 'pillar'), { recursive: true });
+  await cp(modules, path.join(dir, 'extmods'), { recursive: true });
   const version = await run(command, ['-c', 'import salt.version; print(salt.version.__version__)']);
   report(`Salt ${version.stdout.trim()}`);
   // Salt loads a module anew at each compile; like any master, this one may keep what it has compiled of it.

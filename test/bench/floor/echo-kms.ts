@@ -5,11 +5,19 @@ import { type Envelope, kekOf, openEnvelope } from './envelope.ts';
 
 const kek = kekOf(process.env.FLOOR_KEK ?? '');
 const nats = await connect({ servers: process.env.FLOOR_NATS ?? '' });
+const isRecorded = process.env.FLOOR_RECORDED === 'true';
+const record = Buffer.alloc(750, 'x');
+if (isRecorded) {
+  const stream = { name: 'FLOOR', subjects: ['floor.record'], storage: 'file' };
+  await nats.request('$JS.API.STREAM.CREATE.FLOOR', JSON.stringify(stream), { timeout: 10_000 });
+}
 nats.subscribe('floor.open', {
   callback: (_, message) => {
     const envelopes = message.json<Envelope[]>();
     const opened = envelopes.map((one) => openEnvelope(kek, one).toString('utf8'));
-    message.respond(JSON.stringify(opened));
+    const respond = () => message.respond(JSON.stringify(opened));
+    if (isRecorded) void nats.request('floor.record', record, { timeout: 10_000 }).then(respond);
+    else respond();
   },
 });
 await nats.flush();

@@ -7,7 +7,7 @@ import { natsForTests, redisForTests } from '../../support/servers.ts';
 import { tempDir } from '../../support/temp.ts';
 import { kekOf, makeEnvelope } from './envelope.ts';
 
-export type MergeFloor = AsyncDisposable & { ask(): Promise<void> };
+export type MergeFloor = AsyncDisposable & { ask(): Promise<void>; pids: Readonly<Record<string, number>> };
 
 /** Bytes of a request on our bridge, its token included. */
 const REQUEST_BYTES = 900;
@@ -16,12 +16,17 @@ const SECRETS = 5;
 /**
  * The least that any merge over this bridge does: two processes, one Redis Streams echo, one NATS echo, five opens with
  * bare node:crypto. No rights, no checks, no store, no merge.
+ * @param recorded each merge also waits for one synced publish, which is what its audit record costs at least
  */
-export async function startMergeFloor(replyBytes: number): Promise<MergeFloor> {
+export async function startMergeFloor(replyBytes: number, { recorded = false } = {}): Promise<MergeFloor> {
   const started = new AsyncDisposableStack();
   try {
     const dir = started.use(await tempDir('floor')).path;
-    const nats = started.use(await natsForTests({ configText: 'max_payload: 4194304\n' }));
+    const nats = started.use(
+      await natsForTests({
+        configText: `max_payload: 4194304\n${recorded ? 'jetstream { sync_interval: always }\n' : ''}`,
+      }),
+    );
     const redis = started.use(await redisForTests());
     const redisUrl = `redis://${redis.adminUser}:${redis.adminPassword}@${redis.host}:${redis.port}`;
     const kekText = randomBytes(32).toString('base64');
@@ -30,11 +35,16 @@ export async function startMergeFloor(replyBytes: number): Promise<MergeFloor> {
       makeEnvelope(kek, `aad-${i}`, `"secret number ${i}"`),
     );
     const env = {
-      ...{ FLOOR_NATS: nats.url, FLOOR_REDIS: redisUrl, FLOOR_KEK: kekText },
+      ...{
+        FLOOR_NATS: nats.url,
+        FLOOR_REDIS: redisUrl,
+        FLOOR_KEK: kekText,
+        FLOOR_RECORDED: String(recorded),
+      },
       ...{ FLOOR_ENVELOPES: JSON.stringify(envelopes), FLOOR_REPLY_BYTES: String(replyBytes) },
     };
-    started.use(await startPart(dir, 'echo-kms', env));
-    started.use(await startPart(dir, 'echo-merger', env));
+    const kms = started.use(await startPart(dir, 'echo-kms', env));
+    const merger = started.use(await startPart(dir, 'echo-merger', env));
     const open = () => {
       const one = new Redis(redisUrl, { protocol: 2, disableClientInfo: true });
       started.defer(() => one.disconnect());
@@ -44,6 +54,7 @@ export async function startMergeFloor(replyBytes: number): Promise<MergeFloor> {
     const idle: Redis[] = [];
     const request = 'x'.repeat(REQUEST_BYTES);
     return {
+      pids: { client: process.pid, kms: kms.pid, merger: merger.pid, nats: nats.pid, redis: redis.pid },
       async ask() {
         const id = await commands.xadd('floor:req', '*', 'data', request);
         const redis = idle.pop() ?? open();

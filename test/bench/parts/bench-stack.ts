@@ -59,7 +59,11 @@ export async function startBenchStack(
       },
       connect({ redisUser: username, redisPassword: password, master, token }, sharedReader = false) {
         const { host, port } = stack.redis;
-        return started.use(connectBridge({ host, port, username, password, master, token, sharedReader }));
+        // A native parser, as Salt and the baseline's client have.
+        const readReply = JSON.parse;
+        return started.use(
+          connectBridge({ host, port, username, password, master, token, sharedReader, readReply }),
+        );
       },
       [Symbol.asyncDispose]: () => started.disposeAsync(),
     };

@@ -1,7 +1,7 @@
 import { searchFolder } from '../../support/search-traces.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type History, violate } from '../history.ts';
-import type { System } from '../system.ts';
+import type { Observed } from '../system.ts';
 import { checkAuditLog } from './audit-log.ts';
 import { checkLinearizability } from './linearizability.ts';
 import { checkMerges } from './merges.ts';
@@ -17,7 +17,7 @@ const RELAY_LIMIT_MS = 30_000;
  * @returns how much of what was looked at, and what the estate said of itself
  */
 export async function checkRun(
-  system: System,
+  system: Observed,
   history: History,
   { canary, report }: { canary: string; report: (text: string) => void },
 ): Promise<{ checked: Record<string, number>; truth: Truth; events: StreamedEvent[] }> {
@@ -29,7 +29,7 @@ export async function checkRun(
     events: checkEvents(history, truth, events),
   };
   report(`${checked.versions} versions and ${checked.events} events are checked; the audit log`);
-  checked.records = await checkAuditLog(history, system.witness, system.stack.auditLog);
+  checked.records = await checkAuditLog(history, system.witness, system.auditLog);
   report(`${checked.records} records are checked; linearizability`);
   checked.registers = await checkLinearizability(history, truth);
   checked.files = await checkLeaks(history, system.folders, canary);
@@ -40,7 +40,10 @@ export async function checkRun(
  * The events and the estate, once the relay has come to its last write: one that nobody was answered may be newer than every
  * acknowledged one.
  */
-async function readAll(system: System, history: History): Promise<{ events: StreamedEvent[]; truth: Truth }> {
+async function readAll(
+  system: Observed,
+  history: History,
+): Promise<{ events: StreamedEvent[]; truth: Truth }> {
   const acknowledged = history.operations.filter((o) => o.kind !== 'read').map((o) => o.tick ?? 0);
   for (let last = Math.max(0, ...acknowledged); ; ) {
     const events = await readEventsUpTo(last, system, history);
@@ -51,7 +54,7 @@ async function readAll(system: System, history: History): Promise<{ events: Stre
   }
 }
 
-async function readEventsUpTo(last: number, system: System, history: History): Promise<StreamedEvent[]> {
+async function readEventsUpTo(last: number, system: Observed, history: History): Promise<StreamedEvent[]> {
   let events: StreamedEvent[] = [];
   const complete = async () => {
     events = await readEvents(system.witness);

@@ -40,7 +40,7 @@ async function readStream(witness: NatsConnection, stream: string): Promise<Buff
 }
 
 export async function readEvents(witness: NatsConnection): Promise<StreamedEvent[]> {
-  return (await readStream(witness, EVENTS_STREAM)).map((bytes) => {
+  return (await readStream(witness, EVENTS_STREAM)).flatMap((bytes) => {
     const event = JSON.parse(bytes.toString('utf8')) as {
       id: string;
       type: string;
@@ -48,6 +48,8 @@ export async function readEvents(witness: NatsConnection): Promise<StreamedEvent
       data: StreamedEvent['data'];
     };
     const type = /^colonnade\.(.+)\.v1$/u.exec(event.type)?.[1] ?? event.type;
+    // Generations have no place in the order of the estate's changes.
+    if (type.startsWith('generation.')) return [];
     return { id: event.id, type, tick: Number(event.clock), data: event.data };
   });
 }

@@ -21,7 +21,7 @@ export type Send = (
 const REFUSED: ReadonlySet<number> = new Set([404, 409, 412]);
 
 /** pillar-api as a client under faults sees it. Every request has an Audit-ID of its own. */
-export function createSender(api: ApiClient, history: History, canary: string): Send {
+export function createSender(api: Pick<ApiClient, 'send'>, history: History, canary: string): Send {
   return async (method, where, body, headers = {}) => {
     const auditId = randomUUID();
     const call = callTime();
@@ -39,8 +39,8 @@ export function createSender(api: ApiClient, history: History, canary: string): 
     const text = JSON.stringify(answer.value, (_, v) => (typeof v === 'bigint' ? String(v) : v)) ?? '';
     for (const trace of findTraces('an HTTP error', Buffer.from(text), [canary]))
       violate(history, 'leak', trace);
-    // Both say that no retry helps: a fault that passes by itself is neither.
-    if (code === 'internal' || code === 'misconfigured') {
+    // A fault that passes by itself is a 503 that says when to try again.
+    if (answer.status >= 500 && (answer.status !== 503 || !answer.headers.has('retry-after'))) {
       violate(history, 'wrong refusal', `${method} ${where}: ${answer.status} ${code}, Audit-ID ${auditId}`);
     }
     if (answer.status >= 500 || code === 'in_flight') return { ...times, outcome: 'unknown' };

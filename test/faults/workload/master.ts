@@ -15,12 +15,15 @@ export type MasterOptions = {
   history: History;
   canary: string;
   stop: AbortSignal;
+  /** The longest pause between two requests, milliseconds. */
+  pauseMs?: number | undefined;
+  /** How long it waits for a pillar, milliseconds. */
+  ttlMs: number;
 };
 
 const PAUSE_MS = 120;
-const TTL_MS = 2000;
 /** A connection that lets nothing through must not hold the master for ever. */
-const LIMIT_MS = 5000;
+const GRACE_MS = 3000;
 /** Errors that say "not now". Any other would blame the master for a fault of ours. */
 const NOT_NOW: ReadonlySet<string> = new Set([
   ...['unavailable', 'kms_unavailable', 'overloaded', 'expired', 'redis_unavailable'],
@@ -34,21 +37,23 @@ export async function runMaster(options: MasterOptions): Promise<void> {
   const own = MINIONS.filter((name) => name.startsWith(`${master}/`));
   while (!stop.aborted) {
     await askOnce(options, random.pick(own));
-    await delay(1 + random.below(PAUSE_MS), undefined, { signal: stop }).catch(() => {});
+    await delay(1 + random.below(options.pauseMs ?? PAUSE_MS), undefined, { signal: stop }).catch(() => {});
   }
 }
 
 /** @returns whether the pillar came */
 export async function askOnce(options: MasterOptions, minion: string): Promise<boolean> {
-  const { history, canary, ask } = options;
+  const { history, canary, ask, ttlMs } = options;
   const minionId = minion.slice(minion.indexOf('/') + 1);
   const call = callTime();
-  const reply = await withinLimit(ask({ minionId, pillarenv: 'auto', ttlMs: TTL_MS })).catch((thrown) => {
-    const code = thrown instanceof ColonnadeError ? thrown.code : 'internal';
-    count(history.refusals, `bridge client: ${code}`);
-    if (code === 'internal') violate(history, 'wrong reply', String(thrown));
-    return undefined;
-  });
+  const reply = await withinLimit(ask({ minionId, pillarenv: 'auto', ttlMs }), ttlMs + GRACE_MS).catch(
+    (thrown) => {
+      const code = thrown instanceof ColonnadeError ? thrown.code : 'internal';
+      count(history.refusals, `bridge client: ${code}`);
+      if (code === 'internal') violate(history, 'wrong reply', String(thrown));
+      return undefined;
+    },
+  );
   const end = returnTime();
   if (reply === undefined) return false;
   if (!reply.ok) {
@@ -102,9 +107,9 @@ function readPillar(
   return seen;
 }
 
-async function withinLimit<T>(promise: Promise<T>): Promise<T> {
+async function withinLimit<T>(promise: Promise<T>, limitMs: number): Promise<T> {
   const over = new AbortController();
-  const late = delay(LIMIT_MS, undefined, { signal: over.signal }).then(() => {
+  const late = delay(limitMs, undefined, { signal: over.signal }).then(() => {
     throw new ColonnadeError('unavailable', 'the bridge kept silent');
   });
   late.catch(() => {});

@@ -16,6 +16,8 @@ export type WriterOptions = {
   /** The pid of each fixed register. */
   fixed: ReadonlyMap<string, string>;
   stop: AbortSignal;
+  /** The longest pause between two requests, milliseconds. */
+  pauseMs?: number | undefined;
 };
 
 /** What is at a place now. */
@@ -32,7 +34,7 @@ export async function runWriter(options: WriterOptions): Promise<void> {
   while (!stop.aborted) {
     if (random.chance(1 / 8)) await act.move();
     else await act.touch(random.pick(REGISTERS));
-    await delay(1 + random.below(PAUSE_MS), undefined, { signal: stop }).catch(() => {});
+    await delay(1 + random.below(options.pauseMs ?? PAUSE_MS), undefined, { signal: stop }).catch(() => {});
   }
 }
 

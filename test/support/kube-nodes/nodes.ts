@@ -110,13 +110,13 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
 
 /** systemd rules the hierarchy it is in: each has a part of its own. In the old layout, the new one, and the one between. */
 const CGROUPS = '/sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup';
-const IN_OWN_CGROUP = `for root in ${CGROUPS}; do
+export const IN_OWN_CGROUP = `for root in ${CGROUPS}; do
   [ -e $root/cgroup.procs ] || continue
   mkdir -p $root/$0 && echo $$ >$root/$0/cgroup.procs
 done
 exec "$@"`;
 /** Its processes are killed, and may take a moment. */
-const REMOVE_CGROUP = `for root in ${CGROUPS}; do
+export const REMOVE_CGROUP = `for root in ${CGROUPS}; do
   tries=0
   while [ -d $root/$0 ] && [ $tries -lt 50 ]; do
     find $root/$0 -depth -type d -exec rmdir {} + 2>/dev/null

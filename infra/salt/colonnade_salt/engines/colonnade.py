@@ -9,15 +9,19 @@ failover group each read the same stream for themselves.
 """
 
 import hashlib
-import importlib.util
 import json
 import logging
 import os
 import pathlib
 import random
 import re
-import sys
+import runpy
 import time
+
+runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
+
+from colonnade_salt.lib.options import given_options, read_options
+from colonnade_salt.lib.redis_client import import_redis, pool_for, translate
 
 log = logging.getLogger(__name__)
 
@@ -54,38 +58,17 @@ def start(batch=100, splay_ms=2000, max_age_s=3600):
 
 def turn(batch, splay_s, max_age_s):
     """Take what is in the stream, or wait a moment for something. Raises what keeps it from that."""
-    bridge = _bridge()
-    conf = bridge._read_options(__opts__, (), _entry_options())
-    redis = bridge._import_redis()
-    client = bridge._client(redis, conf)
+    conf = read_options(__opts__, (), given_options(__opts__))
+    redis = import_redis()
+    client = redis.Redis(connection_pool=pool_for(redis, conf))
     cursor = _Cursor(conf)
     try:
         entries, now_ms = _read(client, conf, cursor)
     except Exception as error:
-        raise bridge._translate(redis, error) from None
+        raise translate(redis, error) from None
     if entries:
         _refresh(_minions_of(entries, now_ms - max_age_s * 1000), batch, splay_s)
         cursor.move(entries[-1][0])
-
-
-def _entry_options():
-    """The options of the master's ext_pillar entry: they are the engine's too."""
-    for entry in __opts__.get("ext_pillar") or []:
-        if isinstance(entry, dict) and isinstance(entry.get("colonnade"), dict):
-            return entry["colonnade"]
-    return {}
-
-
-def _bridge():
-    """The external pillar's module, which lies beside this one however it was installed."""
-    name = "_colonnade_salt_bridge"
-    if name not in sys.modules:
-        file = pathlib.Path(__file__).parent.parent / "pillar" / "colonnade.py"
-        spec = importlib.util.spec_from_file_location(name, file)
-        module = importlib.util.module_from_spec(spec)
-        spec.loader.exec_module(module)
-        sys.modules[name] = module
-    return sys.modules[name]
 
 
 def _describe(error):

@@ -14,17 +14,19 @@ import fcntl
 import json
 import logging
 import os
+import pathlib
+import runpy
 import stat
 import tempfile
 import time
-import urllib.error
-import urllib.parse
-import urllib.request
+
+runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
+
+from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.options import given_options
 
 log = logging.getLogger(__name__)
 
-TIMEOUT_S = 10
-MAX_ANSWER_BYTES = 64 * 1024
 # Between two looks, and after a failure: a token lives for 900 s, so there are many tries before it is too late.
 TURN_S = 30
 # Renewed when less than this part of its life is left.
@@ -66,10 +68,7 @@ def start():
 
 def read_options(opts):
     """The options of the master's ``colonnade`` option under those of its ext_pillar entry."""
-    options = dict(opts.get("colonnade") or {})
-    for entry in opts.get("ext_pillar") or []:
-        if isinstance(entry, dict) and isinstance(entry.get("colonnade"), dict):
-            options.update(entry["colonnade"])
+    options = given_options(opts)
     for name in ("identity_file", "api_url"):
         if not isinstance(options.get(name), str) or not options[name]:
             raise IdentityError(f"option {name} is missing")
@@ -242,45 +241,8 @@ class _locked:
         os.close(self._fd)
 
 
-# --- pillar-api --------------------------------------------------------------------------------------------------
-
-
-class _NoRedirect(urllib.request.HTTPRedirectHandler):
-    """A redirect would carry the token to wherever it points."""
-
-    def redirect_request(self, *args, **kwargs):
-        return None
-
-
 def _ask(options, route, token):
-    import ssl
-
-    base = urllib.parse.urlsplit(options["api_url"])
-    local = base.hostname in ("127.0.0.1", "::1", "localhost")
-    if base.scheme != "https" and not (base.scheme == "http" and (local or options.get("api_insecure_http") is True)):
-        raise IdentityError("option api_url must be https, to keep the token secret")
-    request = urllib.request.Request(
-        options["api_url"].rstrip("/") + route,
-        method="POST",
-        headers={"Authorization": f"Bearer {token}", "Accept": "application/json"},
-    )
-    handlers = [urllib.request.ProxyHandler({}), _NoRedirect()]
-    if base.scheme == "https":
-        context = ssl.create_default_context(cafile=options.get("api_ca"))
-        handlers.append(urllib.request.HTTPSHandler(context=context))
     try:
-        with urllib.request.build_opener(*handlers).open(request, timeout=TIMEOUT_S) as response:
-            return json.loads(response.read(MAX_ANSWER_BYTES))
-    except urllib.error.HTTPError as error:
-        raise IdentityError(f"pillar-api answered {error.code}{_code(error)} to {route}") from None
-    except (OSError, ValueError) as error:
-        raise IdentityError(f"pillar-api did not answer, or not with JSON: {type(error).__name__}") from None
-
-
-def _code(error):
-    """The stable code of an RFC 9457 answer, as `` (code)``, or nothing."""
-    try:
-        code = json.loads(error.read(MAX_ANSWER_BYTES)).get("code")
-    except (OSError, ValueError, AttributeError):
-        return ""
-    return f" ({code})" if isinstance(code, str) else ""
+        return call_api(options, token, "POST", route)
+    except ApiError as error:
+        raise IdentityError(str(error)) from None

@@ -30,11 +30,14 @@ def _origins(key):
     merged = key.get("merged") or {source: [] for source in key["from"]}
     sources = [f"from {source}{': ' if paths else ''}{', '.join(paths)}" for source, paths in merged.items()]
     won = [f"won  {_scope(key['winner'])}"] if key.get("winner") else []
-    return [*sources, *won, *(f"over {_scope(origin)}" for origin in key.get("overrode", []))]
+    below = [f"{'with' if 'merge' in key else 'over'} {_scope(origin)}" for origin in key.get("overrode", [])]
+    nested = [f"{':'.join(one['path']) or '*'} from {', '.join(one['from'])}" for one in key.get("paths", [])]
+    return [*sources, *won, *below, *nested]
 
 
 def _scope(origin):
     """As ``colonnade explain`` writes it."""
     kind = origin["tgt_type"]
-    where = {"root": "root", "minion": origin["pillarenv"]}.get(kind, f"{kind}:{origin['tgt_id']}")
+    root = "root" if origin["pillarenv"] == "base" else f"env:{origin['pillarenv']}"
+    where = {"root": root, "minion": origin["pillarenv"]}.get(kind, f"{kind}:{origin['tgt_id']}")
     return f"{where}  {origin['pid']}"

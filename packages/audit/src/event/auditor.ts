@@ -109,7 +109,7 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     watch.storedInBatch({ count: batch.count, ms: performance.now() - startMs });
   };
   // One at a time: the server syncs one after the other anyway, and what waits meanwhile leaves together.
-  const batcher = createBatcher({ send: (batch) => publishBatch(batch), maxInFlight: 1 });
+  const batcher = createBatcher({ send: (batch) => publishBatch(batch), maxInFlight: 1, gathers: true });
   // Nobody waits for these, and each message costs a write to disk on the server and again in the log.
   const untilStored = createBatcher({
     send: (batch) => sendUntilStored({ publishBatch }, batch),

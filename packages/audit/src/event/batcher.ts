@@ -18,6 +18,8 @@ export type BatcherOptions = {
   maxBytes?: number;
   /** Batches on their way at once. */
   maxInFlight?: number;
+  /** A record that finds the line free waits for those that the same synchronous code adds. */
+  gathers?: boolean;
   /**
    * Where nobody waits: how long the first of a batch waits for others, milliseconds, and how many are enough to leave
    * sooner. 0: a record never waits for a timer.
@@ -33,7 +35,7 @@ const TAIL = Buffer.from('],"kind":"EventList","metadata":{}}');
 const COMMA = Buffer.from(',');
 
 /**
- * Commits in groups: a record that finds the line free leaves at once and alone; those that come while others are on
+ * Commits in groups: a record that finds the line free leaves at once; those that come while others are on
  * their way leave together as one EventList, with one acknowledgement. So nobody waits for a timer, and under load
  * the stream writes once for hundreds of records.
  */
@@ -56,11 +58,11 @@ export function createBatcher(options: BatcherOptions): Batcher {
       for (const { reject } of batch) reject(thrown);
     } finally {
       inFlight -= 1;
-      if (queue.length > 0) leave();
+      leave();
     }
   };
   const leave = (): void => {
-    if (inFlight >= maxInFlight) return;
+    if (queue.length === 0 || inFlight >= maxInFlight) return;
     if (lingerMs > 0 && queue.length < enough) {
       timer ??= setTimeout(() => {
         timer = undefined;
@@ -77,7 +79,8 @@ export function createBatcher(options: BatcherOptions): Batcher {
     add(event) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       queue.push({ event, resolve, reject });
-      leave();
+      if (options.gathers) queueMicrotask(leave);
+      else leave();
       return promise;
     },
   };

@@ -1,3 +1,4 @@
+export type { Changed } from './changed.ts';
 export {
   type Described,
   describeRequest,

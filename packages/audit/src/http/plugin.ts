@@ -6,6 +6,7 @@ import type { AuditRecorder } from '../event/auditor.ts';
 import { createBacklog } from '../event/backlog.ts';
 import type { AuditOutcome, AuditUser } from '../event/request.ts';
 import type { AuditWatch } from '../event/watch.ts';
+import { type Changed, recordChanged } from './changed.ts';
 import { type Described, describeRequest } from './describe.ts';
 import { recordBodies } from './masked-bodies.ts';
 import {
@@ -36,6 +37,8 @@ type RequestState = {
   panicked: boolean;
   /** The end of an answer that goes on after its head was sent. */
   pending: AuditOutcome | undefined;
+  /** What the handler has changed beside the object of the request. */
+  changed: Changed[];
 };
 
 declare module 'fastify' {
@@ -119,7 +122,11 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
           if (options.isUnrecorded?.(request, reply) === true) return payload;
           state.record = begin(request, describe(request), isDenied(reply));
         }
-        return end(options, state.record, request, reply, payload);
+        const answer = await end(options, state.record, request, reply, payload);
+        if (state.changed.length === 0) return answer;
+        const batch = auditRequest(options, request, describe(request), true);
+        await recordChanged(options.auditor, backlog, batch, state.changed.splice(0));
+        return answer;
       });
     },
     errorHandler: (handler) => guard(handler),
@@ -133,6 +140,7 @@ function stateOf(request: FastifyRequest): RequestState {
     record: undefined,
     panicked: false,
     pending: undefined,
+    changed: [],
   };
   return request.audit;
 }

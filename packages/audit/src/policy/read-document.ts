@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { parseValue, ValueError } from '@colonnade/value';
+import { findPasteSlip, parseValue, ValueError } from '@colonnade/value';
 import {
   type Alias,
   isAlias,
@@ -84,9 +84,10 @@ export function readYaml(text: string): YamlReading {
   const directives = document.warnings.filter(({ code }) => code === 'BAD_DIRECTIVE');
   const [fault] = [...document.errors, ...directives];
   if (fault !== undefined) {
-    const { line, col } = lines.linePos(fault.pos[0]);
+    const slip = findPasteSlip(text);
+    const { line, col } = lines.linePos(slip?.offset ?? fault.pos[0]);
     throw policyError(
-      `not valid YAML: ${fault.code.toLowerCase().replaceAll('_', ' ')}`,
+      `not valid YAML: ${slip?.what ?? fault.code.toLowerCase().replaceAll('_', ' ')}`,
       `line ${line} column ${col}`,
       fault,
     );

@@ -13,6 +13,7 @@ import { EXIT, usageError } from '../errors.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
+import { isWrite, lastStages, REQUEST_COLUMNS, stageLine } from './audit-lines.ts';
 
 /** Which records; the names are those of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
@@ -30,13 +31,22 @@ export const LOG_OPTION = {
   log: { value: 'FILE', help: 'the audit log (default: COLONNADE_AUDIT_LOG)' },
 } satisfies Record<string, OptionSpec>;
 
+/** The first rows decide the widths of the columns. */
+const ROWS_AT_ONCE = 500;
+
 export const auditFind = defineCommand({
   path: 'audit find',
   summary: 'find records in the audit log and its rotated files, oldest first',
   details:
-    'With --json each record is printed as it stands in the log. What the journal beside the log does not vouch for is left out, with a note: exit code 8.',
-  options: { ...LOG_OPTION, ...QUERY_OPTIONS },
+    'It shows one line for each request, and one for each change of an import or another batch. --json prints the records as they stand in the log. Lines that the journal does not know are left out, with exit code 8.',
+  options: {
+    ...LOG_OPTION,
+    ...QUERY_OPTIONS,
+    writes: { help: 'only changes: no reads, dry runs or refused requests' },
+    stages: { help: 'a line for each stage of a request, without column heads' },
+  },
   examples: [
+    ['audit find --log audit.log --name motd --writes', 'who changed a pillar'],
     ['audit find --log audit.log --user ann --verb reveal --since 7d', 'what she has revealed this week'],
     ['audit find --log audit.log --resource pillars --name motd --json', 'all about one pillar'],
   ],
@@ -49,12 +59,24 @@ export const auditFind = defineCommand({
       out.note(skippedNote(what));
     };
     const query = readQuery(options, Date.now());
-    for await (const { file, line, event } of findEvents(logPath(options, env), query, { onSkipped })) {
-      signal.throwIfAborted();
-      found += 1;
-      if (!out.isTerminal) progress.say(`${found} records, now in ${file}`);
-      await out.line(json ? line : escapeLine(eventLine(event)));
+    const records = findEvents(logPath(options, env), query, { onSkipped });
+    const isTable = !json && !options.stages;
+    const table = out.table(REQUEST_COLUMNS);
+    const rows: ParsedEvent[] = [];
+    try {
+      for await (const { file, line, event } of isTable || options.writes ? lastStages(records) : records) {
+        signal.throwIfAborted();
+        if (options.writes && !isWrite(event)) continue;
+        found += 1;
+        if (!out.isTerminal) progress.say(`${found} records, now in ${file}`);
+        if (!isTable) await out.line(json ? line : escapeLine(stageLine(event)));
+        else if (rows.push(event) === ROWS_AT_ONCE) await table.add(rows.splice(0));
+      }
+    } finally {
+      // Also what was found before a damaged file.
+      if (rows.length > 0) await table.add(rows);
     }
+    if (isTable && found === 0) out.note('no record matches');
     return skipped ? EXIT.differs : EXIT.ok;
   },
 });
@@ -92,7 +114,7 @@ export const auditTail = defineCommand({
     await listReadable(log);
     for await (const line of followLog(log, settings)) {
       const event = wanted(line);
-      if (event !== undefined) await out.line(json ? line : escapeLine(eventLine(event)));
+      if (event !== undefined) await out.line(json ? line : escapeLine(stageLine(event)));
     }
     signal.throwIfAborted();
   },
@@ -126,19 +148,4 @@ export function skippedNote({ file, lines }: Skipped): string {
       ? 'has no journal, so it'
       : `has ${lines} lines that its journal does not know, which`;
   return `${file} ${what} is left out: see audit verify`.replace('which is', 'which are');
-}
-
-/** A record in one line for a person. */
-function eventLine(event: ParsedEvent): string {
-  const object = (event.objectRef ?? {}) as Record<string, unknown>;
-  const user = (event.user ?? {}) as Record<string, unknown>;
-  const impersonated = (event.impersonatedUser ?? {}) as Record<string, unknown>;
-  const who = [user.username ?? '-', impersonated.username].filter(Boolean).join(' as ');
-  const status = (event.responseStatus ?? {}) as Record<string, unknown>;
-  const what = [object.resource, object.namespace, object.name, object.subresource].filter(Boolean).join('/');
-  const words = [
-    ...[event.stageTimestamp, event.stage, who, event.verb, what || event.requestURI],
-    ...[status.code ?? '-', event.auditID],
-  ];
-  return words.map(String).join('  ');
 }

@@ -2,7 +2,10 @@ import { readEvent } from '@colonnade/audit-log';
 import type { StoredDeadLetter } from '@colonnade/bus';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { EVENT_COLUMNS } from '../resources/events.ts';
 import type { Session } from '../session.ts';
+import { showList } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
 
 export const DEAD_LETTERS = [
@@ -27,22 +30,43 @@ export const DEAD_LETTERS = [
   }),
   defineCommand({
     path: 'events dead',
-    summary: 'show events of outside services that were refused, or whose hooks failed for too long',
+    summary: 'show events that were refused, or that hooks or a subscriber did not take',
     details:
-      'The dead letters of the stream EVENTS_DEAD, oldest first, as the NATS user "operator": when, which service, why, and the Audit-ID of the request, whose record says who and from where. An event whose hooks failed has no Audit-ID. With --json the event is there too, in base64: its beginning, and without its data where a schema of the service marks something writeOnly. Of each service the newest 200 are kept.',
-    options: { service: { value: 'NAME', orArgument: true, help: 'only of this one' } },
+      'Without --subscriber, it reads the newest 50 dead letters of each publishing service as the NATS user "operator". A line has the time, service, reason, Audit-ID or number, type and id. --json adds the beginning of the event in base64, without its data if a schema marks a field as writeOnly.',
+    options: {
+      service: { value: 'NAME', orArgument: true, help: 'only events that this service has published' },
+      subscriber: { value: 'NAME', help: 'the events that this service did not acknowledge' },
+    },
     examples: [
-      ['events dead', 'all of them'],
-      ['events dead --service shop --json', 'of one service, with the events'],
+      ['events dead', 'refused events, and those whose hooks failed'],
+      ['events dead --subscriber billing --json', 'what a subscriber did not take, with the data'],
     ],
-    run: (session, { options }) =>
-      showDeadLetters(session, 'EVENTS_DEAD', {
+    async run(session, { options: { service, subscriber } }) {
+      if (subscriber !== undefined) {
+        if (service !== undefined) throw usageError('give --service or --subscriber, not both');
+        const path = `/services/${encodeURIComponent(subscriber)}/dead-letters`;
+        return await showList(session, path, { limit: undefined }, EVENT_COLUMNS);
+      }
+      await showDeadLetters(session, 'EVENTS_DEAD', {
         of: 'service',
-        only: options.service,
-        endOf: ({ audit_id }) => audit_id ?? '-',
-      }),
+        only: service,
+        endOf: ({ audit_id, seq, payload_b64 }) =>
+          `${audit_id ?? (seq > 0 ? `number ${seq}` : '-')}  ${typeAndIdIn(payload_b64)}`,
+      });
+      session.out.note('for the dead letters of a subscriber, add --subscriber NAME');
+    },
   }),
 ];
+
+/** A refused event may be no event at all, or cut off. */
+function typeAndIdIn(payload: string): string {
+  try {
+    const { type = '-', id = '-' } = JSON.parse(Buffer.from(payload, 'base64').toString());
+    return `${type}  ${id}`;
+  } catch {
+    return '-  -';
+  }
+}
 
 /** Of what may be no JSON, or no event, or cut. */
 function auditIdIn(payload: string): string {

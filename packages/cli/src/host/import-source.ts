@@ -9,11 +9,13 @@ import {
   recordsFromMinionFiles,
   recordsFromSaltTree,
 } from '@colonnade/estate-files';
-import { fromPlain } from '@colonnade/value';
+import { fromPlain, orderedText } from '@colonnade/value';
 import { refuseFile, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { asList, asObject, textOf } from '../terminal/answers.ts';
-import { formatOfFile } from '../terminal/input.ts';
+import { formatOfFile, readTextFile } from '../terminal/input.ts';
+import { recordsFromCsv } from './csv-records.ts';
+import { warnOfSecrets } from './likely-secrets.ts';
 import { type ImportSource, openRecords } from './record-file.ts';
 
 export type ImportOptions = {
@@ -46,6 +48,10 @@ export async function openSource(
     if (master !== undefined || collection.length + secret.length > 0) {
       throw usageError('--master, --collection and --secret are for --salt-tree and --minion-yaml');
     }
+    if (/\.(?:xlsx?|ods)$/iu.test(file))
+      throw usageError(`${file} is a workbook; save its sheet as "CSV UTF-8"`);
+    if (options.format === undefined ? /\.[ct]sv$/iu.test(file) : options.format === 'csv')
+      return await openCsv(session, file);
     const format = options.format ?? (formatOfFile(file) === 'json' ? 'json' : 'yaml');
     return await openRecords(file, format as ImportSource['format']);
   }
@@ -61,11 +67,31 @@ export async function openSource(
   if (!session.json || problems.length > 0) await tell(session, converted);
   else for (const { file: where, reason } of notes) session.out.note(`${where}: ${reason}`);
   if (problems.length > 0) return undefined;
+  warnOfSecrets(session.out, records, 'name them with --secret');
   return {
     format: 'json',
     open: async () => Readable.from(piecesOf(records)),
     describe: (line) => describeRecord(records[line - 1]),
   };
+}
+
+/** Each record is sent in the line that it has in the file, so that the API's messages name that line. */
+async function openCsv(session: Session, file: string): Promise<ImportSource | undefined> {
+  const { records, problems, notes } = recordsFromCsv(await readTextFile(file));
+  for (const { line, reason } of notes) session.out.note(`${file}:${line}: ${reason}`);
+  if (problems.length > 0) {
+    await tell(session, { problems: problems.map((one) => ({ file, ...one })), notes: [] });
+    return undefined;
+  }
+  if (records.length === 0) throw usageError(`${file} holds no record`);
+  warnOfSecrets(
+    session.out,
+    records.map(({ record }) => record),
+    'write yes in a column "secret"',
+  );
+  const lines: string[] = [];
+  for (const { line, record } of records) lines[line - 1] = orderedText(record);
+  return { format: 'json', open: async () => Readable.from([Buffer.from(`${lines.join('\n')}\n`)]) };
 }
 
 /** In a master's tree `'*'` means its own minions; the root is of all masters. */

@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { canonicalText, parseValue, type Value, ValueError } from '@colonnade/value';
+import { orderedText, parseValue, type Value, ValueError } from '@colonnade/value';
 import { refuseFile, usageError } from '../errors.ts';
 
 /** What is imported. A file can be opened as often as needed, standard input once. */
@@ -81,7 +81,7 @@ async function listSource(file: string, content: AsyncIterable<Uint8Array>): Pro
   const records = readList(file, bytes);
   if (records === undefined) return { format: 'json', open: async () => each([bytes]) };
   if (records.length === 0) throw usageError(`${file} holds no record`);
-  const lines = records.map((one) => Buffer.from(`${canonicalText(one)}\n`));
+  const lines = records.map((one) => Buffer.from(`${orderedText(one)}\n`));
   return { format: 'json', open: async () => each(lines), describe: String };
 }
 

@@ -1,17 +1,20 @@
+import { createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, ServiceInstance, StreamFill } from '@colonnade/bus';
 import { OPTIONAL_SERVICES, SERVICES } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
+import { type Session, trustAuthority } from '../session.ts';
 import type { Output } from '../terminal/output.ts';
-import { variable } from './profiles.ts';
+import { apiSettings, variable } from './profiles.ts';
 
+const READY_LIMIT_MS = 5000;
 const MIB = 1024 * 1024;
 export const status = defineCommand({
   path: 'status',
   summary: 'show all services, streams and readers, asked over NATS',
   details:
-    'As the NATS user "operator": PING, INFO and STATS of every service, how full each stream is, how far each reader is behind. Exit code 8 when a service does not answer or nobody reads a stream. tls-rotator, which not every installation has, is only missed where --expect or COLONNADE_EXPECT names it. It needs COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or both in the profile; npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
+    'As the NATS user "operator": PING, INFO and STATS of every service, how full each stream is, how far each reader is behind. Exit code 8 when a service, a NATS server or the store does not answer, or nobody reads a stream. tls-rotator, which not every installation has, is only missed where --expect or COLONNADE_EXPECT names it. It needs COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or both in the profile; npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
   options: {
     expect: {
       help: 'a service that this installation has',
@@ -31,10 +34,11 @@ export const status = defineCommand({
       ...(variable(session.env, 'COLONNADE_EXPECT') ?? '').split(/[ ,]+/u),
     ]);
     await using inspector = await session.inspector();
-    const [services, streams, consumers] = await Promise.all([
+    const [services, streams, consumers, store] = await Promise.all([
       inspector.services(),
       inspector.streams(),
       inspector.consumers(),
+      findStoreFault(session),
     ]);
     const seen = new Set(services.map(({ name }) => name));
     const missing = [...SERVICES]
@@ -43,18 +47,35 @@ export const status = defineCommand({
     const unread = consumers
       .filter(({ readers }) => readers === 0)
       .map(({ stream, name }) => `${stream}/${name}`);
+    const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
+    const faults = [...unreachable.map((name) => `the NATS server ${name} is unreachable`), ...store];
     if (session.json) {
-      await session.out.json(fromPlain({ services, streams, consumers, missing, unread }));
+      await session.out.json(fromPlain({ services, streams, consumers, missing, unread, faults }));
     } else {
       await showServices(session.out, services);
       await showStreams(session.out, streams);
       await showConsumers(session.out, consumers);
       for (const name of missing) session.out.note(`${name} does not answer`);
       for (const name of unread) session.out.note(`nobody reads ${name}`);
+      for (const fault of faults) session.out.note(fault);
     }
-    return missing.length + unread.length === 0 ? EXIT.ok : EXIT.differs;
+    return missing.length + unread.length + faults.length === 0 ? EXIT.ok : EXIT.differs;
   },
 });
+
+/** What pillar-api says against its store. Nothing where pillar-api is not in the profile, or does not answer. */
+async function findStoreFault(session: Session): Promise<string[]> {
+  const ask = async () => {
+    const { url, token, caFile } = apiSettings(session.env, session.chosen);
+    trustAuthority(caFile);
+    return (await createApiClient(url, token, { timeoutMs: READY_LIMIT_MS }).send('GET', '/readyz')).value;
+  };
+  const readiness = (await ask().catch(() => undefined)) as
+    | { checks?: { name: string; reason?: string }[] }
+    | undefined;
+  const reason = readiness?.checks?.find(({ name }) => name === 'store')?.reason;
+  return reason === undefined ? [] : [`the store is down, or MongoDB has no majority: ${reason}`];
+}
 
 async function showServices(out: Output, services: readonly ServiceInstance[]): Promise<void> {
   const table = out.table<ServiceInstance>([
@@ -84,6 +105,7 @@ async function showStreams(out: Output, streams: readonly StreamFill[]): Promise
     },
     { title: 'FULL', of: percent, align: 'right' },
     { title: 'LAST', of: (one) => String(one.lastSeq), align: 'right' },
+    { title: 'COPIES', of: (one) => `${one.copies - one.behind.length}/${one.copies}`, align: 'right' },
   ]);
   await table.add(streams);
   await out.line('');

@@ -1,7 +1,10 @@
+import type { ApiClient } from '@colonnade/api-client';
+import { ColonnadeError } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { asList, asObject, showLines, targetText, textOf } from '../terminal/answers.ts';
+import { generationLines, policyLines } from '../policies/explain.ts';
+import { asList, asObject, readAll, showLines, targetText, textOf, valueText } from '../terminal/answers.ts';
 import { formatOfFile, readValue } from '../terminal/input.ts';
 import { given, listIfGiven, momentOf, queryOf } from '../terminal/option-values.ts';
 
@@ -12,30 +15,39 @@ export const explain = defineCommand({
     'Asked of a merger, as the master’s own request would be. Secrets are masked. With --with or --collection it shows what the minion would get: nothing is saved. FILE holds a list of changes, each with op (set or delete), the target and the name as the API has them, value and is_secret; the value of a secret is not sent. With --at the pillars are those of that moment; memberships, collections and tasks have no history, and are those of now, or those of --collection.',
   args: { minion: { help: 'minion' } },
   options: {
-    master: { value: 'ID', required: true, help: 'its logical master' },
+    master: { value: 'ID', help: 'its logical master; needed only if several have this minion' },
     pillarenv: { value: 'ENVS', help: 'environments, separated by commas (default: auto)' },
     name: { value: 'NAME', help: 'only this key' },
-    at: { value: 'WHEN', help: 'as it was at a clock, or a time: RFC 3339, or a span such as 90m, 12h, 7d' },
+    at: { value: 'WHEN', help: 'as it was at a clock, or a time: 8h, 2026-12-24 or RFC 3339' },
     with: { value: 'FILE', help: 'suppose these changes, YAML or JSON; "-": from standard input' },
     collection: {
       value: 'ID',
       repeat: true,
       help: 'suppose it is a member of this collection, and of no other; several times, in order',
     },
+    layers: { help: 'also the value, user and time of each scope' },
     'omit-values': { help: 'no values: then a pillar with large ones fits an answer, up to some 20000 keys' },
   },
   examples: [
-    ['explain shop-1.example --master salt-east', 'as a tree'],
+    ['explain shop-1.example', 'as a tree'],
     ['explain shop-1.example --master salt-east --at 12h', 'what it would have got twelve hours ago'],
     ['explain shop-1.example --master salt-east --with changes.yaml', 'what these changes would do'],
     ['explain shop-1.example --master salt-east --collection linux', 'what it would get as a member'],
     ['colonnade explain shop-1.example --master salt-east --json | jq .keys[].name', 'for a program'],
   ],
   async run(session, { args: { minion }, options }) {
-    const { master, pillarenv, name, with: file, collection } = options;
+    const { pillarenv, name, with: file, collection } = options;
+    const master = options.master ?? (await findMaster(session.api(), minion));
     const at = options.at === undefined ? undefined : momentOf('at', options.at);
     const values = options['omit-values'] ? 'omit' : undefined;
-    const asked = { master, minion_id: minion, pillarenv, values, at };
+    const asked = {
+      master,
+      minion_id: minion,
+      pillarenv,
+      values,
+      at,
+      layers: options.layers ? 'show' : undefined,
+    };
     const changes = file === undefined ? undefined : await readChanges(file);
     const supposed = given({ changes, collections: listIfGiven(collection) });
     const api = session.api();
@@ -45,6 +57,15 @@ export const explain = defineCommand({
     await showLines(session, value, (found) => explanationLines(found, name));
   },
 });
+
+/** The only master that has a minion. @throws ColonnadeError `not_found` | `misconfigured` if several have it */
+async function findMaster(api: ApiClient, id: string): Promise<string> {
+  const found = await readAll(api, '/minions', { search: id });
+  const [master, ...others] = found.filter((one) => one.id === id).map((one) => textOf(one.master));
+  if (master === undefined) throw new ColonnadeError('not_found', `no master has a minion ${id}`);
+  if (others.length === 0) return master;
+  throw usageError(`several masters have ${id}: add --master ${[master, ...others].join(' or --master ')}`);
+}
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
 async function readChanges(file: string): Promise<Value[]> {
@@ -70,29 +91,48 @@ export function explanationLines(found: ValueObject, only: string | undefined): 
   const lines = wanted.flatMap((key, i) => keyLines(key, i === wanted.length - 1));
   const none = only === undefined ? '(it gets no pillar)' : `(it does not get "${only}")`;
   const byRule = ruled === undefined ? [] : [`a member by rule of ${asList(ruled).map(textOf).join(', ')}`];
-  return [head, ...byRule, ...(lines.length > 0 ? lines : [`└─ ${none}`])];
+  const policies = only === undefined ? policyLines(found) : [];
+  return [
+    head,
+    ...generationLines(found),
+    ...byRule,
+    ...(lines.length > 0 ? lines : [`└─ ${none}`]),
+    ...policies,
+  ];
 }
 
 function keyLines(key: ValueObject, last: boolean): string[] {
-  const { name, value, is_secret, purged, winner, overrode } = key;
+  const { name, value, is_secret, purged, winner, overrode, merge, paths } = key;
   const [branch, trunk] = last ? ['└─', '  '] : ['├─', '│ '];
   const plain = purged === true ? '(purged)' : orderedText(value ?? null);
   const shown = is_secret === true ? textOf(value) : plain;
-  const origins = [
-    ['won ', asObject(winner)] as const,
-    ...asList(overrode).map((one) => ['over', asObject(one)] as const),
+  const origins = [winner, ...asList(overrode)].map(asObject);
+  const below = merge === undefined ? 'over' : 'with';
+  const lines = [
+    ...origins.map(
+      (origin, i) =>
+        `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}${layerText(origin)}`,
+    ),
+    ...asList(paths).map((one) => pathLine(asObject(one), origins)),
   ];
   return [
     `${branch} ${textOf(name)} = ${shown}`,
-    ...origins.map(([what, origin], i) => {
-      const leaf = i === origins.length - 1 ? '└─' : '├─';
-      return `${trunk} ${leaf} ${what} ${targetText(origin)}  ${pidText(origin)}`;
-    }),
+    ...lines.map((line, i) => `${trunk} ${i === lines.length - 1 ? '└─' : '├─'} ${line}`),
   ];
+}
+
+function pathLine({ path, from }: ValueObject, origins: readonly ValueObject[]): string {
+  const giving = origins.filter(({ pillarenv }) => asList(from).includes(pillarenv ?? null));
+  return `${asList(path).map(textOf).join(':') || '*'} from ${giving.toReversed().map(targetText).join(', ')}`;
 }
 
 function pidText({ pid, change, version }: ValueObject): string {
   if (version !== undefined) return `${textOf(pid)} clock ${textOf(version)}`;
   if (change === undefined) return textOf(pid);
   return pid === null ? '(not saved)' : `${textOf(pid)} (not saved)`;
+}
+
+function layerText(origin: ValueObject): string {
+  if (origin.by === undefined) return '';
+  return `  ${textOf(origin.by)} ${textOf(origin.at)}${origin.value === undefined ? '' : `  ${valueText(origin)}`}`;
 }

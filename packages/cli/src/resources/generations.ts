@@ -1,6 +1,10 @@
+import { ColonnadeError } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
-import { allFields, asList, asObject, textOf } from '../terminal/answers.ts';
+import { allFields, asList, asObject, show, textOf } from '../terminal/answers.ts';
+import { waitForGeneration } from './generation-wait.ts';
+
+const WAIT_S = 3600;
 
 /** Policies compiled anew. */
 export const GENERATIONS = [
@@ -24,20 +28,41 @@ export const GENERATIONS = [
   apiCommand('generation run', {
     summary: 'compile the policies of all minions again',
     details:
-      'It begins when changes have been waited for; this command does not wait for its end: see "generation list".',
-    options: { all: { help: 'compile and write all policies, whether they changed or not' } },
+      'With --wait, the command shows the progress for up to an hour, and fails if the generation fails.',
+    options: {
+      all: { help: 'compile and write all policies, whether they changed or not' },
+      wait: { help: 'wait for its end, and show it' },
+    },
     examples: [
       ['generation run', 'what may have changed'],
+      ['generation run --wait', 'and wait for the result'],
       ['generation run --all', 'everything, without looking whether it has'],
     ],
     calls: 'POST /generations',
     body: ({ options: { all } }) => ({ all }),
-    shows: async ({ out, json }) => (json ? await out.json({ asked: true }) : out.note('asked for')),
+    async shows(session, _answer, { options: { wait } }) {
+      if (!wait)
+        return session.json ? await session.out.json({ asked: true }) : session.out.note('asked for');
+      const id = await waitForGeneration(session, WAIT_S);
+      const { value } = await session.api().call('GET', `/generations/${id}`);
+      await show(session, value, generationFields);
+      if (asObject(value).status === 'failed')
+        throw new ColonnadeError('conflict', `generation ${id} has failed`);
+    },
+  }),
+  apiCommand('generation status', {
+    summary: 'show the running generation with its progress',
+    examples: [['generation status', 'what runs now, and whether another is due']],
+    calls: 'GET /generations/current',
+    fields: ({ running = null, ...rest }) => {
+      const { id = null, ...progress } = running === null ? {} : asObject(running);
+      return allFields({ running: id, ...progress, ...rest });
+    },
   }),
 ];
 
 /** What is shown of a generation, row by row. */
-export function generationFields({ updated, failed, names_left_out, ...rest }: ValueObject) {
+export function generationFields({ updated, failed, names_left_out, timing = [], ...rest }: ValueObject) {
   const nameOf = (one: ValueObject) => `${textOf(one.master)}/${textOf(one.minion_id)}`;
   const more = Number(names_left_out);
   return [
@@ -47,6 +72,9 @@ export function generationFields({ updated, failed, names_left_out, ...rest }: V
       const { reason, refresh } = asObject(one);
       return [nameOf(asObject(one)), `${textOf(reason)}; refresh ${textOf(refresh)}`] as const;
     }),
+    ...asList(timing)
+      .map(asObject)
+      .map(({ step, ms }) => [textOf(step), `${textOf(ms)} ms`] as const),
     ...(more > 0 ? [['not shown', `${more} more, which the counts have`] as const] : []),
   ];
 }

@@ -7,33 +7,33 @@ import {
   asObject,
   type Columns,
   LIMIT_OPTION,
-  pillarFields,
   show,
   showLines,
   showList,
+  targetText,
   textOf,
   valueText,
 } from '../terminal/answers.ts';
-import { countOf } from '../terminal/option-values.ts';
-import { PILLAR, PILLAR_ARGUMENT, pillarPath, TARGET_OPTIONS } from './target.ts';
+import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, pillarPath, TARGET_OPTIONS } from './target.ts';
 
 const COLUMNS: Columns = {
   ...{ CLOCK: { right: 'clock' }, AT: 'at', BY: 'by', WHAT: 'op', NAME: 'name' },
-  VALUE: (version) => (version.purged === true ? '(purged)' : valueText(version)),
+  VALUE: versionValue,
 };
 
 /** What a pillar was, and what is kept of that. */
 export const HISTORY = [
   apiCommand('diff', {
-    ...PILLAR,
-    summary: 'show what differs between two versions of a pillar',
-    details: 'Of a secret only whether it was sealed anew. "history" shows the clocks.',
+    ...PILLAR_OR_DELETED,
+    summary: 'show the last change of a pillar, or compare two versions',
+    details: 'For a secret, it shows only whether the encrypted value changed. "history" shows the clocks.',
     options: {
       ...TARGET_OPTIONS,
-      from: { value: 'CLOCK', required: true, help: 'the version before' },
-      to: { value: 'CLOCK', help: 'the version after (default: the newest)' },
+      from: { value: 'CLOCK', help: 'the older version (default: the one before --to)' },
+      to: { value: 'CLOCK', help: 'the newer version (default: the newest)' },
     },
     examples: [
+      ['diff motd --root', 'the last change'],
       ['diff motd --root --from 12', 'against the newest'],
       ['diff motd --root --from 12 --to 42', 'between two'],
     ],
@@ -44,7 +44,7 @@ export const HISTORY = [
   defineCommand({
     path: 'history',
     summary: 'show what a pillar was, oldest first',
-    details: 'Also of a deleted pillar, by its pid. Secrets are masked; what was purged is gone.',
+    details: 'It also takes a deleted pillar. Secrets are masked; what was purged is gone.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -58,7 +58,7 @@ export const HISTORY = [
     ],
     async run(session, given) {
       const { clock, limit } = given.options;
-      const versions = `${await pillarPath(session.api(), given)}/versions`;
+      const versions = `${await pillarPath(session.api(), given, { orDeleted: true })}/versions`;
       if (clock === undefined) return await showList(session, versions, { limit }, COLUMNS);
       const { value } = await session.api().call('GET', `${versions}/${encodeURIComponent(clock)}`);
       await show(session, value, allFields);
@@ -82,22 +82,16 @@ export const HISTORY = [
     asks: ({ pillar }, pid) => `empty the past versions of ${pillar} (${pid}), for good`,
     calls: 'POST /pillars/:pid/purge-history',
   }),
-  apiCommand('pillar restore', {
-    ...PILLAR,
-    summary: 'restore an earlier value of a pillar',
-    details: 'Brings a deleted pillar back, by its pid. "history" shows the clocks.',
-    options: {
-      ...TARGET_OPTIONS,
-      clock: { value: 'N', required: true, help: 'of the version, as "history" shows it' },
-    },
+  apiCommand('pillar deleted', {
+    summary: 'list deleted pillars',
+    details: '"pillar restore" brings one back.',
+    options: { name: { value: 'NAME', orArgument: true, help: 'only pillars with this name' } },
     examples: [
-      ['pillar restore motd --root --clock 42', 'an earlier value'],
-      ['pillar restore 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --clock 42', 'one that was deleted'],
+      ['pillar deleted', 'all that the history still has'],
+      ['pillar deleted --name motd', 'where it was, and who deleted it'],
     ],
-    calls: 'POST /pillars/:pid/restore',
-    mayBeMissing: true,
-    body: ({ options: { clock } }) => ({ tick: BigInt(countOf('clock', clock)) }),
-    fields: pillarFields,
+    calls: 'GET /history/deleted',
+    columns: { PID: 'pid', TARGET: targetText, NAME: 'name', DELETED: 'at', BY: 'by', VALUE: versionValue },
   }),
   apiCommand('retention run', {
     summary: 'remove old versions now',
@@ -112,18 +106,29 @@ export const HISTORY = [
   }),
 ];
 
-function diffLines({ from, to, value_changed, changes, changes_more }: ValueObject): string[] {
-  const found = asList(changes);
+function versionValue(version: ValueObject): string {
+  return version.purged === true ? '(purged)' : valueText(version);
+}
+
+/** The answer of `GET /pillars/:pid/diff` for a person. */
+export function diffLines({ from, to, value_changed, changes, changes_more }: ValueObject): string[] {
+  const [before, after, found] = [asObject(from), asObject(to), asList(changes)];
+  if (before.clock === after.clock) return [`+++ ${versionText(after)}`, 'no other version to compare with'];
   const state =
     value_changed === null
-      ? 'a value was purged: nobody knows'
+      ? 'a value was purged'
       : value_changed
-        ? 'the value is another'
+        ? 'the value has changed'
         : 'the same value';
   return [
-    `--- ${versionText(asObject(from))}`,
-    `+++ ${versionText(asObject(to))}`,
-    ...(found.length === 0 ? [state] : found.flatMap(changeLines)),
+    `--- ${versionText(before)}`,
+    `+++ ${versionText(after)}`,
+    ...(before.pillarenv === after.pillarenv
+      ? []
+      : [`moved from ${targetText(before)} to ${targetText(after)}`]),
+    ...(found.length > 0
+      ? found.flatMap(changeLines)
+      : [after.op === 'delete' ? 'the pillar was deleted' : state]),
     ...(changes_more === true ? ['… and more'] : []),
   ];
 }

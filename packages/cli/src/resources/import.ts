@@ -14,14 +14,14 @@ import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 const MIB = 1024 * 1024;
 export const importCommand = defineCommand({
   path: 'import',
-  summary: 'import records from YAML or JSON, all or nothing, after showing the changes',
+  summary: 'import records from YAML, JSON or CSV, all or nothing, after showing the changes',
   details:
-    'A file is tried first, and what would change is shown; exactly that is done when it is confirmed. What stands on standard input can be read only once: give --dry-run or --yes. Exit code 7 when something in it is refused. Instead of a file of records it takes a pillar tree of Salt, or plain YAML of minions; what of them cannot be taken is named with file and line, and then nothing is sent. A tree with Jinja is not rendered. Whatever --secret does not name is imported readable: name what is to be sealed.',
+    'It shows the changes, asks, and makes exactly those. Standard input can be read only once, so it needs --dry-run or --yes. If a record is refused, nothing is imported and the exit code is 7. It also takes a pillar tree of Salt, or plain YAML of minions. Their pillars are stored readable unless --secret names them. A tree with Jinja is not rendered.',
   args: { file: { help: 'records, as an export has them; "-": standard input', optional: true } },
   options: {
     format: {
       value: 'FORMAT',
-      choices: ['yaml', 'json'],
+      choices: ['yaml', 'json', 'csv'],
       help: 'what the file is (default: by its name, else yaml)',
     },
     'salt-tree': { value: 'DIR', help: 'a pillar root of Salt, with its top.sls, instead of a file' },
@@ -47,6 +47,7 @@ export const importCommand = defineCommand({
   examples: [
     ['import estate.yaml --dry-run', 'what would change'],
     ['import estate.yaml', 'shows it, asks, and does it'],
+    ['import pillars.csv', 'a table with the columns target, name, value and secret'],
     ['colonnade import - --format json --yes < estate.jsonl', 'from standard input'],
     [
       "import --salt-tree /srv/pillar --master salt-a --collection 'web*=web' --secret '*password*' --dry-run",
@@ -71,9 +72,13 @@ export const importCommand = defineCommand({
     const refused = plan.acceptable !== true;
     if (dryRun || refused || !session.json) await showReport(session, plan, source);
     if (refused) return EXIT.refused;
+    if (dryRun && !session.json) session.out.note('dry run: nothing was imported');
     if (dryRun) return EXIT.ok;
     await confirm('make these changes', yes);
-    const done = await send({ confirm: textOf(plan.confirm) });
+    const done = await send({ confirm: textOf(plan.confirm) }).finally(() => {
+      if (session.signal.aborted)
+        session.out.note('interrupted: all or nothing was imported; --dry-run shows which');
+    });
     if (session.json) await session.out.json(done);
     else session.out.note(`done, clock ${textOf(done.clock)}`);
     return EXIT.ok;

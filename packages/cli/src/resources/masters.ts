@@ -14,6 +14,11 @@ const options = {
     orArgument: true,
     help: 'an environment its minions may ask for beside base; several times',
   },
+  serve: {
+    value: 'WHAT',
+    choices: ['live', 'generation'],
+    help: 'what its minions get: live (the present pillars), or generation (only what their hooks accepted)',
+  },
   'on-unknown-minion': {
     value: 'WHAT',
     choices: ['register', 'refuse'],
@@ -45,7 +50,7 @@ export const MASTERS = [
     ],
     async run(session, { args: { id }, options: { env, save, ...more } }) {
       const body = given({
-        ...{ id, envs: [...env], on_unknown_minion: more['on-unknown-minion'] },
+        ...{ id, envs: [...env], on_unknown_minion: more['on-unknown-minion'], serve: more.serve },
         token_lifetime_s: secondsIfGiven('token-lifetime', more['token-lifetime']),
       });
       const api = session.api();
@@ -127,7 +132,11 @@ export const MASTERS = [
           const envs = env.length > 0 || more['clear-envs'] ? [...env] : all;
           const effect = listChange([id, 'environments'], all, envs);
           await confirmLoss(session.out, effect, yes || more['clear-envs']);
-          return { envs, on_unknown_minion: more['on-unknown-minion'] ?? before.on_unknown_minion ?? null };
+          return {
+            ...given({ serve: more.serve }),
+            envs,
+            on_unknown_minion: more['on-unknown-minion'] ?? before.on_unknown_minion ?? null,
+          };
         },
       ),
   }),

@@ -1,22 +1,16 @@
-import { ColonnadeError, INVENTORY_STATES } from '@colonnade/contracts';
+import { INVENTORY_STATES } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
-import { apiCommand, changeAsRead } from '../api-command.ts';
+import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { asList, asObject, textOf } from '../terminal/answers.ts';
+import { asList, asObject, LIMIT_OPTION, showList, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
+import { collectionsOf } from './memberships.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
-const memberships = {
-  collection: {
-    value: 'ID',
-    repeat: true,
-    required: true,
-    orArgument: true,
-    help: 'a collection; several times',
-  },
-} as const;
+
+const COLUMNS = { MASTER: 'master', ID: 'id', COLLECTIONS: 'collections', 'REGISTERED BY': 'registered_by' };
 
 /** Minions, and what they tell of themselves. */
 export const MINIONS = [
@@ -64,19 +58,6 @@ export const MINIONS = [
       return { ...asObject(facts), master, minion_id: id };
     },
   }),
-  defineCommand({
-    path: 'minion add',
-    summary: 'add a minion to collections; it stays in its others',
-    details:
-      'The new ones come last in its list, and a later collection wins. "minion set" changes the order.',
-    args,
-    options: memberships,
-    examples: [['minion add salt-east shop-1.example --collection shop', 'one more collection']],
-    run: (session, { args: { master, id }, options: { collection } }) =>
-      changeAsRead(session, minionPath(master, id), undefined, (before) => ({
-        collections: [...new Set([...collectionsOf(before), ...collection])],
-      })),
-  }),
   apiCommand('minion delete', {
     summary: 'delete a minion that has no pillars',
     args,
@@ -86,7 +67,8 @@ export const MINIONS = [
   }),
   apiCommand('minion diff', {
     summary: "show what differs between a minion's last two compiled pillars",
-    details: 'Of a secret only whether it changed. They are compiled by generations: see "generation list".',
+    details:
+      'For a secret, it shows only whether it changed. Generations compile the pillars: see "generation list".',
     args,
     examples: [['minion diff salt-east shop-1.example', 'what the last change did to a minion']],
     calls: 'GET /masters/:master/minions/:id/policies/diff',
@@ -98,18 +80,26 @@ export const MINIONS = [
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
   }),
-  apiCommand('minion list', {
-    summary: 'list the minions of a master',
-    args: { master: args.master },
+  defineCommand({
+    path: 'minion list',
+    summary: 'list minions',
+    args: { master: { help: 'logical master (default: all masters)', optional: true } },
     options: {
       collection: { value: 'ID', orArgument: true, help: 'only direct members of this collection' },
+      search: { value: 'TEXT', help: 'only minions whose id contains this text' },
+      ...LIMIT_OPTION,
     },
     examples: [
-      ['minion list salt-east', 'all of a master'],
-      ['minion list salt-east --collection shop', 'the members of a collection'],
+      ['minion list', 'the minions of all masters'],
+      ['minion list --search shop', 'by a part of the id'],
+      ['minion list salt-east --collection shop', 'the members of a collection at one master'],
     ],
-    calls: 'GET /masters/:master/minions',
-    columns: { MASTER: 'master', ID: 'id', COLLECTIONS: 'collections', 'REGISTERED BY': 'registered_by' },
+    run(session, { args: { master }, options }) {
+      if (master === undefined || options.search !== undefined)
+        return showList(session, '/minions', { master, ...options }, COLUMNS);
+      // On this path, the audit record names the master.
+      return showList(session, `/masters/${encodeURIComponent(master)}/minions`, options, COLUMNS);
+    },
   }),
   apiCommand('minion move', {
     summary: 'move a minion with its pillars to another master',
@@ -117,22 +107,6 @@ export const MINIONS = [
     examples: [['minion move salt-east shop-1.example salt-west', 'to another master']],
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ master: to }),
-  }),
-  defineCommand({
-    path: 'minion remove',
-    summary: 'remove a minion from collections; it stays in its others',
-    details:
-      'Only from those it was added to. A member by rule leaves when the rule or its inventory changes.',
-    args,
-    options: memberships,
-    examples: [['minion remove salt-east shop-1.example --collection shop', 'from one collection']],
-    run: (session, { args: { master, id }, options: { collection } }) =>
-      changeAsRead(session, minionPath(master, id), undefined, (before) => {
-        const all = collectionsOf(before);
-        const other = collection.find((one) => !all.includes(one));
-        if (other === undefined) return { collections: all.filter((one) => !collection.includes(one)) };
-        throw new ColonnadeError('not_found', `${id} was not added to ${other}, but to: ${textOf(all)}`);
-      }),
   }),
   apiCommand('minion set', {
     summary: 'register a minion, or set its collections',
@@ -158,14 +132,6 @@ export const MINIONS = [
       listChange([id, 'collections'], collectionsOf(before), collection),
   }),
 ];
-
-function minionPath(master: string, id: string): string {
-  return `/masters/${encodeURIComponent(master)}/minions/${encodeURIComponent(id)}`;
-}
-
-function collectionsOf(minion: ValueObject): string[] {
-  return asList(minion.collections).map(textOf);
-}
 
 function diffFields({ at, before_at, changes: all, values_left_out }: ValueObject) {
   const rows = asList(all).map((one) => {

@@ -59,14 +59,14 @@ export const PILLARS = [
     path: 'pillar list',
     summary: 'list pillars',
     details:
-      'Pillars of the root and of minions; with --collection the names of that collection’s own. "pillar search" lists those of all collections too. Secrets are masked.',
+      'Without a target it lists all pillars. Secrets are masked. With --collection it shows only the names.',
     options: {
       ...TARGET_OPTIONS,
       name: { value: 'NAME', orArgument: true, help: 'only of this name' },
       ...LIMIT_OPTION,
     },
     examples: [
-      ['pillar list', 'all pillars of the root and of minions'],
+      ['pillar list', 'all pillars'],
       ['pillar list --minion shop-1.example --master salt-east', 'those of one minion'],
       ['pillar list --collection shop', 'the names of a collection’s pillars'],
       ['colonnade pillar list --root --json | jq .items[].name', 'for a program'],
@@ -77,9 +77,8 @@ export const PILLARS = [
       // A master alone is a filter; with a minion it is part of the target.
       const target = readTarget({ ...options, master: minion === undefined ? undefined : master });
       const filter = { ...target, ...given({ name, master: minion === undefined ? master : undefined }) };
-      await showFound(session, '/pillars/list', filter, limit);
-      if (target === undefined && master === undefined)
-        session.out.note('pillars of collections are not in this list: colonnade pillar search');
+      const isAll = target === undefined && master === undefined;
+      await showFound(session, isAll ? '/pillars/search' : '/pillars/list', filter, limit);
     },
   }),
   apiCommand('pillar move', {
@@ -88,6 +87,7 @@ export const PILLARS = [
     options: {
       ...TARGET_OPTIONS,
       'to-root': { help: 'to the root' },
+      'to-env': { value: 'NAME', help: 'to this Salt environment' },
       'to-collection': { value: 'ID', help: 'to this collection' },
       'to-minion': { value: 'ID', help: 'to this minion (with --to-master)' },
       'to-master': { value: 'ID', help: 'master of that minion' },
@@ -101,8 +101,11 @@ export const PILLARS = [
     ],
     calls: 'POST /pillars/:pid/move',
     body({ options }) {
-      const { 'to-root': root, 'to-collection': collection, 'to-minion': minion } = options;
-      return requireTarget({ root, collection, minion, master: options['to-master'] }, DESTINATION_NAMES);
+      const { 'to-root': root, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
+      return requireTarget(
+        { root, env, collection, minion, master: options['to-master'] },
+        DESTINATION_NAMES,
+      );
     },
     fields: pillarFields,
   }),

@@ -1,13 +1,15 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import type { OptionSpec } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { asList, asObject, textOf } from '../terminal/answers.ts';
+import { asList, asObject, readAll, textOf } from '../terminal/answers.ts';
 
-/** Says what a pillar hangs on. */
+/** Names the target of a pillar. */
 export const TARGET_OPTIONS = {
   root: { help: 'the target is the root: every minion' },
+  env: { value: 'NAME', help: 'the target is every minion in this Salt environment' },
   collection: { value: 'ID', help: 'the target is this collection' },
   minion: { value: 'ID', help: 'the target is this minion (with --master)' },
   master: { value: 'ID', help: 'master of the minion' },
@@ -24,6 +26,7 @@ export const DESTINATION_NAMES: typeof TARGET_NAMES = {
 
 export type TargetOptions = {
   root: boolean;
+  env?: string | undefined;
   collection: string | undefined;
   minion: string | undefined;
   master: string | undefined;
@@ -42,18 +45,29 @@ export const PILLAR = {
   idField: 'pid',
 } as const;
 
+/** For a command that also takes a deleted pillar by its name. */
+export const PILLAR_OR_DELETED = {
+  ...PILLAR,
+  find: (api: ApiClient, given: Parameters<typeof resolvePid>[1]) =>
+    resolvePid(api, given, { orDeleted: true }),
+} as const;
+
 type Target =
   | { tgt_type: 'root' }
+  | { tgt_type: 'root'; env: string }
   | { tgt_type: 'collection'; collection_id: string }
   | { tgt_type: 'minion'; minion_id: string; master: string };
 
 /** The fields of a target as `POST /pillars` has them; undefined when none is given. @throws ColonnadeError `misconfigured` */
 export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target | undefined {
-  const { root, collection, minion, master } = options;
-  const given = [root, collection !== undefined, minion !== undefined].filter(Boolean).length;
+  const { root, env, collection, minion, master } = options;
+  const given = [root || env !== undefined, collection !== undefined, minion !== undefined].filter(
+    Boolean,
+  ).length;
   if (given > 1) throw usageError(`give one target: ${choicesOf(names)}`);
   if (master !== undefined && minion === undefined)
     throw usageError(`${names.master} goes with ${names.minion}`);
+  if (env !== undefined) return { tgt_type: 'root', env };
   if (root) return { tgt_type: 'root' };
   if (collection !== undefined) return { tgt_type: 'collection', collection_id: collection };
   if (minion === undefined) return undefined;
@@ -66,7 +80,7 @@ export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target
 export function requireTarget(options: TargetOptions, names = TARGET_NAMES): Target {
   const target = readTarget(options, names);
   if (target !== undefined) return target;
-  throw usageError(`say what it hangs on: ${choicesOf(names)}`);
+  throw usageError(`give the target: ${choicesOf(names)}`);
 }
 
 function choicesOf({ root, collection, minion, master }: typeof TARGET_NAMES): string {
@@ -77,6 +91,7 @@ function choicesOf({ root, collection, minion, master }: typeof TARGET_NAMES): s
 export async function resolvePid(
   api: ApiClient,
   { args: { pillar }, options }: { args: { pillar: string }; options: TargetOptions },
+  { orDeleted = false } = {},
 ): Promise<string> {
   const target = readTarget(options);
   if (target === undefined) {
@@ -88,8 +103,31 @@ export async function resolvePid(
       ? await findInCollection(api, textOf(target.collection_id), pillar)
       : await findInList(api, { ...target, name: pillar });
   if (found !== undefined) return found;
+  const last = (await findDeleted(api, pillar)).find((one) => isDeepStrictEqual(targetOf(one), target));
+  if (last !== undefined && orDeleted) return textOf(last.pid);
   const why = `there is no pillar of this name on ${describe(target)}`;
-  throw new ColonnadeError('not_found', `${why}; one that was deleted is named by its pid`);
+  if (last === undefined) throw new ColonnadeError('not_found', why);
+  const deleted = `${textOf(last.by)} deleted it at ${textOf(last.at)} (pid ${textOf(last.pid)})`;
+  throw new ColonnadeError('not_found', `${why}: ${deleted}; "colonnade pillar restore" brings it back`);
+}
+
+/** Deleted pillars of a name, the last deletion first. An older pillar-api knows none. */
+async function findDeleted(api: ApiClient, name: string): Promise<ValueObject[]> {
+  const found = await readAll(api, '/history/deleted', { name }).catch((thrown: ColonnadeError) => {
+    if (thrown.retryable) throw thrown;
+    return [];
+  });
+  return found.sort((a, b) => Number(b.clock) - Number(a.clock));
+}
+
+/** The target of a pillar or a version. Undefined for those of tasks and templates. */
+export function targetOf({ tgt_type, tgt_id, pillarenv }: ValueObject): Target | undefined {
+  if (tgt_type === 'root') return pillarenv === 'base' ? { tgt_type } : { tgt_type, env: textOf(pillarenv) };
+  if (tgt_type === 'collection') return { tgt_type, collection_id: textOf(tgt_id) };
+  const env = parseEnv(textOf(pillarenv));
+  return env.kind === 'minion'
+    ? { tgt_type: 'minion', minion_id: env.minionId, master: env.master }
+    : undefined;
 }
 
 /** As they are made here. Adopted pillars may have others. */
@@ -102,6 +140,10 @@ async function refuseName(api: ApiClient, name: string): Promise<void> {
   const { status, value } = await api.send('POST', '/pillars/search', body);
   const { items, next_cursor } = asObject(value);
   const found = status < 400 ? asList(items).map((one) => wayTo(asObject(one))) : [];
+  if (found.length === 0)
+    found.push(
+      ...new Set((await findDeleted(api, name)).slice(0, MOST_NAMED).map((one) => `${wayTo(one)} (deleted)`)),
+    );
   if (found.length === 0) return;
   const more = typeof next_cursor === 'string' ? ['…'] : [];
   throw new ColonnadeError(
@@ -111,22 +153,26 @@ async function refuseName(api: ApiClient, name: string): Promise<void> {
 }
 
 /** What names a pillar beside its own name. */
-function wayTo({ pid, tgt_type, tgt_id, pillarenv }: ValueObject): string {
-  if (tgt_type === 'root') return '--root';
-  if (tgt_type === 'collection') return `--collection ${textOf(tgt_id)}`;
-  const env = parseEnv(textOf(pillarenv));
-  if (env.kind === 'minion') return `--minion ${env.minionId} --master ${env.master}`;
-  return `${textOf(pid)} instead of the name`;
+function wayTo(pillar: ValueObject): string {
+  const target = targetOf(pillar);
+  if (target === undefined) return `${textOf(pillar.pid)} instead of the name`;
+  if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;
+  if ('env' in target) return `--env ${target.env}`;
+  return target.tgt_type === 'root' ? '--root' : `--collection ${target.collection_id}`;
 }
 
 /** The path of a pillar given by pid, or by name and target. @throws ColonnadeError `not_found` */
-export async function pillarPath(api: ApiClient, given: Parameters<typeof resolvePid>[1]): Promise<string> {
-  return `/pillars/${encodeURIComponent(await resolvePid(api, given))}`;
+export async function pillarPath(...asked: Parameters<typeof resolvePid>): Promise<string> {
+  return `/pillars/${encodeURIComponent(await resolvePid(...asked))}`;
 }
 
 async function findInList(api: ApiClient, filter: ValueObject): Promise<string | undefined> {
-  const page = asObject((await api.call('POST', '/pillars/list', { ...filter, limit: 1n })).value);
-  const [first] = asList(page.items);
+  const page = asObject((await api.call('POST', '/pillars/list', filter)).value);
+  // The root has a name once in each environment.
+  const first = asList(page.items).find((one) => {
+    const { tgt_type, pillarenv } = asObject(one);
+    return tgt_type !== 'root' || pillarenv === (filter.env ?? 'base');
+  });
   return first === undefined ? undefined : textOf(asObject(first).pid);
 }
 
@@ -139,8 +185,8 @@ async function findInCollection(api: ApiClient, id: string, name: string): Promi
   throw new ColonnadeError('conflict', 'the collection has more pillars than its page names: give the pid');
 }
 
-function describe({ tgt_type, collection_id, minion_id, master }: ValueObject): string {
-  if (tgt_type === 'root') return 'the root';
+function describe({ tgt_type, env, collection_id, minion_id, master }: ValueObject): string {
+  if (tgt_type === 'root') return env === undefined ? 'the root' : `environment ${textOf(env)}`;
   if (tgt_type === 'collection') return `collection ${textOf(collection_id)}`;
   return `minion ${textOf(minion_id)} of ${textOf(master)}`;
 }

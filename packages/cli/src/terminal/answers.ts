@@ -1,3 +1,4 @@
+import type { ApiClient } from '@colonnade/api-client';
 import { LIMITS } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import type { OptionSpec } from '../command.ts';
@@ -51,7 +52,7 @@ export const PILLAR_COLUMNS: Columns = {
 };
 
 export function targetText({ tgt_type, tgt_id, pillarenv }: ValueObject): string {
-  if (tgt_type === 'root') return 'root';
+  if (tgt_type === 'root') return (pillarenv ?? 'base') === 'base' ? 'root' : `env:${textOf(pillarenv)}`;
   // A minion's environment names its master, which its id alone does not.
   return tgt_type === 'minion' ? textOf(pillarenv) : `${textOf(tgt_type)}:${textOf(tgt_id)}`;
 }
@@ -94,6 +95,23 @@ export const LIMIT_OPTION = {
 
 export type PageRequest = { limit: number; cursor: string | undefined };
 
+/** Every item of a list, however many pages it takes. @throws ColonnadeError of the API */
+export async function readAll(
+  api: ApiClient,
+  path: string,
+  filters: Readonly<Record<string, string | undefined>>,
+): Promise<ValueObject[]> {
+  const all: ValueObject[] = [];
+  let cursor: string | undefined;
+  do {
+    const { value } = await api.call('GET', path + queryOf({ ...filters, limit: LIMITS.pageRows, cursor }));
+    const { items, next_cursor } = asObject(value);
+    all.push(...asList(items).map(asObject));
+    cursor = typeof next_cursor === 'string' ? next_cursor : undefined;
+  } while (cursor !== undefined);
+  return all;
+}
+
 /** Prints a list page by page, so that a long one needs no memory. */
 export async function showPages(
   { out, json, signal }: Session,
@@ -112,7 +130,8 @@ export async function showPages(
     const items = asList(page.items).slice(0, left);
     if (json)
       await out.write(`${printed > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`);
-    else await table.add(items);
+    // The first rows decide the widths, so an empty page waits unless it is the last.
+    else if (items.length > 0 || typeof page.next_cursor !== 'string') await table.add(items);
     printed += items.length;
     left -= items.length;
     cursor = typeof page.next_cursor === 'string' ? page.next_cursor : undefined;

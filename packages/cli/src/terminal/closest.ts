@@ -5,11 +5,14 @@ export function closest(word: string, names: readonly string[]): string | undefi
   let found: string | undefined;
   let least = Math.max(1, Math.floor(word.length / 3)) + 1;
   for (const name of names) {
-    const distance = distanceOf(word, name);
+    const distance = Math.min(distanceOf(word, name), sorted(word) === sorted(name) ? 1 : least);
     if (distance < least) [found, least] = [name, distance];
   }
   return found;
 }
+
+/** Letters in the wrong order or case count as one slip. */
+const sorted = (text: string) => [...text.toLowerCase()].sort().join('');
 
 /** How many letters are to be added, removed or replaced (Levenshtein). */
 function distanceOf(a: string, b: string): number {

@@ -5,11 +5,12 @@ import { closest } from './closest.ts';
 
 /** A command with what was given to it. */
 export type Parsed = { command: Command; given: Given; globals: Globals };
-export type Globals = { json: boolean; profile: string | undefined; url: string | undefined };
+export type Globals = { json: boolean; csv: boolean; profile: string | undefined; url: string | undefined };
 
 /** Options of every command. */
 export const GLOBAL_OPTIONS = {
   json: { help: "print the API's JSON, numbers exact" },
+  csv: { help: 'print tables and fields as CSV' },
   profile: { value: 'NAME', help: 'profile to use instead of the current one' },
   url: { value: 'URL', help: 'address of pillar-api instead of the profile’s' },
 } satisfies Record<string, OptionSpec>;
@@ -24,7 +25,8 @@ export const GROUPS: Readonly<Record<string, string>> = {
   master: 'logical Salt masters',
   'master token': 'tokens of a master',
   service: 'programs outside that publish events',
-  events: 'what they published',
+  events: 'stored events and dead letters',
+  subscription: 'which events an outside service receives',
   token: 'API tokens of people and programs',
   template: 'task templates',
   task: 'tasks and their state',
@@ -35,9 +37,14 @@ export const GROUPS: Readonly<Record<string, string>> = {
   store: 'the database or file of the estate',
   'audit policy': 'try an audit policy before it is rolled out',
   audit: 'the audit log on this host',
+  technique: 'Salt states from git, which directives use',
+  directive: 'techniques with parameters',
+  rule: 'which minions run which directives',
   hooks: 'executables that run for events',
   generation: 'policies compiled anew',
   tls: 'the rotation of a Kubernetes ingress’ certificate, asked over NATS',
+  deploy: 'a whole installation, from colonnade.yaml',
+  backup: 'all data of that installation',
   bus: 'the users of NATS',
   profile: 'addresses and tokens kept on this host',
 };
@@ -74,10 +81,7 @@ function buildProgram(
   version: string,
   chosen: (parsed: Parsed) => void,
 ): Commander {
-  const program = configure(
-    new Commander(NAME),
-    'sees to an estate of pillars: what Salt minions get, and why',
-  );
+  const program = configure(new Commander(NAME), 'manages pillars: what Salt minions get, and why');
   program.version(version, '--version', 'print the version');
   for (const command of commands) {
     let parent = program;
@@ -142,6 +146,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     const options = made.opts() as Record<string, unknown>;
     const args = Object.fromEntries(Object.keys(command.args).map((name, i) => [name, all[i]]));
     const read = (name: string) => options[asOption(name, { help: '' }).attributeName()];
+    if (read('json') && read('csv')) throw usageError('give --json or --csv, not both');
     const values = Object.entries(command.options).map(([name, spec]) => {
       return [name, read(name) ?? (spec.repeat ? [] : spec.value === undefined ? false : undefined)];
     });
@@ -150,6 +155,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
       given: { args, options: Object.fromEntries(values) } as Given,
       globals: {
         json: read('json') === true,
+        csv: read('csv') === true,
         profile: read('profile') as string | undefined,
         url: read('url') as string | undefined,
       },
@@ -199,7 +205,7 @@ function examplesText(command: Command): string {
 }
 
 /** An example as it is typed; a line with a pipe names the command itself. */
-function commandLine(line: string): string {
+export function commandLine(line: string): string {
   return /(?:^|[ (])colonnade /u.test(line) ? line : `${NAME} ${line}`;
 }
 

@@ -1,7 +1,9 @@
 import { type Command, defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { readProfiles } from '../host/profiles.ts';
+import { createSession } from '../session.ts';
 import { GLOBAL_OPTIONS } from './command-line.ts';
+import { kindOf, namesOf } from './names.ts';
 
 /**
  * What a shell needs to ask `colonnade __complete` for the words that fit. One line a candidate, its help behind a tab;
@@ -59,14 +61,54 @@ export const completion = defineCommand({
 export type Candidate = { word: string; help: string };
 
 /** Prints what may stand in the place of the last word, one candidate a line, with its help behind a tab. */
-export function completeWords(
+export async function completeWords(
   commands: readonly Command[],
   words: readonly string[],
   env: NodeJS.ProcessEnv,
-): number {
-  const lines = candidates(commands, words, env).map(({ word, help }) => `${word}\t${help}\n`);
+): Promise<number> {
+  const fixed = candidates(commands, words, env);
+  const all = fixed.length > 0 ? fixed : await namesFor(commands, words, env);
+  const lines = all.map(({ word, help }) => `${word}\t${help}\n`);
   process.stdout.write(lines.join(''));
   return EXIT.ok;
+}
+
+/** A shell waits this long for the API, milliseconds. */
+const NAMES_MS = 3000;
+/** Minions choose their own ids, and bash inserts a candidate without quotes. */
+const HARMLESS = /^[\p{L}\p{N}_][\p{L}\p{N}_.@+-]*$/u;
+
+/** Ids and names of the estate that may stand in the place of the last word. */
+async function namesFor(
+  commands: readonly Command[],
+  words: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<Candidate[]> {
+  const command = commands.find((one) => one.path.every((word, i) => words[i] === word));
+  if (command === undefined) return [];
+  const fields = fieldsOf(command, words.slice(command.path.length));
+  const [field = '', start = ''] = fields.pop() ?? [];
+  const { profile, url, master } = Object.fromEntries(fields);
+  const { api } = createSession(env, AbortSignal.timeout(NAMES_MS), { json: false, profile, url });
+  const kind = kindOf(command, field);
+  const names = await namesOf(api, commands, kind, { start, master });
+  return names
+    .filter((word) => word.startsWith(start) && HARMLESS.test(word))
+    .map((word) => ({ word, help: kind }));
+}
+
+/** Each word with the argument or option that it is the value of; an option itself has none. */
+function fieldsOf(command: Command, words: readonly string[]): [field: string, word: string][] {
+  const options: Record<string, OptionSpec> = { ...command.options, ...GLOBAL_OPTIONS };
+  const args = Object.keys(command.args);
+  return words.map((word, at) => {
+    const option = /^--(.+)$/u.exec(words[at - 1] ?? '')?.[1] ?? '';
+    if (options[option]?.value !== undefined) return [option, word];
+    if (word.startsWith('-')) return ['', word];
+    const [next = ''] = args;
+    if (!command.args[next]?.repeat) args.shift();
+    return [next, word];
+  });
 }
 
 /** Pure but for the names of profiles. The last word is the one being typed; it may be empty. */
@@ -103,7 +145,6 @@ function ofCommand(
   const open = last === undefined ? undefined : options[last];
   if (open?.value !== undefined) {
     if (last === 'profile') return profileNames(env);
-    // Files and ids are not ours to know: the shell offers its files when we offer nothing.
     return (open.choices ?? []).map((word) => ({ word, help: '' }));
   }
   if (!typed.startsWith('-')) return [];

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
@@ -96,7 +97,7 @@ function tryJson(text: string): Value | undefined {
 }
 
 /** Text that nobody can have meant as JSON. What begins as an object, a list or a text of JSON is a slip in that, and empty input is no value. */
-function isPlainText(input: string | Buffer): boolean {
+export function isPlainText(input: string | Buffer): boolean {
   const start = input.toString('utf8', 0, 256).trimStart();
   if (start === '' || /^[{["]/u.test(start)) return false;
   try {
@@ -172,4 +173,21 @@ function asInvalid(thrown: unknown, where: string, hint = ''): unknown {
 async function readInput(file: string): Promise<Buffer> {
   if (file === '-') return await buffer(process.stdin);
   return await readFile(file).catch(refuseFile(file));
+}
+
+const MAX_TEXT_BYTES = 64 * 1024 * 1024;
+
+/**
+ * Reads text in UTF-8, or in UTF-16 with a byte order mark.
+ * @param file `-`: standard input
+ * @throws ColonnadeError `misconfigured` | `too_large`
+ */
+export async function readTextFile(file: string): Promise<string> {
+  const bytes = await readInput(file);
+  const name = file === '-' ? 'standard input' : file;
+  if (bytes.length > MAX_TEXT_BYTES) throw new ColonnadeError('too_large', `${name} is larger than 64 MiB`);
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
+  if (encoding === undefined && (!isUtf8(bytes) || bytes.includes(0)))
+    throw usageError(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
+  return new TextDecoder(encoding).decode(bytes);
 }

@@ -1,7 +1,22 @@
 import type { Value, ValueObject } from '@colonnade/value';
 import { usageError } from '../errors.ts';
 
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const UNIT_MS: Readonly<Record<string, number>> = {
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+};
+
+/** Epoch ms of a date or a time. NaN for what Date.parse would only guess, such as `8` or `01/02/2026`. */
+function instantOf(text: string): number {
+  const [, year, month, day] = /^(\d{4})[-/](\d\d?)(?:[-/](\d\d?))?(?:$|[Tt ])/u.exec(text) ?? [];
+  const isDay =
+    new Date(Date.UTC(Number(year), Number(month) - 1, Number(day ?? 1))).getUTCMonth() === Number(month) - 1;
+  const namesMonth = /\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec).* \d{4}\b/iu.test(text);
+  return isDay || namesMonth ? Date.parse(text) : Number.NaN;
+}
 
 /**
  * RFC 3339 in UTC of a time as a person writes it: RFC 3339, or a span before now such as `90m`, `12h`, `7d`.
@@ -9,10 +24,10 @@ const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600
  */
 export function timeOf(option: string, text: string | undefined, nowMs: number): string | undefined {
   if (text === undefined) return undefined;
-  const [, count, unit] = /^(\d{1,6})([smhd])$/u.exec(text) ?? [];
-  const ms = count === undefined ? Date.parse(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
+  const [, count, unit] = /^(\d{1,6})([smhdw])$/u.exec(text) ?? [];
+  const ms = count === undefined ? instantOf(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
   if (!Number.isNaN(ms)) return new Date(ms).toISOString();
-  throw usageError(`--${option}: "${text}" is no time such as 2026-01-31T12:00:00Z or 12h`);
+  throw usageError(`--${option}: "${text}" is no time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z`);
 }
 
 /** A clock, or a time as timeOf reads it; as the API takes it. @throws ColonnadeError `misconfigured` */
@@ -21,8 +36,8 @@ export function momentOf(option: string, text: string): bigint | string {
 }
 
 export const TIME_OPTIONS = {
-  since: { value: 'TIME', help: 'not before: RFC 3339, or a span such as 90m, 12h, 7d' },
-  until: { value: 'TIME', help: 'not after' },
+  since: { value: 'TIME', help: 'not before this time: 8h, 7d, 2026-12-24 or RFC 3339' },
+  until: { value: 'TIME', help: 'not after this time' },
 } as const;
 
 /** @throws ColonnadeError `misconfigured` */
@@ -32,14 +47,19 @@ export function countOf(option: string, text: string): number {
 }
 
 /**
- * A duration in seconds, as the API takes it: a number of them, or a span such as `90m`, `8h`, `7d`.
+ * A duration in seconds, as the API takes it: a number of them, a span such as `8h`, or the time at which it ends.
  * @throws ColonnadeError `misconfigured`
  */
 export function secondsIfGiven(option: string, text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined;
-  const [, count = '', unit = 's'] = /^([1-9]\d{0,8})([smhd])?$/u.exec(text) ?? [];
+  const [, count = '', unit = 's'] = /^([1-9]\d{0,8})([smhdw])?$/u.exec(text) ?? [];
   if (count !== '') return (BigInt(count) * BigInt(UNIT_MS[unit] ?? 0)) / 1000n;
-  throw usageError(`--${option}: "${text}" is neither a number of seconds nor a span such as 90m, 8h, 7d`);
+  const leftMs = instantOf(text) - Date.now();
+  if (leftMs > 0) return BigInt(Math.ceil(leftMs / 1000));
+  if (leftMs <= 0) throw usageError(`--${option}: ${text} is in the past`);
+  throw usageError(
+    `--${option}: "${text}" is neither a number of seconds nor a span such as 8h nor a date such as 2026-12-24`,
+  );
 }
 
 /** Of an option that may be given several times: undefined when it was not given. */

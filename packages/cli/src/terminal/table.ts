@@ -17,18 +17,28 @@ const GAP = '  ';
 /** A column that is cut keeps at least this much. */
 const LEAST = 8;
 
+/** A long text keeps this much before a column is left out. */
+const READABLE = 24;
+/** What people find a row by, and type into the next command. These columns are cut last. */
+const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'MINION', 'KEY', 'OBJECT'];
+/** A narrow terminal leaves these columns out, in this order. */
+const SPARE: readonly string[] = ['PID', 'AUDIT ID', 'CHANGED', 'REGISTERED BY', 'SECRET'];
+
+/** `most`: longer cells are cut. */
+type Place<Row> = { column: Column<Row>; at: number; width: number; most: number };
+
 /** Keeps the widths of the first rows, so that a long list can be printed in parts. */
 export function createTable<Row>(columns: readonly Column<Row>[], style: TableStyle) {
-  let widths: number[] | undefined;
+  let kept: Place<Row>[] | undefined;
   return {
     /** Lines of these rows; the first ones come with the titles. */
     render(rows: readonly Row[]): string[] {
       const cells = rows.map((row) => columns.map((column) => escapeLine(column.of(row))));
       const titles = columns.map((column) => column.title);
-      const first = widths === undefined;
-      widths ??= fit(widest([titles, ...cells]), style.width);
-      const lines = cells.map((row) => line(row, widths ?? [], columns, style.width !== undefined));
-      return first ? [style.bold(line(titles, widths, columns, style.width !== undefined)), ...lines] : lines;
+      const places = kept ?? layOut(columns, widest([titles, ...cells]), style.width);
+      const head = kept === undefined ? [style.bold(line(titles, places))] : [];
+      kept = places;
+      return [...head, ...cells.map((row) => line(row, places))];
     },
   };
 }
@@ -40,33 +50,41 @@ function widest(rows: readonly (readonly string[])[]): number[] {
   );
 }
 
-/** Takes from the widest column, one by one, until all fit. */
-function fit(widths: readonly number[], width: number | undefined): number[] {
-  const fitted = [...widths];
-  if (width === undefined) return fitted;
-  const total = () => fitted.reduce((sum, w) => sum + w, 0) + GAP.length * (fitted.length - 1);
-  for (let over = total() - width; over > 0; over = total() - width) {
-    const most = Math.max(...fitted);
-    if (most <= LEAST) break;
-    const second = Math.max(LEAST, ...fitted.filter((w) => w < most));
-    const widestOne = fitted.indexOf(most);
-    fitted[widestOne] =
-      Math.max(second, most - over, LEAST) === most ? most - 1 : Math.max(second, most - over);
+/** Long texts give way first, then spare columns, then short texts, and names last. */
+function layOut<Row>(
+  columns: readonly Column<Row>[],
+  widths: readonly number[],
+  room: number | undefined,
+): Place<Row>[] {
+  let places = columns.map((column, at) => ({
+    column,
+    at,
+    width: widths[at] ?? 0,
+    most: Number.POSITIVE_INFINITY,
+  }));
+  if (room === undefined) return places;
+  const isText = ({ column }: Place<Row>) => !NAMING.includes(column.title);
+  const isOver = (widthOf: (place: Place<Row>) => number) =>
+    places.reduce((sum, place) => sum + widthOf(place) + GAP.length, -GAP.length) > room;
+  for (const title of SPARE) {
+    if (isOver((place) => (isText(place) ? Math.min(place.width, READABLE) : place.width)))
+      places = places.filter(({ column }) => column.title !== title);
   }
-  return fitted;
+  for (const place of places.filter(isText)) place.most = place.width;
+  for (const group of [places.filter(isText), places]) {
+    for (let most = room; most >= LEAST && isOver(({ width }) => width); most--) {
+      for (const place of group.filter(({ width }) => width > most))
+        Object.assign(place, { width: most, most });
+    }
+  }
+  return places;
 }
 
-function line<Row>(
-  cells: readonly string[],
-  widths: readonly number[],
-  columns: readonly Column<Row>[],
-  cut: boolean,
-): string {
-  const padded = cells.map((cell, i) => {
-    const width = widths[i] ?? 0;
-    const text = cut ? clip(cell, width) : cell;
+function line<Row>(cells: readonly string[], places: readonly Place<Row>[]): string {
+  const padded = places.map(({ column, at, width, most }) => {
+    const text = Number.isFinite(most) ? clip(cells[at] ?? '', most) : (cells[at] ?? '');
     const fill = ' '.repeat(Math.max(0, width - stringWidth(text)));
-    return columns[i]?.align === 'right' ? fill + text : text + fill;
+    return column.align === 'right' ? fill + text : text + fill;
   });
   return padded.join(GAP).trimEnd();
 }

@@ -124,6 +124,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   },
   {
     command: 'minion remove',
+    types: YES,
     args: (m) => [m.own('salt'), 'web-1', '--collection', m.own('shop')],
     shows: /collections +\w+-east\n/,
   },
@@ -139,6 +140,7 @@ export const ESTATE_STEPS: readonly Step[] = [
     shows: /collections +-\n/,
   },
   { command: 'minion get', args: (m) => [m.own('salt'), 'web-1'], shows: /id +web-1/, reads: true },
+  { command: 'minion list', args: () => ['--search', 'EB-'], shows: /MASTER[\s\S]*web-1/, reads: true },
   { command: 'minion list', args: (m) => [m.own('salt')], shows: /MASTER[\s\S]*web-1/, reads: true },
   {
     command: 'minion delete',

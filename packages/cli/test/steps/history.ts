@@ -63,6 +63,13 @@ export const HISTORY_STEPS: readonly Step[] = [
     shows: /restored, clock \d+/,
   },
   {
+    command: 'pillar undo',
+    args: (m) => [m.own('level'), '--root', ...yesIn(m)],
+    types: YES,
+    shows: /\+ \/a: 2[\s\S]*value +\{"a":1,/,
+  },
+  { command: 'pillar deleted', args: () => [], shows: /NAME +DELETED/, reads: true },
+  {
     command: 'pillar rename',
     args: (m) => [m.own('level'), m.own('renamed'), '--root'],
     shows: /name +\w+-renamed/,

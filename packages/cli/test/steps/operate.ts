@@ -53,10 +53,17 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'audit find',
     args: () => ['--verb', 'create', '--resource', 'pillars', '--since', '1h'],
-    shows: /ResponseComplete {2}bootstrap-admin {2}create {2}pillars\/root/,
+    shows: /TIME +USER[\s\S]*bootstrap-admin +create +pillars\/root/,
     reads: true,
     json: 'lines',
   },
+  {
+    command: 'audit list',
+    args: () => ['--kind', 'change', '--resource', 'pillars', '--since', '1h'],
+    shows: /create +pillars +root/,
+    reads: true,
+  },
+  { command: 'health', args: () => [], shows: /problems +\d/, reads: true },
   {
     command: 'audit tail',
     args: () => ['--lines', '3', '--once', '--verb', 'create', '--user', 'bootstrap-admin'],
@@ -80,7 +87,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'events dead',
     args: () => ['--service', 'shop'],
-    shows: /shop {2}schema_refused {2}data\.total: must be integer {2}[\w-]{36}/,
+    shows: /shop {2}schema_refused {2}data\.total: must be integer {2}[\w-]{36} {2}order\.placed {2}1/,
     reads: true,
     json: 'lines',
   },

@@ -121,6 +121,20 @@ export const PILLAR_STEPS: readonly Step[] = [
     types: [{ expect: '', send: 'level: 31\r\u0004' }],
     shows: /value +\{"level":31\}/,
   },
+  { command: 'pillar impact', args: (m) => [m.own('motd'), '--root'], shows: /reached +[1-9]/, reads: true },
+  { command: 'minion count', args: () => [], shows: /master salt +[1-9]/, reads: true },
+  {
+    command: 'minion changes',
+    args: () => ['salt', 'web-1', '--since', '1h'],
+    shows: /BEFORE +AFTER/,
+    reads: true,
+  },
+  {
+    command: 'explain',
+    args: (m) => ['web-1', '--master', 'salt', '--name', m.own('motd'), '--layers'],
+    shows: /won .* bootstrap-admin \S+ {2}"good evening"/,
+    reads: true,
+  },
   {
     command: 'explain',
     args: (m) => ['web-1', '--master', 'salt', '--name', m.own('motd')],

@@ -173,7 +173,7 @@ export const COLLECTION_OPERATIONS = [
   }),
   operation('PUT /collections/:id/rule', {
     summary:
-      'Sets the rule of a collection: minions whose inventory satisfies it are members. Needs `minion:write` for the whole estate too',
+      'Sets the membership rule of a collection: minions whose inventory satisfies it are members. Needs `minion:write` for the whole estate too',
     permission: 'collection:write',
     scope: 'target',
     body: zCollectionRule,
@@ -191,7 +191,7 @@ export const COLLECTION_OPERATIONS = [
   }),
   operation('DELETE /collections/:id/rule', {
     summary:
-      'Removes the rule of a collection, and its members by rule. Needs `minion:write` for the whole estate too',
+      'Removes the membership rule of a collection, and its members by rule. Needs `minion:write` for the whole estate too',
     permission: 'collection:write',
     scope: 'target',
     answer: zCollectionView,

@@ -1,9 +1,12 @@
 import { z } from 'zod';
+import { zMinionGeneration } from '../accepted.ts';
 import { int, zValue } from '../codec.ts';
+import { MERGE_STRATEGIES } from '../deep-merge.ts';
 import { LIMITS } from '../limits.ts';
 import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zSupposedCollections } from '../merger.ts';
 import { zMasterId, zMinionId } from '../names.ts';
-import { secretField, zTimeAsked } from './common.ts';
+import { zExplainedPolicies } from '../policies.ts';
+import { secretField, secretIfMarked, zTime, zTimeAsked } from './common.ts';
 import { zPast, zTickText } from './history.ts';
 import { operation } from './operation.ts';
 import { zPillarCreate } from './pillars.ts';
@@ -14,6 +17,7 @@ const zAsked = z.strictObject({
   pillarenv: zPillarenvRequest.optional(),
   /** `omit`: every value is null, so that a pillar of any size can be explained. */
   values: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
+  layers: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
 });
 
 /** `GET /explain` */
@@ -23,20 +27,35 @@ export const zExplainQuery = zAsked.extend({
 });
 
 const zOriginThen = zOrigin.extend({
-  /** With `at`: the clock of the version that stood there. */
+  /** With `at` or `layers`: the clock of the version that stood there. */
   version: int().optional(),
+  /** With `layers`: who wrote that version and when, and its value unless that is omitted or purged. */
+  by: z.string().optional(),
+  at: zTime.optional(),
+  is_secret: z.boolean().optional(),
+  value: secretField(zValue, secretIfMarked).optional(),
 });
 
 /** `GET /explain` and `POST /explain/preview`: what the merger says, and of the past what pillar-api adds. */
 export const zExplained = zExplanation.extend({
   /** With `at`: the clock whose pillars these are. What else decided is of `clock`. */
   at: int().optional(),
+  /** Absent without rules, and with `values=omit`. */
+  policies: zExplainedPolicies.optional(),
+  /** Only for a master with `serve: generation`. `keys` are the present ones, whether they wait or not. */
+  generation: z.union([zMinionGeneration, z.strictObject({ error: z.string() })]).optional(),
   keys: z.array(
     zExplainedKey.extend({
       /** With `at`: the value was purged from the history. */
       purged: z.boolean().optional(),
       winner: zOriginThen,
       overrode: z.array(zOriginThen),
+      /** How `winner` is merged with `overrode`. Absent: it replaces them. */
+      merge: z.enum(MERGE_STRATEGIES).optional(),
+      /** With `merge`: the environments that give each nested key. The empty path stands for what a secret hides. */
+      paths: secretField(
+        z.array(z.strictObject({ path: z.array(z.string()), from: z.array(z.string()) })),
+      ).optional(),
     }),
   ),
 });
@@ -52,6 +71,7 @@ const zPreviewChange = z.strictObject({
     minion_id: true,
     master: true,
     collection_id: true,
+    env: true,
     name: true,
   }).shape,
   /** Of a plain pillar that is set. Without is_secret the pillar that is there decides, so none is ever recorded. */

@@ -33,9 +33,12 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   id: 'Id of the new record. Default: a random one.',
   parent_id: 'Collection above this one. `null`: none.',
   owner: 'Owner of a top collection. Another user than the caller needs `collection:assign-owner`.',
+  env: 'For a root pillar: its Salt environment, such as `dev`.',
   envs: 'Environments that the minions of the master may ask for besides `base`.',
   on_unknown_minion:
     '`register`: a new minion is registered by its first request (default). `refuse`: it gets an error.',
+  serve:
+    '`live`: minions get the present pillars. `generation`: only what their hooks accepted. Default: as before, or `live`.',
   token_lifetime_s: 'Seconds until the token ends. Default: 365 days.',
   expires_in_s: 'Seconds until it ends. Default: no end.',
   types: 'Event types of the service: `type`, and optionally a JSON Schema of their data in `schema`.',
@@ -67,6 +70,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   jti: 'Refuse this one token.',
   version: 'Version of the key.',
   once: 'Answer what there is, and end.',
+  layers: '`show`: add value, user and time to the winner and to each pillar it overrode.',
   values: '`omit`: show no values.',
   changes:
     'Unsaved changes: `op` (`set` or `delete`), a target and a name as in `POST /pillars`, `value`, `is_secret`.',

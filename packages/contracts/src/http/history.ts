@@ -21,7 +21,7 @@ const zPid = z.string().min(1, 'pid is empty').max(128, 'pid is too long');
 export const zVersionPath = z.strictObject({ pid: zPid, tick: zTickText });
 
 /** `GET /pillars/{pid}/diff`; without `to` the newest version. */
-export const zDiffQuery = z.strictObject({ from: zTickText, to: zTickText.optional() });
+export const zDiffQuery = z.strictObject({ from: zTickText.optional(), to: zTickText.optional() });
 
 /** What differs at one place; without `before` it was added, without `after` removed. */
 export const zChange = z.strictObject({
@@ -77,7 +77,7 @@ export const zPillarRename = z.strictObject({ name: zPillarName });
  * over, which are made with the task and as a whole.
  */
 export const zPillarMove = zPillarCreate
-  .pick({ tgt_id: true, minion_id: true, master: true, collection_id: true })
+  .pick({ tgt_id: true, minion_id: true, master: true, collection_id: true, env: true })
   .extend({
     tgt_type: z.enum(
       ['root', 'collection', 'minion'],
@@ -174,8 +174,11 @@ export const HISTORY_OPERATIONS = [
     summary: 'Lists the versions of a pillar, the oldest first. Removed values are null',
     permission: 'estate:read',
     scope: 'target',
-    query: zPageQuery,
+    query: zPageQuery.extend({
+      order: z.enum(['oldest', 'newest'], 'must be "oldest" or "newest"').optional(),
+    }),
     answer: zPillarVersions,
+    fields: { order: '`newest`: the newest version first.' },
     example: { params: { pid: '$motd' }, query: { limit: '10' } },
   }),
   operation('GET /pillars/:pid/versions/:tick', {
@@ -193,6 +196,9 @@ export const HISTORY_OPERATIONS = [
     scope: 'target',
     query: zDiffQuery,
     answer: zPillarDiff,
+    fields: {
+      from: 'Clock of the older version. Default: the version before `to`, or `to` if there is none.',
+    },
     example: { params: { pid: '$key' }, query: { from: '$key_clock' } },
   }),
   operation('POST /pillars/:pid/restore', {
@@ -200,6 +206,10 @@ export const HISTORY_OPERATIONS = [
     permission: 'pillar:write',
     scope: 'target',
     body: zPillarRestore,
+    conditions: {
+      'If-Match': 'The ETag that was read. Required unless the pillar is deleted.',
+      'If-None-Match': '`*`. Required if the pillar is deleted.',
+    },
     answer: zPillarView,
     example: { params: { pid: '$key' }, ifMatch: '/pillars/$key', body: { tick: '$key_clock' } },
   }),
@@ -209,6 +219,7 @@ export const HISTORY_OPERATIONS = [
     permission: 'pillar:write',
     scope: 'estate',
     body: zScopeRestore,
+    conditions: { 'If-Match': 'The ETag of the dry run. Required without `dry_run`.' },
     answer: zScopeRestored,
     fields: {
       pillarenv: 'The scope, as pillars show it.',
@@ -224,6 +235,7 @@ export const HISTORY_OPERATIONS = [
   }),
   operation('POST /pillars/:pid/purge', {
     summary: 'Removes a pillar with all its history for good',
+    conditions: { 'If-Match': 'The ETag that was read. Required unless the pillar is deleted.' },
     permission: 'pillar:purge-history',
     scope: 'estate',
     example: {
@@ -231,6 +243,16 @@ export const HISTORY_OPERATIONS = [
       params: { pid: '$key' },
       ifMatch: '/pillars/$key',
     },
+  }),
+  operation('GET /history/deleted', {
+    summary: 'Lists deleted pillars with their last values. An empty page may still have a `next_cursor`',
+    permission: 'estate:read',
+    scope: 'target',
+    audited: { verb: 'list', resource: 'pillars' },
+    query: zPageQuery.extend({ name: zPillarName.optional() }),
+    answer: pageOf(zPillarVersion.extend({ pid: z.string() })),
+    fields: { name: 'Only pillars with this name.' },
+    example: { query: { name: 'motd' } },
   }),
   operation('GET /history/retention', {
     summary: 'Shows how much of the history is kept',

@@ -1,7 +1,9 @@
 import { z } from 'zod';
+import { zMinionPolicies } from '../accepted.ts';
 import {
   zGenerationDetail,
   zGenerationPage,
+  zGenerationProgress,
   zHookEventName,
   zHookFolderPage,
   zHookRunPage,
@@ -51,6 +53,12 @@ export const HOOK_OPERATIONS = [
     answer: zGenerationPage,
     example: { keep: { generation: 'items.0.id' }, later: true },
   }),
+  operation('GET /generations/current', {
+    summary: 'Shows the running generation with its progress, and whether another is due',
+    permission: 'estate:read',
+    scope: 'estate',
+    answer: zGenerationProgress,
+  }),
   operation('GET /generations/:id', {
     summary: 'Shows one generation: whom it updated, and who keeps the old policies',
     permission: 'estate:read',
@@ -66,6 +74,14 @@ export const HOOK_OPERATIONS = [
     params: zPoliciesPath,
     answer: zPolicyDiff,
     example: { params: { master: 'salt-west', id: 'web-1.example' }, later: true },
+  }),
+  operation('GET /masters/:master/minions/:id/policies', {
+    summary: 'Shows which generation a minion is on, what waits, and which directives should report',
+    permission: 'estate:read',
+    scope: 'estate',
+    params: zPoliciesPath,
+    answer: zMinionPolicies,
+    example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('GET /hooks', {
     summary: 'Lists the hooks of each event',
@@ -93,5 +109,15 @@ export const HOOK_OPERATIONS = [
       params: { event: 'policy-generation-started' },
       body: { parameters: { RUDDER_GENERATION_DATETIME: '2026-01-31T12:00:00.000Z' }, dry_run: true },
     },
+  }),
+  operation('POST /events/:number/retry-hooks', {
+    summary: "Runs the failed hooks of a service's event again",
+    permission: 'hook:run',
+    scope: 'estate',
+    params: z.strictObject({
+      number: z.string().regex(/^[1-9][0-9]{0,14}$/u, 'must be the number of an event'),
+    }),
+    status: 202,
+    example: { params: { number: '1' }, after: ['POST /events'] },
   }),
 ] as const;

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
+import { zHostSecret } from '../host-keys.ts';
 import { zMinionId, zTgtType } from '../names.ts';
 import { ENROLMENT_LIFETIME_MAX_S, WORKLOAD_ALGORITHMS, zAudience, zWorkload } from '../workload.ts';
 import { pageOf, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
@@ -32,7 +33,10 @@ export const zIdentityRenew = z
   .optional();
 
 /** `POST /identity/enrol`: the first token of a host that came with a one-time token. */
-export const zIdentityEnrolled = zIdentityToken.extend({ workload: zWorkload });
+export const zIdentityEnrolled = zIdentityToken.extend({
+  workload: zWorkload,
+  key: secretField(z.string()).optional(),
+});
 
 /** One pillar as a workload gets it: opened. */
 const zOwnPillar = z.strictObject({
@@ -84,10 +88,30 @@ export const IDENTITY_OPERATIONS = [
     permission: 'identity:enrol',
     scope: 'none',
     idempotency: 'refused',
+    body: z.strictObject({ secret: secretField(zHostSecret).optional() }).optional(),
     answer: zIdentityEnrolled,
+    fields: {
+      secret:
+        'Random text that the host has chosen. The answer then has a lasting `key`, and the request can be repeated.',
+    },
     status: 201,
     example: { bearer: '$enrolment_token', keep: { master_token: 'token' } },
-    moreExamples: [{ bearer: '$service_enrolment_token', keep: { service_token: 'token' } }],
+    moreExamples: [
+      {
+        bearer: '$service_enrolment_token',
+        body: { secret: 'replace-this-with-32-random-characters' },
+        keep: { service_token: 'token', service_key: 'key' },
+      },
+    ],
+  }),
+  operation('POST /identity/token', {
+    summary: 'Exchanges the lasting key of a host for a token of 15 minutes',
+    permission: 'identity:enrol',
+    scope: 'none',
+    idempotency: 'refused',
+    answer: zIdentityToken,
+    status: 201,
+    example: { bearer: '$service_key' },
   }),
   operation('GET /identity/pillars', {
     summary: "Shows the caller's own pillars, with secrets decrypted",

@@ -9,6 +9,7 @@ import {
   zTemplateId,
   zUserSub,
 } from '../names.ts';
+import { KEY_ORDER } from '../secret-order.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { secretField, secretIfMarked, zTimeAsked } from './common.ts';
 import { zInventoryFacts } from './inventories.ts';
@@ -90,6 +91,8 @@ export const zPillarRecord = zPillarCreate.omit({ created_by: true }).extend({
   kind: z.literal('pillar'),
   /** With tgt_type task_tpl: whose defaults; the caller's, when it is left out. */
   user: zUserSub.optional(),
+  /** With a sealed value: the order of its keys, as it was exported. */
+  key_order: z.string().regex(KEY_ORDER, 'is not from an export').optional(),
 });
 
 /** One record of an import or an export. What it names is in the estate, or stands before it. */

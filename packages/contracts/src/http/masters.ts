@@ -11,6 +11,7 @@ const zEnvs = z
   .max(LIMITS.envsPerMaster, `more than ${LIMITS.envsPerMaster} environments`)
   .refine((envs) => new Set(envs).size === envs.length, 'an environment is listed twice');
 const zOnUnknownMinion = z.enum(['register', 'refuse'], 'must be "register" or "refuse"');
+const zServe = z.enum(['live', 'generation']);
 /** Seconds a master's token lives; the bounds are those of crypto-kms. */
 const zTokenLifetime = int({ min: 60, max: 366 * 86400 });
 
@@ -19,16 +20,23 @@ export const zMasterCreate = z.strictObject({
   id: zMasterId,
   envs: zEnvs.optional(),
   on_unknown_minion: zOnUnknownMinion.optional(),
+  serve: zServe.optional(),
   token_lifetime_s: zTokenLifetime.optional(),
 });
 
 /** `PUT /masters/{id}` */
-export const zMasterUpdate = z.strictObject({ envs: zEnvs, on_unknown_minion: zOnUnknownMinion });
+export const zMasterUpdate = z.strictObject({
+  envs: zEnvs,
+  on_unknown_minion: zOnUnknownMinion,
+  serve: zServe.optional(),
+});
 
 export const zMasterView = z.strictObject({
   id: z.string(),
   envs: z.array(z.string()),
   on_unknown_minion: zOnUnknownMinion,
+  /** Absent: `live`. */
+  serve: zServe.optional(),
   /** jti of the tokens that are valid now. */
   token_ids: z.array(z.string()),
   clock: int(),

@@ -33,6 +33,16 @@ export const zMinionQuery = z.strictObject({
   cursor: zCursor.optional(),
 });
 
+const zAllMinionsQuery = z.strictObject({
+  search: z
+    .string()
+    .max(512, 'is longer than 512 characters')
+    .refine((text) => !/\p{Cc}/u.test(text), 'holds a control character')
+    .optional(),
+  master: zMasterId.optional(),
+  ...zMinionQuery.shape,
+});
+
 /** Path of everything about one minion. */
 export const zMinionPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
@@ -58,6 +68,18 @@ export const MINION_OPERATIONS = [
     moreExamples: [
       { params: { master: 'salt-north', id: 'db-1.example' }, ifNoneMatch: true, body: { collections: [] } },
     ],
+  }),
+  operation('GET /minions', {
+    summary: 'Lists the minions of all masters, sorted by master and id',
+    permission: 'estate:read',
+    scope: 'target',
+    query: zAllMinionsQuery,
+    answer: zMinionPage,
+    fields: {
+      search: 'Only minions whose id contains this text. A to Z match in either case.',
+      master: 'Only minions of this master.',
+    },
+    example: { query: { search: 'web' } },
   }),
   operation('GET /masters/:master/minions', {
     summary: 'Lists the minions of a master',

@@ -75,6 +75,10 @@ type Description<P, Q, B, A> = {
   accepts?: readonly string[];
   /** Media types of an answer that is a stream. */
   answers?: readonly string[];
+  /** The data of each server-sent event, by the name of the event. */
+  events?: Readonly<Record<string, z.ZodType>>;
+  /** Headers that only some requests need, and when. Left out: If-Match is required if the example sends it. */
+  conditions?: { 'If-Match'?: string; 'If-None-Match'?: string };
   /** What fields of the query and the body mean, where `field-texts.ts` does not say it. */
   fields?: Readonly<Record<string, string>>;
   example?: Example;

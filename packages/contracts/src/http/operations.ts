@@ -8,10 +8,13 @@ import { INVENTORY_OPERATIONS } from './inventories.ts';
 import { KEY_OPERATIONS } from './keys.ts';
 import { MASTER_OPERATIONS } from './masters.ts';
 import { MINION_OPERATIONS } from './minions.ts';
+import { OVERVIEW_OPERATIONS } from './overview.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
+import { SHARED_FILE_OPERATIONS } from './shared-files.ts';
+import { SUBSCRIPTION_OPERATIONS } from './subscriptions.ts';
 import { TASK_OPERATIONS } from './tasks.ts';
 import { TEMPLATE_OPERATIONS } from './templates.ts';
 import { TOKEN_OPERATIONS } from './tokens.ts';
@@ -26,7 +29,9 @@ export const OPERATIONS = [
   ...COLLECTION_OPERATIONS,
   ...MASTER_OPERATIONS,
   ...SERVICE_OPERATIONS,
+  ...SUBSCRIPTION_OPERATIONS,
   ...IDENTITY_OPERATIONS,
+  ...SHARED_FILE_OPERATIONS,
   ...TEMPLATE_OPERATIONS,
   ...TASK_OPERATIONS,
   ...MINION_OPERATIONS,
@@ -35,6 +40,7 @@ export const OPERATIONS = [
   ...KEY_OPERATIONS,
   ...SELF_OPERATIONS,
   ...EXPLAIN_OPERATIONS,
+  ...OVERVIEW_OPERATIONS,
   ...HOOK_OPERATIONS,
 ] as const;
 

@@ -1,6 +1,15 @@
 import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
-import { TGT_TYPES, zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType, zUserSub } from '../names.ts';
+import {
+  TGT_TYPES,
+  zCollectionId,
+  zMasterId,
+  zMinionId,
+  zOwnEnv,
+  zPillarName,
+  zTgtType,
+  zUserSub,
+} from '../names.ts';
 import { pageOf, secretField, secretIfMarked, secretIfRefused, zTime } from './common.ts';
 import { operation } from './operation.ts';
 
@@ -14,6 +23,8 @@ export const zPillarCreate = z.strictObject({
   value: secretField(zValue, secretIfRefused),
   is_secret: z.boolean('must be true or false').optional(),
   created_by: zUserSub.optional(),
+  /** With tgt_type root. */
+  env: zOwnEnv.optional(),
   /** With tgt_type minion. */
   minion_id: zMinionId.optional(),
   master: zMasterId.optional(),

@@ -5,6 +5,7 @@ export const PERMISSIONS = [
   'self:read',
   'estate:read',
   'metrics:read',
+  'audit:read',
   'pillar:write',
   'pillar:salt-control',
   'pillar:purge-history',
@@ -25,6 +26,7 @@ export const WORKLOAD_PERMISSIONS = [
   'identity:minions',
   'identity:enrol',
   'event:publish',
+  'event:receive',
 ] as const;
 
 export type Permission = (typeof PERMISSIONS)[number] | (typeof WORKLOAD_PERMISSIONS)[number];

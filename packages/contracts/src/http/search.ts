@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { TGT_TYPES, zMasterId, zMinionId, zPillarName, zTgtType, zUserSub } from '../names.ts';
+import { TGT_TYPES, zMasterId, zMinionId, zOwnEnv, zPillarName, zTgtType, zUserSub } from '../names.ts';
 import {
   pageOf,
   secretField,
@@ -45,6 +45,7 @@ export const zPillarList = z.strictObject({
     )
     .optional(),
   name: zPillarName.optional(),
+  env: zOwnEnv.optional(),
   minion_id: zMinionId.optional(),
   master: zMasterId.optional(),
   limit: zPageLimit.optional(),

@@ -42,6 +42,14 @@ export const SELF_OPERATIONS = [
     audited: { verb: 'watch' },
     query: zChangesQuery,
     answers: ['text/event-stream'],
+    events: {
+      ready: z.strictObject({}).describe('The stream has begun.'),
+      changed: z
+        .strictObject({ clock: int(), changed: z.array(z.string()) })
+        .describe('These parts of the estate have changed.'),
+      reset: z.strictObject({ clock: int() }).describe('Anything may have changed. Read it all again.'),
+      end: z.strictObject({ code: z.string() }).describe('The stream ends, with this error code.'),
+    },
     example: { query: { once: 'true' } },
   }),
   operation('GET /whoami', {

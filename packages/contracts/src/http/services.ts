@@ -1,11 +1,13 @@
 import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
+import { zPlatformTrust } from '../host-keys.ts';
 import { LIMITS } from '../limits.ts';
 import { zServiceEventType } from '../service-events.ts';
 import { zServiceName } from '../workload.ts';
 import { pageOf, secretField, zPageQuery, zTimeAsked } from './common.ts';
 import { zEnrolment, zEnrolmentCreate } from './identity.ts';
 import { operation } from './operation.ts';
+import { zSubscription } from './subscriptions.ts';
 
 /** A type of events that a service may publish. Without a schema, its data may be anything. */
 const zServiceType = z.strictObject({
@@ -21,7 +23,11 @@ const zServiceTypes = z
   .refine((types) => new Set(types.map(({ type }) => type)).size === types.length, 'a type is listed twice');
 
 /** `POST /services` */
-export const zServiceCreate = z.strictObject({ id: zServiceName, types: zServiceTypes });
+export const zServiceCreate = z.strictObject({
+  id: zServiceName,
+  types: zServiceTypes,
+  subscription: zSubscription.optional(),
+});
 
 /** `PUT /services/{id}` */
 export const zServiceUpdate = z.strictObject({ types: zServiceTypes });
@@ -29,6 +35,7 @@ export const zServiceUpdate = z.strictObject({ types: zServiceTypes });
 export const zServiceView = z.strictObject({
   id: z.string(),
   types: z.array(z.strictObject({ type: z.string(), schema: zValue.optional() })),
+  subscription: zSubscription.optional(),
   /** Of hosts that have an identity of this service, or may come for one. */
   enrolment_ids: z.array(z.string()),
   clock: int(),
@@ -36,7 +43,7 @@ export const zServiceView = z.strictObject({
 });
 export const zServicePage = pageOf(zServiceView);
 
-/** `POST /events`: one event, as CloudEvents has it; its source is the caller's. */
+/** `POST /events`: the short form of an event. */
 export const zEventPublish = z.strictObject({
   /** The same for every try of one event: what is sent twice is stored once. */
   id: z.string().regex(/^[\x21-\x7e]{1,128}$/u, 'id must be 1–128 visible ASCII characters'),
@@ -53,7 +60,34 @@ export const zEventPublish = z.strictObject({
   /** Anything may be in it, so no record shows it. */
   data: secretField(zValue).optional(),
 });
-export type EventPublish = z.infer<typeof zEventPublish>;
+
+const zAttribute = z
+  .string()
+  .min(1)
+  .max(1024)
+  .refine((text) => !/\p{Cc}/u.test(text), 'holds a control character');
+
+/** An event in the JSON format of CloudEvents 1.0. Further fields are extension attributes. */
+export const zCloudEventPublish = zEventPublish
+  .extend({
+    specversion: z.literal('1.0'),
+    source: zAttribute,
+    datacontenttype: zAttribute.optional(),
+    data_base64: secretField(z.base64('must be base64')).optional(),
+  })
+  .catchall(zValue)
+  .superRefine(({ data, data_base64, ...attributes }, context) => {
+    const refuse = (name: string, message: string) =>
+      context.addIssue({ code: 'custom', path: [name.slice(0, 64)], message });
+    if (data !== undefined && data_base64 !== undefined) refuse('data', 'send data or data_base64, not both');
+    for (const [name, value] of Object.entries(attributes)) {
+      if (!/^[a-z0-9]{1,64}$/u.test(name)) refuse(name, 'the name of an attribute is 1–64 of a–z 0–9');
+      if (name === 'clock' || name === 'incarnation') refuse(name, 'Colonnade sets this attribute');
+      if (!['string', 'boolean', 'bigint'].includes(typeof value))
+        refuse(name, 'must be text, an integer, true or false');
+    }
+  });
+export type SentEvent = z.infer<typeof zEventPublish> & { source?: string; data_base64?: string | undefined };
 
 export const zEventPublished = z.strictObject({
   id: z.string(),
@@ -69,7 +103,10 @@ export const SERVICE_OPERATIONS = [
     body: zServiceCreate,
     answer: zServiceView,
     status: 201,
-    fields: { id: 'Name of the service: a letter, then letters, digits and `-`.' },
+    fields: {
+      id: 'Name of the service: a letter, then letters, digits and `-`.',
+      subscription: 'What it receives, as in `PUT /services/:id/subscription`.',
+    },
     example: {
       body: {
         id: 'shop',
@@ -132,6 +169,28 @@ export const SERVICE_OPERATIONS = [
       keep: { service_enrolment_token: 'token', enrolment: 'id' },
     },
   }),
+  operation('POST /services/:id/trusts', {
+    summary: 'Enrols whoever has a token of a platform, such as a Kubernetes service account',
+    permission: 'service:write',
+    scope: 'estate',
+    body: zPlatformTrust,
+    answer: z.strictObject({ id: z.string(), key_prefix: z.string() }),
+    status: 201,
+    fields: {
+      issuer: '`iss` of the tokens.',
+      subject: '`sub` of the tokens.',
+      audience: '`aud` of the tokens. Choose one that only Colonnade accepts.',
+      jwks: "The issuer's public keys as JSON text. Default: crypto-kms reads them from the issuer.",
+    },
+    example: {
+      params: { id: 'shop' },
+      body: {
+        issuer: 'https://cluster.example',
+        subject: 'system:serviceaccount:shop:web',
+        audience: 'colonnade',
+      },
+    },
+  }),
   operation('DELETE /services/:id/enrolments/:sid', {
     summary: 'Revokes the identity of one host at once',
     permission: 'service:write',
@@ -140,11 +199,11 @@ export const SERVICE_OPERATIONS = [
   }),
   operation('POST /events', {
     summary:
-      'Publishes an event of the service. The answer comes when it is stored: 201, or 200 if it was stored before',
+      'Publishes an event in this short form, or CloudEvents in structured, binary or batched mode. 200 means that they were stored before',
     permission: 'event:publish',
     scope: 'none',
     body: zEventPublish,
-    answer: zEventPublished,
+    answer: z.union([zEventPublished, z.strictObject({ items: z.array(zEventPublished) })]),
     status: 201,
     otherStatus: 200,
     fields: { id: 'Id of the event, the same for every attempt.' },

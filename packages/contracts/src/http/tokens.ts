@@ -68,7 +68,8 @@ export const zTokenCreate = z
   .refine(({ roles = [], scoped_roles = [] }) => roles.length + scoped_roles.length > 0, {
     message: 'a token needs a role',
     path: ['roles'],
-  });
+  })
+  .meta({ if: { required: ['scoped_roles'] }, else: { required: ['roles'] } });
 
 export const zTokenView = z.strictObject({
   id: z.string(),
@@ -91,7 +92,11 @@ const zJti = z.string().min(1, 'jti is empty').max(512, 'jti is too long');
 /** `POST /revocations`: all that a user of the issuer's was given up to now, or one token. */
 export const zRevocationCreate = z
   .strictObject({ sub: zUserSub.optional(), jti: zJti.optional() })
-  .refine(({ sub, jti }) => (sub === undefined) !== (jti === undefined), 'one of sub and jti, not both');
+  .refine(
+    ({ sub, jti }) => (sub === undefined) !== (jti === undefined),
+    'exactly one of sub and jti is required',
+  )
+  .meta({ minProperties: 1, maxProperties: 1 });
 
 export const zRevocationView = z.strictObject({
   id: z.string(),

@@ -40,12 +40,15 @@ function toClock(found: unknown): ReadClock {
   };
 }
 
-/** @throws ColonnadeError `misconfigured` when a newer program has already migrated the estate */
+/**
+ * The next schema may only add to this one, so that this program can run beside the next release.
+ * @throws ColonnadeError `misconfigured` for a schema after the next
+ */
 export function checkNotNewer(version: number): void {
-  if (version <= SCHEMA_VERSION) return;
+  if (version <= SCHEMA_VERSION + 1) return;
   throw new ColonnadeError(
     'misconfigured',
-    `the estate has schema ${version}, this program knows up to ${SCHEMA_VERSION}: run the newer program`,
+    `the estate has schema ${version}, this program knows up to ${SCHEMA_VERSION + 1}: run the newer program`,
   );
 }
 

@@ -10,6 +10,14 @@ const INTERRUPTED = 11601;
 export const OTHER_INDEX =
   'an index of another program, with other options, stands where ours must be: drop it';
 
+/** TransactionTooLarge, TransactionTooLargeForCache. */
+const TOO_LARGE = [257, 388];
+/** NoSuchTransaction, TransactionExceededLifetimeLimitSeconds. */
+const ABORTED = [251, 290];
+
+export const TOO_MUCH =
+  "this is too much for one transaction of MongoDB, and nothing was written: import it in smaller parts, or raise MongoDB's cache and transactionLifetimeLimitSeconds";
+
 /** Codes of the server (its error_codes.yml) that no retry mends, with what they become. */
 const BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
   [13, { code: 'misconfigured', message: 'the user of the database lacks a right' }],
@@ -20,6 +28,7 @@ const BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
   [10334, { code: 'too_large', message: 'a document would be larger than the database takes' }],
   [17419, { code: 'too_large', message: 'a document would be larger than the database takes' }],
   [17420, { code: 'too_large', message: 'a document would be larger than the database takes' }],
+  ...TOO_LARGE.map((code) => [code, { code: 'too_large', message: TOO_MUCH }] as const),
   [DUPLICATE_KEY, { code: 'already_exists', message: 'a record with this key exists' }],
 ]);
 
@@ -105,6 +114,11 @@ export function isCommitUnknown(thrown: unknown): boolean {
 /** Another transaction has written the same document. */
 export function isConflict(thrown: unknown): boolean {
   return [WRITE_CONFLICT, LOCK_TIMEOUT].includes(codeOf(thrown));
+}
+
+/** The server has given a transaction up, as it does after a minute. */
+export function isAborted(thrown: unknown): boolean {
+  return ABORTED.includes(codeOf(thrown));
 }
 
 /** The fields of the unique index that an insert broke; undefined for any other error. */

@@ -1,3 +1,4 @@
+import { splitOrder } from '@colonnade/contracts';
 import type { Collection, Document } from 'mongodb';
 import { Long } from 'mongodb';
 import { type KeyWrites, type RewrapProgress, SEALED_BYTES, type SealedRow } from '../port-keys.ts';
@@ -55,7 +56,7 @@ export async function listSealed(
     const { pid: at, tgtType, tgtId, pillarenv, name, value, tick: now } = toPillar(document);
     bytes += packText(value).length;
     if (rows.length > 0 && bytes > SEALED_BYTES) return { rows, next: writeSealedCursor(table, last) };
-    rows.push({ pid: at, tgtType, tgtId, pillarenv, name, value });
+    rows.push({ pid: at, tgtType, tgtId, pillarenv, name, value: splitOrder(value).value });
     last = { pid: at, tick: now };
   }
   return { rows, next: writeSealedCursor(table, rows.length < limit ? undefined : last) };

@@ -11,8 +11,11 @@ import type { Group } from './transaction.ts';
 
 const LOOK_AGAIN_MS = 100;
 
-/** Whether a database with pillars, but without an estate, may become one: only adopting them does that. */
-export type MigrateOptions = { overForeignPillars: boolean };
+export type MigrateOptions = {
+  /** Whether a database with pillars, but without an estate, may become one: only adopting them does that. */
+  overForeignPillars: boolean;
+  onMigrate?: ((schema: number) => void) | undefined;
+};
 
 /**
  * Brings the database to this program's schema, under a lock, so that of several processes one does it and the others
@@ -29,6 +32,7 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {
   const from = await readSchemaVersion(connection, options);
+  if (from < SCHEMA_VERSION) options.onMigrate?.(SCHEMA_VERSION);
   for (const [index, step] of MIGRATIONS.entries()) {
     if (index >= from) await step(connection.db);
   }
@@ -36,7 +40,7 @@ async function runMigrations(connection: Connection, options: MigrateOptions): P
   const first = { incarnation: randomUUID(), tick: zero, changes_floor: zero };
   await connection.tables.meta.updateOne(
     { _id: 'clock' },
-    { $set: { schema_version: SCHEMA_VERSION }, $setOnInsert: first },
+    { $max: { schema_version: SCHEMA_VERSION }, $setOnInsert: first },
     { upsert: true, ...connection.limit },
   );
 }

@@ -107,6 +107,7 @@ function fieldsOf(table: Table, row: object, isWanted: (name: string) => boolean
 
 const OPERATORS: { readonly [O in keyof Range]-?: string } = {
   ...{ above: '$gt', from: '$gte', upTo: '$lte', below: '$lt', begins: '$regex', contains: '' },
+  like: '$regex',
 };
 
 function filterOf(table: Table, where: Where): Document {
@@ -120,6 +121,7 @@ function filterOf(table: Table, where: Where): Document {
     else {
       const limits = Object.entries(wanted).flatMap(([operator, limit]) => {
         if (limit === undefined || operator === 'contains') return [];
+        if (operator === 'like') return [[OPERATORS.like, inEitherCase(escaped(String(limit)))]];
         const begins = operator === 'begins' ? `^${escaped(String(limit))}` : pack(limit);
         return [[OPERATORS[operator as keyof Range], begins]];
       });
@@ -136,6 +138,8 @@ function packCondition(table: Table, name: string, wanted: unknown): unknown {
 }
 
 const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&');
+const inEitherCase = (pattern: string) =>
+  pattern.replace(/[A-Za-z]/gu, (letter) => `[${letter.toLowerCase()}${letter.toUpperCase()}]`);
 
 /** Behind a key, in the order of keys. */
 function addAfter(table: Table, filter: Document, after: string): Document {

@@ -1,7 +1,15 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { isAsNew, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
-import { isConflict, isWorthRetrying, outdated, undecided } from './errors.ts';
+import {
+  isAborted,
+  isConflict,
+  isWorthRetrying,
+  outdated,
+  TOO_MUCH,
+  toMongoStoreError,
+  undecided,
+} from './errors.ts';
 import { pauseBefore } from './retry.ts';
 import { type Group, runTransaction } from './transaction.ts';
 import { createWriterEntry } from './unblock.ts';
@@ -55,7 +63,7 @@ export function createWriteQueue(
   const commitGroup = (jobs: readonly Waiting[]): Promise<unknown[]> =>
     connection.use(async () => {
       const long = jobs[0]?.long === true;
-      using limit = createCommitLimit(long ? LONG_MS : options.writeTimeoutMs, jobs);
+      using limit = createCommitLimit(long ? LONG_MS : options.writeTimeoutMs, jobs, waiting);
       await entry.renew();
       await using _held = long ? await entry.hold() : undefined;
       const deadlineMs = performance.now() + (long ? LONG_MS : options.writeTimeoutMs);
@@ -69,7 +77,7 @@ export function createWriteQueue(
               ? runAlone(connection, group, jobs)
               : runJobs(group, jobs, GROUP_MS / 2 ** attempt),
         ),
-      );
+      ).catch(limit.fail);
     });
 
   const pump = async () => {
@@ -85,7 +93,7 @@ export function createWriteQueue(
         throw new ColonnadeError('overloaded', 'too many writes wait for the estate store');
       }
       const { promise, resolve, reject } = Promise.withResolvers<never>();
-      waiting.push({ job, long, resolve, reject });
+      waiting.push({ job: long ? refuseTooMuch(job) : job, long, resolve, reject });
       pumping ??= Promise.resolve().then(pump);
       return promise;
     },
@@ -98,17 +106,48 @@ export function createWriteQueue(
   };
 }
 
-/** Whoever waits for a commit hears in time, also when the client looks longer for a server that tells how it ended. */
-function createCommitLimit(limitMs: number, jobs: readonly Waiting[]) {
+/** Whoever waits for a commit hears in time, also when the client looks longer for a server that tells how it ended. So do those behind it. */
+function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: Waiting[]) {
   let timer: NodeJS.Timeout | undefined;
+  const refuseBehind = (): void => {
+    const stuck = new ColonnadeError('unavailable', 'the database confirms no writes now');
+    for (const { reject } of waiting.splice(jobs.length)) reject(stuck);
+  };
   return {
     begin(answers: readonly unknown[]): void {
-      clearTimeout(timer);
-      timer = setTimeout(() => {
+      clearInterval(timer);
+      timer = setInterval(() => {
         for (const { reject } of jobs.slice(0, answers.length)) reject(undecided());
+        refuseBehind();
       }, limitMs);
     },
-    [Symbol.dispose]: () => clearTimeout(timer),
+    /** Throws what ended the transaction. */
+    fail(thrown: unknown): never {
+      if (timer !== undefined && toMongoStoreError(thrown).code === 'unavailable') refuseBehind();
+      throw thrown;
+    },
+    [Symbol.dispose]: () => clearInterval(timer),
+  };
+}
+
+/**
+ * A long job that the server gives up twice, with no other writer to blame, does not fit the cache or the time of a
+ * transaction. More runs would only keep the other writers waiting.
+ */
+function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
+  let failures = 0;
+  let lastTick: number | undefined;
+  return (group) => {
+    const startedMs = performance.now();
+    const isAlone = group.clock.tick === lastTick;
+    lastTick = group.clock.tick;
+    return job(group).catch((thrown: unknown) => {
+      // A full cache is reported as a conflict too. The conflict with a dead writer ends with `unblock`.
+      const isFull = isConflict(thrown) && isAlone && performance.now() - startedMs > STUCK_MS;
+      throw (isFull || isAborted(thrown)) && ++failures > 1
+        ? new ColonnadeError('too_large', TOO_MUCH)
+        : thrown;
+    });
   };
 }
 

@@ -5,6 +5,7 @@ import type { CollectionRecord } from '../records/records.ts';
 import type { Await, Rows, Where } from '../records/rows.ts';
 import type { ReadClock } from '../rules/clock.ts';
 import { checkLimit, type PageAsk } from '../rules/page.ts';
+import { listDeleted } from './deleted.ts';
 import { createRecordReads, type Read, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, readScopeHistory, readScopePage } from './scope-history.ts';
 
@@ -14,7 +15,7 @@ type Reads = RecordReads &
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
     | ('readScopeHistory' | 'readScopePage' | 'findScopeChange' | 'getBranch')
-    | ('findIdempotent' | 'readOutbox')
+    | ('findIdempotent' | 'readOutbox' | 'getVersionBefore' | 'listDeleted')
   >;
 
 /**
@@ -34,13 +35,29 @@ export function createReads(
     searchPillars: (search, page) => readMoment((rows) => searchPillars(rows, search, page)),
     listVersions: (pid, page) =>
       read((rows) =>
-        rows.find('versions', { where: { pid, tick: { above: page?.after } }, limit: page?.limit }),
+        page?.newestFirst
+          ? rows.find('versions', {
+              where: { pid, tick: { below: page.after } },
+              order: 'last',
+              limit: page.limit,
+            })
+          : rows.find('versions', { where: { pid, tick: { above: page?.after } }, limit: page?.limit }),
       ),
     getVersion: (pid, tick) =>
       read(async (rows) => {
         const [found] = await rows.find('versions', { where: { pid, tick }, order: 'last', limit: 1 });
         return found;
       }),
+    getVersionBefore: (pid, below) =>
+      read(async (rows) => {
+        const [found] = await rows.find('versions', {
+          where: { pid, tick: { below } },
+          order: 'last',
+          limit: 1,
+        });
+        return found;
+      }),
+    listDeleted: (filter, page) => readMoment((rows) => listDeleted(rows, filter, page)),
     readScopeHistory: (scope, ask) => readMoment((rows, clock) => readScopeHistory(rows, clock, scope, ask)),
     readScopePage: (scope, ask) => readMoment((rows, clock) => readScopePage(rows, clock, scope, ask)),
     findScopeChange: (scope, ask) => readMoment((rows, clock) => findScopeChange(rows, clock, scope, ask)),

@@ -6,6 +6,8 @@ export type Read = <T>(run: (rows: Rows) => Await<T>) => Promise<T>;
 
 export type MinionFilter = {
   master?: string;
+  /** A part of the id, with A to Z in either case. */
+  search?: string;
   /** Direct members of any of these. */
   collections?: readonly string[];
 };
@@ -25,7 +27,8 @@ export function createRecordReads(read: Read) {
     getMaster: (id: string) => read((rows) => rows.get('masters', id)),
     listMasters: () => read((rows) => rows.find('masters')),
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', key(master, id))),
-    listMinions: (filter: MinionFilter, ask: PageAsk) => page('minions', filter, ask),
+    listMinions: ({ search, ...filter }: MinionFilter, ask: PageAsk) =>
+      page('minions', { ...filter, id: { like: search } }, ask),
     getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', key(master, id))),
     listInventories: (filter: InventoryFilter, ask: PageAsk) => page('inventories', filter, ask),
     getToken: (id: string) => read((rows) => rows.get('tokens', id)),

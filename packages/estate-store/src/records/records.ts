@@ -27,6 +27,8 @@ export type MasterRecord = {
   /** jti of the tokens that are valid now. */
   tokenIds: readonly string[];
   onUnknownMinion: 'register' | 'refuse';
+  /** Its minions get only what their hooks accepted. Absent: they get the present pillars. */
+  serve?: 'generation';
   tick: number;
 };
 
@@ -118,6 +120,8 @@ export type ServiceRecord = {
   types: Value;
   /** Ids of the enrolments that count now. */
   enrolmentIds: readonly string[];
+  /** What it receives, as text that pillar-api reads. */
+  subscription?: string;
   tick: number;
 };
 
@@ -172,7 +176,14 @@ const pillar = {
 /** In the order in which documents have their fields. Columns and fields are called as these, in snake case. */
 const TABLES = {
   collections: { id: 'text', name: 'text', parentId: 'text?', owner: 'text', rule: 'text??', tick: 'number' },
-  masters: { id: 'text', envs: 'list', tokenIds: 'list', onUnknownMinion: 'text', tick: 'number' },
+  masters: {
+    id: 'text',
+    envs: 'list',
+    tokenIds: 'list',
+    onUnknownMinion: 'text',
+    serve: 'text??',
+    tick: 'number',
+  },
   minions: {
     ...{ master: 'text', id: 'text', collections: 'list', byRule: 'list??' },
     ...{ registeredBy: 'text', tick: 'number' },
@@ -195,7 +206,7 @@ const TABLES = {
     ...{ master: 'text', id: 'text', facts: 'json', receivedBy: 'text', accepted: 'flag' },
     ...{ receivedAtMs: 'time', tick: 'number' },
   },
-  services: { id: 'text', types: 'json', enrolmentIds: 'list', tick: 'number' },
+  services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
   marks: {
     ...{ ...place, isSecret: 'flag', updatedAtMs: 'time', pid: 'text', tick: 'number' },
     ...{ op: 'text', purged: 'flag' },

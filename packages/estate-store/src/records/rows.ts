@@ -9,8 +9,9 @@ type Plain = string | number | boolean;
 
 /** A value, one of a list, or a range. Of a list field it is one of its items. */
 export type Condition = Plain | readonly string[] | Range;
+/** `like` finds a part of a text, with A to Z in either case. */
 export type Range = {
-  readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains']?: Plain | undefined;
+  readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains' | 'like']?: Plain | undefined;
 };
 
 /** What fields must be; what is undefined is not asked for. */

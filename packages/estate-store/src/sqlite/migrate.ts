@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
+import { RECORD_TABLES } from '../records/records.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import type { Db } from './connection.ts';
 import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
@@ -10,7 +11,7 @@ import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
  * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate.
  */
 export function migrate(db: Db, options: { newIncarnation: boolean }, additions = ADDITIONS): void {
-  const isCurrent = readSchemaVersion(db) === SCHEMA_VERSION && missingIn(db, additions).length === 0;
+  const isCurrent = readSchemaVersion(db) >= SCHEMA_VERSION && missingIn(db, additions).length === 0;
   if (isCurrent && !options.newIncarnation) return;
   db.exec('BEGIN IMMEDIATE');
   try {
@@ -26,13 +27,24 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
         randomUUID(),
       );
     } else {
-      db.run('UPDATE meta SET schema_version = ?', SCHEMA_VERSION);
+      db.run('UPDATE meta SET schema_version = ?', Math.max(from, SCHEMA_VERSION));
       if (options.newIncarnation) renewIncarnation(db);
     }
     db.exec('COMMIT');
   } catch (thrown) {
     if (db.inTransaction) db.exec('ROLLBACK');
     throw thrown;
+  }
+}
+
+/** Lets a read-only connection read records from the file of an earlier program: columns that it lacks are NULL. */
+export function assumeAddedColumns(db: Db): void {
+  const missing = missingIn(db, ADDITIONS);
+  for (const table of RECORD_TABLES) {
+    const columns = Object.entries(ADDITIONS)
+      .filter(([name, sql]) => name.startsWith(`${table}.`) && missing.includes(sql))
+      .map(([name]) => `NULL AS ${name.slice(table.length + 1)}`);
+    if (columns.length > 0) db.exec(`CREATE TEMP VIEW ${table} AS SELECT *, ${columns} FROM main.${table}`);
   }
 }
 
@@ -67,12 +79,15 @@ export function readSchemaVersion(db: Db): number {
   return row.schema_version;
 }
 
-/** @throws ColonnadeError `misconfigured` when a newer program has already migrated the file. */
+/**
+ * The next schema may only add to this one, so that this program can run beside the next release.
+ * @throws ColonnadeError `misconfigured` for a schema after the next
+ */
 export function checkNotNewer(version: number): void {
-  if (version <= SCHEMA_VERSION) return;
+  if (version <= SCHEMA_VERSION + 1) return;
   throw new ColonnadeError(
     'misconfigured',
-    `the estate file has schema ${version}, this program knows up to ${SCHEMA_VERSION}: run the newer program`,
+    `the estate file has schema ${version}, this program knows up to ${SCHEMA_VERSION + 1}: run the newer program`,
   );
 }
 

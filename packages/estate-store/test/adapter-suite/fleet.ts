@@ -114,7 +114,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('minions are listed by master and by collection', async () => {
+  test('minions are listed by master, by collection and by a part of the id', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,
@@ -137,6 +137,15 @@ export function testFleet(create: h.CreateHarness): void {
       const rest = await store.listMinions({ collections: ['c1', 'c2'] }, { ...page, after: next });
       assert.deepEqual([rest.rows.map(({ id }) => id), rest.next], [['a'], undefined]);
       assert.deepEqual(await keys({ master: 'm3' }), []);
+      await h.writeTick(store, h.putMinion('m1', 'Web.1', ['c1']), h.putMinion('m2', 'old-web-1'));
+      assert.deepEqual(await keys({ search: 'wEB' }), ['m1/Web.1', 'm2/old-web-1']);
+      assert.deepEqual(await keys({ search: 'b.1' }), ['m1/Web.1'], 'a dot is no pattern');
+      assert.deepEqual(await keys({ search: 'web', collections: ['c1'] }), ['m1/Web.1']);
+      const later = await store.listMinions({ search: 'web' }, { after: 'm1/Web.1', limit: 5 });
+      assert.deepEqual(
+        later.rows.map(({ id }) => id),
+        ['old-web-1'],
+      );
     });
   });
 

@@ -31,6 +31,23 @@ const keysAfter = async (store: EstateStore, tick: number) => {
 const fleet = [h.putMaster('m1'), h.putMaster('m2'), h.putMinion('m1', 'a'), h.putMinion('m1', 'b')];
 
 export function testHistory(create: h.CreateHarness): void {
+  test('deleted pillars are listed until they are restored, and a version knows the one before', async () => {
+    await h.withStore(create, async (store) => {
+      const made = await h.writeTick(store, ...['a', 'b', 'c', 'd'].map((pid) => h.createPillar(pid)));
+      const gone = await h.writeTick(store, ...['a', 'b', 'd'].map((pid) => h.deletePillar(pid)));
+      const back = await h.writeTick(store, restore('b', gone));
+      const list = async (after?: string, name?: string) => {
+        const { rows, next } = await store.listDeleted({ name }, { after, limit: 2 });
+        return [rows.map(({ pid }) => pid), next];
+      };
+      assert.deepEqual(await list(), [['a'], 'b']);
+      assert.deepEqual(await list('b'), [['d'], undefined]);
+      assert.deepEqual(await list(undefined, 'd'), [['d'], undefined]);
+      assert.equal((await store.getVersionBefore('b', back))?.tick, gone);
+      assert.equal(await store.getVersionBefore('b', made), undefined);
+    });
+  });
+
   test('a pillar is moved under its pid, and both scopes are told of it', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);

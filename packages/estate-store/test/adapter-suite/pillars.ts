@@ -42,6 +42,10 @@ export function testPillars(create: h.CreateHarness): void {
       assert.deepEqual(await opsAfter(0, 2), ['create', 'update']);
       assert.deepEqual(await opsAfter(2, 2), ['delete']);
       assert.deepEqual(await opsAfter(3, 2), []);
+      const opsBefore = async (after?: number) =>
+        (await store.listVersions('p1', { after, limit: 2, newestFirst: true })).map(({ op }) => op);
+      assert.deepEqual(await opsBefore(), ['delete', 'update']);
+      assert.deepEqual(await opsBefore(2), ['create']);
     });
   });
 

@@ -73,6 +73,23 @@ export function testValues(create: h.CreateHarness): void {
     });
   });
 
+  test('the order of a secret stays beside its sealed value, through a rewrap, until the value changes', async () => {
+    await h.withStore(create, async (store) => {
+      const sealed = (kid: string, order = '') => parseValue(`{"$enc":{"kid":"${kid}"}${order}}`);
+      const ORDER = ',"$order":"n 1,0"';
+      await h.writeTick(store, h.createPillar('p', { value: sealed('a', ORDER), isSecret: true }));
+      const { rows } = await store.listSealed('a', { after: undefined, limit: 10 });
+      assert.deepEqual(rows[0]?.value, sealed('a'));
+      assert.equal(await store.swapSealed([{ pid: 'p', from: sealed('a'), to: sealed('b') }]), 1);
+      assert.deepEqual((await store.getPillar('p'))?.value, sealed('b', ORDER));
+      const change = { pid: 'p', expectTick: undefined, value: sealed('c'), isSecret: true };
+      await h.writeTick(store, { kind: 'pillar.update', ...change });
+      assert.deepEqual((await store.getPillar('p'))?.value, sealed('c'));
+      const versions = (await store.listVersions('p')).map(({ value }) => value);
+      assert.deepEqual(versions, [sealed('b', ORDER), sealed('c')]);
+    });
+  });
+
   test('names and ids of any script come back unchanged, and differ when their bytes do', async () => {
     await h.withStore(create, async (store) => {
       const names = ['é', 'e\u0301', 'É', 'ё', '漢字', '🦊', 'a b', "'", '"', '%', '_', '\\', ' '];

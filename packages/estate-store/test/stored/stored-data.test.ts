@@ -4,7 +4,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { openMongoStore, openSqliteStore } from '@colonnade/estate-store';
+import { openMongoStore, openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
 import { canonicalText, parseValue } from '@colonnade/value';
 import { BSON, type Db, type Document, MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo } from '../../../../test/support/mongo.ts';
@@ -24,6 +24,13 @@ test('a file of the first release reads as it did then, and one written now hold
   await writeFile(kept, gunzipSync(await fixture('estate.sqlite.gz')));
   const before = rowsOf(kept);
   {
+    // A merger may be upgraded before any writer has added columns.
+    await using reader = await openSqliteReader({ path: kept });
+    const asked = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
+    assert.ok((await reader.snapshot(asked)).scopes.get('base')?.some(({ isSecret }) => isSecret));
+    assert.equal((await reader.listMasters()).length, 2);
+  }
+  {
     await using store = await openSqliteStore({ path: kept });
     assert.equal(await dump(store), expected);
   }
@@ -42,10 +49,11 @@ function rowsOf(file: string): Record<string, string[]> {
   return Object.fromEntries(
     tables.map(({ name, sql }) => {
       const rows = db.prepare(`SELECT * FROM ${name}`).all();
-      const texts = rows.map(({ incarnation: _, touched_at_ms: __, schema_version: ___, ...row }) =>
-        JSON.stringify(row),
+      const texts = rows.map(
+        ({ incarnation: _, touched_at_ms: __, schema_version: ___, serve = null, ...row }) =>
+          JSON.stringify({ ...row, key_order: row.key_order ?? null, serve }),
       );
-      return [String(name), [String(sql), ...texts.sort()]];
+      return [String(name), [String(sql).replace(/, (?:key_order|serve) TEXT/u, ''), ...texts.sort()]];
     }),
   );
 }

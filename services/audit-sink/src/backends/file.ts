@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { namesOf } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
-import { auditFileConsumer, ColonnadeError } from '@colonnade/contracts';
+import { auditCopyConsumer, auditFileConsumer, ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock, type Hold, watchHold } from '@colonnade/service-kit';
 import { createBury } from '../dead-letters.ts';
 import { createHousekeeping } from '../file/housekeeping.ts';
@@ -21,6 +21,8 @@ export type FileBackendOptions = BatchTakerOptions & {
   keep: KeepOptions;
   fsync: 'always' | 'batch' | 'never';
   anchorMs: number;
+  /** A second log, with a reader of its own. */
+  isCopy?: boolean;
 };
 
 const NAME = 'file';
@@ -45,6 +47,7 @@ export function createFileBackend(
   deps: { bus: Bus; telemetry: Telemetry },
 ): Backend & { reopen(): Promise<void> } {
   const { bus, telemetry } = deps;
+  const consumer = options.isCopy ? auditCopyConsumer : auditFileConsumer;
   const names = namesOf(options.path);
   const bury = createBury(bus, NAME, telemetry);
   let lead: Hold | undefined;
@@ -59,7 +62,7 @@ export function createFileBackend(
     logName: path.basename(options.path),
     inTurn: persister.inTurn,
   });
-  const takeBatch = createBatchTaker(options, { bus, names, bury, persister, telemetry });
+  const takeBatch = createBatchTaker(options, { bus, consumer, names, bury, persister, telemetry });
   let writer: Writer | undefined;
   const stepDown = async () => {
     await persister.idle();
@@ -70,7 +73,7 @@ export function createFileBackend(
   };
   return {
     name: NAME,
-    consumer: auditFileConsumer,
+    consumer,
     batch: () => ({
       maxMessages: options.fsync === 'always' ? 1 : 1024,
       maxBytes: 8 * 1024 * 1024,
@@ -89,7 +92,7 @@ export function createFileBackend(
         if (lock === undefined) return;
         lead = openLead(lock);
       }
-      const state = await bus.consumerState(auditFileConsumer);
+      const state = await bus.consumerState(consumer);
       const sync = options.fsync !== 'never';
       writer = await openLog({ ...options, names, sync, onRotated: housekeeping.rotated }, state, telemetry);
       housekeeping.start(writer);

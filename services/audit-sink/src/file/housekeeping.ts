@@ -22,6 +22,8 @@ export function createHousekeeping(options: {
   names: FileNames;
   keep: KeepOptions;
   anchorMs: number;
+  /** The chain of a copy differs from that of the log, so a copy stores no anchors. */
+  isCopy?: boolean;
   logName: string;
   format: LogFormat;
   telemetry: Telemetry;
@@ -39,7 +41,7 @@ export function createHousekeeping(options: {
   /** The head goes where the host of the file cannot change it. */
   const anchor = async () => {
     const point = writer?.point();
-    if (point === undefined || point.seq === 0 || point.head === anchored) return;
+    if (options.isCopy || point === undefined || point.seq === 0 || point.head === anchored) return;
     try {
       const { stream, seq, head } = point;
       const content = {

@@ -1,6 +1,6 @@
 import type { EventFilter, FileNames } from '@colonnade/audit-log';
 import { type Bus, type Delivery, DONE, type Verdict } from '@colonnade/bus';
-import { auditFileConsumer } from '@colonnade/contracts';
+import { auditFileConsumer, type ConsumerDefinition } from '@colonnade/contracts';
 import type { Bury } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
@@ -19,6 +19,7 @@ export type BatchTakerOptions = {
 
 type Deps = {
   bus: Pick<Bus, 'consumerState'>;
+  consumer?: ConsumerDefinition;
   names: FileNames;
   bury: Bury;
   persister: Persister;
@@ -32,7 +33,7 @@ const HOLE_PATIENCE_MS = 4 * auditFileConsumer.ackWaitMs;
 
 /** Makes the function that brings one batch into the log and gives each message its verdict. */
 export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
-  const { bus, bury, persister, telemetry } = deps;
+  const { bus, bury, persister, telemetry, consumer = auditFileConsumer } = deps;
   const seen = createSeenIds();
   let open: (Hole & { sinceMs: number }) | undefined;
   return async (
@@ -55,7 +56,7 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
     // Each that comes may be the first after the hole.
     open.to = Math.min(open.to, plan.hole.to);
     const late = performance.now() - open.sinceMs > HOLE_PATIENCE_MS;
-    const lost = lostOf(open, await bus.consumerState(auditFileConsumer)) ?? (late ? open : undefined);
+    const lost = lostOf(open, await bus.consumerState(consumer)) ?? (late ? open : undefined);
     if (lost !== undefined) {
       if (lost.to > options.acceptGapTo) persister.refuse(lost);
       else await acceptGap(writer, lost, options, deps, signal);

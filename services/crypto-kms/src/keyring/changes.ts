@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { ColonnadeError, int } from '@colonnade/contracts';
 import { z } from 'zod';
-import { createStateFile, listStateDir, openStateDir, readStateFile } from '../state-dir.ts';
+import type { State } from '../state/state.ts';
 import { type KeyState, zKeyName } from './versions.ts';
 
 /**
@@ -94,20 +94,23 @@ type ChangeLog = {
 };
 
 /** @throws ColonnadeError `misconfigured`: a broken file, or one that is missing */
-export async function openChangeLog(dir: string, name: string): Promise<ChangeLog> {
-  openStateDir(dir);
+export async function openChangeLog(state: State, dir: string, name: string): Promise<ChangeLog> {
+  state.open(dir);
   let changes: readonly KeyChange[] = [];
   let rules = rulesOf(changes);
   const read = async (number: number): Promise<KeyChange> => {
     const file = path.join(dir, fileName(number));
-    const change = await readStateFile(file, zKeyChange);
+    const change = await state.read(file, zKeyChange);
     if (change?.number === number && change.name === name) return change;
-    throw new ColonnadeError('misconfigured', `${file} is missing, or is not the change its name says`);
+    throw new ColonnadeError(
+      'misconfigured',
+      `${state.place(file)} is missing, or is not the change its name says`,
+    );
   };
   const log: ChangeLog = {
     rules: () => rules,
     async refresh() {
-      const count = listStateDir(dir).length;
+      const count = state.list(dir).length;
       const added: KeyChange[] = [];
       for (let number = changes.length + 1; number <= count; number += 1) added.push(await read(number));
       // Another refresh may have read them meanwhile.
@@ -119,7 +122,7 @@ export async function openChangeLog(dir: string, name: string): Promise<ChangeLo
     async append(decision, atMs) {
       const number = changes.length + 1;
       const change = { format: 'colonnade-key-change/1', name, number, at_ms: atMs, ...decision } as const;
-      const isFirst = await createStateFile(path.join(dir, fileName(number)), zKeyChange, change);
+      const isFirst = await state.create(path.join(dir, fileName(number)), zKeyChange, change);
       await log.refresh();
       return isFirst;
     },

@@ -3,6 +3,7 @@ import { ColonnadeError, PILLARS_KEY } from '@colonnade/contracts';
 import { readPrivateFile } from '@colonnade/service-kit';
 import type { KmsConfig } from '../config.ts';
 import { decodeBase64, KEY_BYTES, type Kek, type Keys } from '../envelope.ts';
+import type { State } from '../state/state.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type Keyring, openKeyring } from './keyring.ts';
 import { type RootKey, toRootKey } from './versions.ts';
@@ -14,6 +15,7 @@ import { type RootKey, toRootKey } from './versions.ts';
  */
 export async function openKeys(
   config: KmsConfig,
+  state: State,
   telemetry: Telemetry,
 ): Promise<{ keys: Keys; keyring: Keyring | undefined }> {
   const kek = loadKek({ file: config.kekFile, base64: config.kekBase64?.reveal(), kid: config.kid });
@@ -24,7 +26,7 @@ export async function openKeys(
     return { keys: fixedKeys(kek), keyring: undefined };
   }
   const keyring = await openKeyring({
-    stateDir: config.stateDir,
+    state,
     name: PILLARS_KEY,
     root,
     oldRoot: oldRootKeyOf(config),

@@ -4,6 +4,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
+import { folderState } from '../state/folder.ts';
 import { type KeyringOptions, openKeyring } from './keyring.ts';
 import { toRootKey } from './versions.ts';
 
@@ -15,7 +16,7 @@ async function prepare() {
   const dir = await tempDir('keyring');
   const clock = { ms: 1_700_000_000_000 };
   const options = (more: Partial<KeyringOptions> = {}): KeyringOptions => ({
-    ...{ stateDir: dir.path, name: 'pillars', root, prepublishMs: 1000, nowMs: () => clock.ms },
+    ...{ state: folderState(dir.path), name: 'pillars', root, prepublishMs: 1000, nowMs: () => clock.ms },
     ...more,
   });
   return {

@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
+import { folderState } from '../state/folder.ts';
 import { openKeyring, USES_PER_BYTE } from './keyring.ts';
 import { toRootKey } from './versions.ts';
 
@@ -15,7 +16,13 @@ async function prepare() {
   const dir = await tempDir('lifecycle');
   const clock = { ms: 1_700_000_000_000 };
   const open = () =>
-    openKeyring({ stateDir: dir.path, name: 'pillars', root, prepublishMs: 1000, nowMs: () => clock.ms });
+    openKeyring({
+      state: folderState(dir.path),
+      name: 'pillars',
+      root,
+      prepublishMs: 1000,
+      nowMs: () => clock.ms,
+    });
   const ring = await open();
   await ring.rotate();
   clock.ms += 1000;

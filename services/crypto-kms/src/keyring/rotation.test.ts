@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
+import { folderState } from '../state/folder.ts';
 import { openKeyring } from './keyring.ts';
 import { type RecordOwnAct, startRotation } from './rotation.ts';
 import { toRootKey } from './versions.ts';
@@ -21,7 +22,7 @@ const silent = {
 
 test('the timer makes the next version when the active one is old enough, once for all replicas', async () => {
   await using dir = await tempDir('rotation');
-  const options = { stateDir: dir.path, name: 'pillars', root, prepublishMs: 200 };
+  const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 200 };
   const rings = await Promise.all([openKeyring(options), openKeyring(options)]);
   const made: string[] = [];
   await using stack = new AsyncDisposableStack();
@@ -37,7 +38,7 @@ test('the timer makes the next version when the active one is old enough, once f
 
 test('without an age it only reads what others make', async () => {
   await using dir = await tempDir('rotation');
-  const options = { stateDir: dir.path, name: 'pillars', root, prepublishMs: 0 };
+  const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
   const [mine, theirs] = [await openKeyring(options), await openKeyring(options)];
   const seen: number[] = [];
   const onRefreshed = (versions: readonly unknown[]) => void seen.push(versions.length);
@@ -55,7 +56,7 @@ test('without an age it only reads what others make', async () => {
 
 test('nothing happens by itself that cannot be put on record', async () => {
   await using dir = await tempDir('rotation');
-  const options = { stateDir: dir.path, name: 'pillars', root, prepublishMs: 0 };
+  const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
   const keyring = await openKeyring(options);
   await keyring.rotate();
   await keyring.setMinVersion(2);

@@ -3,13 +3,7 @@ import path from 'node:path';
 import { ColonnadeError, int, type KEY_STATES } from '@colonnade/contracts';
 import { z } from 'zod';
 import { decodeBase64, decrypt, encrypt, KEY_BYTES, type Kek, NONCE_BYTES, TAG_BYTES } from '../envelope.ts';
-import {
-  createStateFile,
-  listStateDir,
-  openStateDir,
-  readStateFile,
-  replaceStateFile,
-} from '../state-dir.ts';
+import type { State } from '../state/state.ts';
 
 export const zKeyName = z.string().regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a key name is a–z, 0–9 and -');
 
@@ -17,7 +11,7 @@ export const zKeyName = z.string().regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a key name 
 export type RootKey = { id: string; key: KeyObject };
 
 /** A key of the keyring as it lies on the disk. */
-const zSealedKey = z.strictObject({
+export const zSealedKey = z.strictObject({
   v: int({ min: 1, max: 1 }),
   root: z.string(),
   nonce_b64: z.string(),
@@ -114,6 +108,7 @@ export type VersionFiles = {
 };
 
 type VersionFilesOptions = {
+  state: State;
   dir: string;
   name: string;
   root: RootKey;
@@ -123,13 +118,13 @@ type VersionFilesOptions = {
 
 /** Nothing is read before `refresh`, which throws ColonnadeError `misconfigured`: a root key that cannot open one, a broken file. */
 export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
-  const { dir, name, root } = options;
-  openStateDir(dir);
+  const { state, dir, name, root } = options;
+  state.open(dir);
   const loaded = new Map<number, { file: VersionFile; key: KeyObject | undefined }>();
   const refresh = async (): Promise<boolean> => {
     let isNew = false;
-    for (const entry of listStateDir(dir)) {
-      const file = await readVersion(dir, entry, name);
+    for (const entry of state.list(dir)) {
+      const file = await readVersion(state, dir, entry, name);
       const known = loaded.get(file.version);
       if (
         known?.file.destroyed_at_ms === file.destroyed_at_ms &&
@@ -155,7 +150,7 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
       const bytes = given?.key.export() ?? randomFillSync(Buffer.allocUnsafeSlow(KEY_BYTES));
       const kid = given?.kid ?? `${name}-v${version}`;
       try {
-        return await createStateFile(path.join(dir, fileName(version)), zVersionFile, {
+        return await state.create(path.join(dir, fileName(version)), zVersionFile, {
           format: 'colonnade-key-version/1',
           ...{ name, version, kid },
           created_at_ms: nowMs,
@@ -171,17 +166,20 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
       const file = loaded.get(version)?.file;
       if (file === undefined) return;
       const gone = { ...file, sealed: null, destroyed_at_ms: destroyedAtMs };
-      await replaceStateFile(path.join(dir, fileName(version)), zVersionFile, gone);
+      await state.replace(path.join(dir, fileName(version)), zVersionFile, gone);
       loaded.set(version, { file: gone, key: undefined });
     },
   };
 }
 
-async function readVersion(dir: string, entry: string, name: string): Promise<VersionFile> {
-  const file = await readStateFile(path.join(dir, entry), zVersionFile);
+async function readVersion(state: State, dir: string, entry: string, name: string): Promise<VersionFile> {
+  const file = await state.read(path.join(dir, entry), zVersionFile);
   const fits = file !== undefined && file.name === name && fileName(file.version) === entry;
   if (fits) return file;
-  throw new ColonnadeError('misconfigured', `${path.join(dir, entry)} is not the version its name says`);
+  throw new ColonnadeError(
+    'misconfigured',
+    `${state.place(path.join(dir, entry))} is not the version its name says`,
+  );
 }
 
 /** Whether neither root key here opens it. */
@@ -192,7 +190,7 @@ function isForeign({ sealed }: VersionFile, { root, oldRoot }: VersionFilesOptio
 /** Opens a version, and seals it anew when it is still the old root key's. */
 async function openVersion(
   file: VersionFile,
-  { dir, root, oldRoot }: VersionFilesOptions,
+  { state, dir, root, oldRoot }: VersionFilesOptions,
 ): Promise<KeyObject | undefined> {
   if (file.sealed === null) return undefined;
   const context = contextOf(file.name, file.version, file.kid);
@@ -201,7 +199,7 @@ async function openVersion(
   try {
     if (isOld) {
       const renewed = { ...file, sealed: sealKey(root, context, bytes) };
-      await replaceStateFile(path.join(dir, fileName(file.version)), zVersionFile, renewed);
+      await state.replace(path.join(dir, fileName(file.version)), zVersionFile, renewed);
     }
     return createSecretKey(bytes);
   } finally {
@@ -223,18 +221,19 @@ export function toRootKey(key: KeyObject): RootKey {
   return { id, key };
 }
 
-/** @param context what the key is, so that no file can stand in for another */
-function sealKey(root: RootKey, context: string, bytes: Uint8Array): SealedKey {
+/** Encrypts a key with the root key. @param context what the key is, so that no file can stand in for another */
+export function sealKey(root: RootKey, context: string, bytes: Uint8Array): SealedKey {
   const nonce = randomBytes(NONCE_BYTES);
   const ct_b64 = encrypt(root.key, nonce, aadOf(root, context), bytes);
   return { v: 1, root: root.id, nonce_b64: nonce.toString('base64'), ct_b64 };
 }
 
 /**
+ * Decrypts what `sealKey` made.
  * @returns the bytes of the key, for the caller to fill after use
  * @throws ColonnadeError `misconfigured`: another root key, or a file that was changed
  */
-function openKey(root: RootKey, context: string, sealed: SealedKey): Buffer {
+export function openKey(root: RootKey, context: string, sealed: SealedKey): Buffer {
   const fault = (why: string) => new ColonnadeError('misconfigured', `the key ${context} ${why}`);
   if (sealed.root !== root.id)
     throw fault(`is sealed by the root key ${sealed.root}, and the root key given is ${root.id}`);

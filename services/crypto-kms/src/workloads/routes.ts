@@ -1,12 +1,15 @@
 import { type Route, route } from '@colonnade/bus';
 import {
+  type Call,
   ColonnadeError,
+  type Endpoint,
   isOwnScope,
   kmsEnrol,
   kmsIssueTask,
   kmsMakeEnrolment,
   kmsOpenForWorkload,
   kmsRenewWorkload,
+  kmsUseHostKey,
   type ObjectRef,
   WORKLOAD_AUDIENCE,
   type Workload,
@@ -21,11 +24,13 @@ import type { GrantGuard } from '../grants.ts';
 import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
+import type { HostKeys } from './host-keys.ts';
 import type { Enrolments, WorkloadTokens } from './tokens.ts';
 
 type IdentityDeps = {
   tokens: WorkloadTokens;
   enrolments: Enrolments;
+  hostKeys: HostKeys;
   revocations: Pick<Revocations, 'isRevoked'>;
   tasks: Pick<TaskView, 'requireLive'>;
   /** For whom else tokens may be made. */
@@ -49,7 +54,7 @@ function userOf({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
 
 /** Identities of workloads: made, renewed, enrolled. */
 export function workloadRoutes(deps: IdentityDeps): Route[] {
-  return [issueTaskRoute(deps), renewRoute(deps), makeEnrolmentRoute(deps), enrolRoute(deps)];
+  return [issueTaskRoute(deps), renewRoute(deps), makeEnrolmentRoute(deps), ...hostRoutes(deps)];
 }
 
 /**
@@ -98,32 +103,49 @@ function minionOf(workload: Workload, minion: string): Workload {
   throw new ColonnadeError('forbidden', "only a master's identity gives those of its minions");
 }
 
-function makeEnrolmentRoute({ enrolments, guard }: IdentityDeps): Route {
+function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Route {
   return route(kmsMakeEnrolment, (message, call) => {
-    const { workload, sid, lifetime_s } = message;
+    const { workload, sid, lifetime_s, trust } = message;
     if (workload.kind !== 'master' && workload.kind !== 'service')
       throw new ColonnadeError('bad_request', 'only masters and services enrol', { field: 'workload' });
     const what = {
       ...{ endpoint: kmsMakeEnrolment, message, call },
       objectRef: { ...refOf(workload), subresource: 'enrolments' },
     };
-    return guard(what, changeOnRecord, () => enrolments.make(workload, sid, lifetime_s));
+    return guard(what, changeOnRecord, async () =>
+      trust === undefined
+        ? enrolments.make(workload, sid, lifetime_s)
+        : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 },
+    );
   });
 }
 
-function enrolRoute({ tokens, enrolments, revocations, trail }: IdentityDeps): Route {
-  return route(kmsEnrol, async ({ token }, call) => {
-    const begin: BeginAs = (user) =>
-      trail.begin({ verb: 'enrol', endpoint: kmsEnrol, call, user, caller: 'pillar-api' });
+/** A host gets a token for its one-time token, or for its lasting key. */
+function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: IdentityDeps): Route[] {
+  const issue = async (
+    asked: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: Call },
+    identify: () => ReturnType<HostKeys['verify']>,
+  ) => {
+    const begin: BeginAs = (user) => trail.begin({ ...asked, user, caller: 'pillar-api' });
     const { workload, sid } = await verifyOnRecord(begin, async () => {
-      const used = await enrolments.use(token);
-      if (revocations.isRevoked(used.sid))
+      const host = await identify();
+      if (await revocations.isRevoked(host.sid))
         throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
-      return used;
+      return host;
     });
     const span = begin(userOf({ sub: workloadSubject(workload), workload }));
     return onRecord(span, async () => ({ ...(await tokens.issue(workload, { sid })), workload }));
-  });
+  };
+  return [
+    route(kmsEnrol, ({ token, secret }, call) =>
+      issue({ verb: 'enrol', endpoint: kmsEnrol, call }, () =>
+        secret === undefined ? enrolments.use(token) : hostKeys.enrol(token, secret),
+      ),
+    ),
+    route(kmsUseHostKey, ({ key }, call) =>
+      issue({ verb: 'renew', endpoint: kmsUseHostKey, call }, () => hostKeys.verify(key)),
+    ),
+  ];
 }
 
 function refOf(workload: Workload): ObjectRef {

@@ -7,6 +7,7 @@ import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import { openKeyring } from '../keyring/keyring.ts';
 import { toRootKey } from '../keyring/versions.ts';
+import { folderState } from '../state/folder.ts';
 import { createSigningKeys } from './signing-keys.ts';
 import { createWorkloadTokens } from './tokens.ts';
 
@@ -17,7 +18,7 @@ async function prepare() {
   const dir = await tempDir('signing');
   const clock = { ms: 1_800_000_000_000 };
   const options = {
-    stateDir: dir.path,
+    state: folderState(dir.path),
     name: IDENTITY_KEY,
     root,
     prepublishMs: 60_000,
@@ -28,7 +29,7 @@ async function prepare() {
     const keys = createSigningKeys(keyring, () => clock.ms);
     const tokens = createWorkloadTokens({
       ...{ keys, issuer: 'https://colonnade.example', nowS: () => Math.floor(clock.ms / 1000) },
-      revocations: { isRevoked: (sid) => sid.startsWith('revoked') },
+      revocations: { isRevoked: async (sid) => sid.startsWith('revoked') },
     });
     return { keyring, keys, tokens };
   };

@@ -17,13 +17,7 @@ import { createWorkloadCheck, type WorkloadIdentity } from '@colonnade/identity'
 import { SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from '../spent-tokens.ts';
-import {
-  createStateFile,
-  openStateDir,
-  pruneStateDir,
-  readStateFile,
-  removeStateFile,
-} from '../state-dir.ts';
+import { removeExpired, type State } from '../state/state.ts';
 import type { SigningKeys } from './signing-keys.ts';
 
 export type Issued = { token: string; jti: string; expires_at_ms: number };
@@ -90,7 +84,7 @@ export function createWorkloadTokens(parts: {
     },
     async verify(token) {
       const { content: identity, key } = await check(token);
-      if (identity.sid !== undefined && revocations.isRevoked(identity.sid))
+      if (identity.sid !== undefined && (await revocations.isRevoked(identity.sid)))
         throw new ColonnadeError('unauthorized', 'the identity is refused: its enrolment was revoked');
       const gen = Math.min(identity.gen ?? key.version, key.version);
       if (gen < keys.minVersion())
@@ -111,35 +105,40 @@ const zEnrolment = z.strictObject({
 export type Enrolments = {
   /** @returns the one-time token; only its hash is kept. @throws ColonnadeError `conflict`: that sid is there already */
   make(workload: Workload, sid: string, lifetimeS: number): Promise<{ token: string; expires_at_ms: number }>;
-  /** Uses it up. Of several that try at once exactly one succeeds. @throws ColonnadeError `unauthorized` */
-  use(token: string): Promise<{ workload: Workload; sid: string }>;
+  /** Uses it up, after `first` has run for a valid token. Of several that try at once exactly one succeeds. @throws ColonnadeError `unauthorized` */
+  use(
+    token: string,
+    first?: (workload: Workload) => Promise<unknown>,
+  ): Promise<{ workload: Workload; sid: string }>;
 };
 
 /** @throws ColonnadeError `misconfigured` when the folder is open to others */
-export async function openEnrolments(stateDir: string, nowMs: () => number): Promise<Enrolments> {
-  const dir = path.join(stateDir, 'enrolments');
-  openStateDir(dir);
+export async function openEnrolments(state: State, nowMs: () => number): Promise<Enrolments> {
+  const dir = 'enrolments';
+  state.open(dir);
   const fileOf = (sid: string) => path.join(dir, `${sid}.json`);
   return {
     async make(workload, sid, lifetimeS) {
-      await pruneStateDir(dir, zEnrolment, (one) => one.expires_at_ms <= nowMs());
+      await removeExpired(state, dir, zEnrolment, (one) => one.expires_at_ms <= nowMs());
       const secret = randomBytes(32).toString('base64url');
       const expires_at_ms = nowMs() + lifetimeS * 1000;
-      const made = await createStateFile(fileOf(sid), zEnrolment, {
+      const made = await state.create(fileOf(sid), zEnrolment, {
         format: 'colonnade-enrolment/1',
         ...{ workload, secret_sha256: hash(secret).toString('hex'), expires_at_ms },
       });
       if (!made) throw new ColonnadeError('conflict', 'there is an enrolment of this id');
       return { token: `cole_${sid}_${secret}`, expires_at_ms };
     },
-    async use(token) {
+    async use(token, first) {
       const [, sid = '', secret = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
-      const found = sid === '' ? undefined : await readStateFile(fileOf(sid), zEnrolment);
+      await state.refresh();
+      const found = sid === '' ? undefined : await state.read(fileOf(sid), zEnrolment);
       const kept = Buffer.from(found?.secret_sha256 ?? '00'.repeat(32), 'hex');
       const fits = timingSafeEqual(kept, hash(secret));
       if (found === undefined || !fits || found.expires_at_ms <= nowMs()) throw refuse();
+      await first?.(found.workload);
       // Taking the file away is what uses the token: a second one finds none.
-      if (!(await removeStateFile(fileOf(sid)))) throw refuse();
+      if (!(await state.remove(fileOf(sid)))) throw refuse();
       return { workload: found.workload, sid };
     },
   };

@@ -9,27 +9,29 @@ import { rootKeysOf } from '../keyring/configured-keys.ts';
 import { type Keyring, openKeyring } from '../keyring/keyring.ts';
 import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
+import type { State } from '../state/state.ts';
 import type { Telemetry } from '../telemetry.ts';
+import { type HostKeys, openHostKeys } from './host-keys.ts';
 import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { createSigningKeys } from './signing-keys.ts';
 import { createWorkloadTokens, type Enrolments, openEnrolments, type WorkloadTokens } from './tokens.ts';
 
 /** What identities of workloads are made with. */
-type WorkloadState = { keyring: Keyring | undefined; enrolments: Enrolments };
+type WorkloadState = { keyring: Keyring | undefined; enrolments: Enrolments; hostKeys: HostKeys };
 
 /**
  * Opens the keyring's key for identities, which is no other's: a KEK that old installs share can sign for nobody.
  * @throws ColonnadeError `misconfigured`
  */
-export async function openWorkloadState(config: KmsConfig): Promise<WorkloadState> {
+export async function openWorkloadState(config: KmsConfig, state: State): Promise<WorkloadState> {
   const { root, oldRoot } = rootKeysOf(config);
-  const { stateDir } = config;
   const prepublishMs = config.keyPrepublishS * 1000;
   const keyring =
     root === undefined
       ? undefined
-      : await openKeyring({ stateDir, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
-  return { keyring, enrolments: await openEnrolments(stateDir, Date.now) };
+      : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
+  const enrolments = await openEnrolments(state, Date.now);
+  return { keyring, enrolments, hostKeys: openHostKeys(state, enrolments) };
 }
 
 export type Workloads = AsyncDisposable & {
@@ -60,11 +62,11 @@ export function createWorkloads(
     read: (afterSeq) => bus.readEntries(TASK_STATES_STREAM, afterSeq),
     onFault: telemetry.taskStatesFault,
   });
-  const { enrolments } = state;
+  const { enrolments, hostKeys } = state;
   const audiences = config.identityAudiences ?? [];
   return {
     routes: [
-      ...workloadRoutes({ ...parts, tokens, enrolments, tasks, audiences }),
+      ...workloadRoutes({ ...parts, tokens, enrolments, hostKeys, tasks, audiences }),
       openForWorkloadRoute({ ...parts, tokens, tasks }),
     ],
     tokens,

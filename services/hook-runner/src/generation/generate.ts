@@ -10,6 +10,7 @@ import { compileMinions, findTouched } from './compile.ts';
 import { createGenerationHooks, type GenerationHooks } from './generation-hooks.ts';
 import { infoFiles, nodeIdsText, writeFailure, writeMinions, writeNodeIds } from './info-files.ts';
 import { createMinionStep } from './minion-step.ts';
+import type { Progress } from './progress.ts';
 import type { Failure } from './put-policies.ts';
 import { removeGone } from './remove-gone.ts';
 import { retryInMs } from './retry-delays.ts';
@@ -20,6 +21,8 @@ export type GenerationDeps = {
   store: GenerationStore;
   runner: Pick<Runner, 'run' | 'hasHooks'>;
   telemetry: Telemetry;
+  /** Holds the generation under way, for those who ask. */
+  running?: Set<Progress>;
   /** No further minion is begun after the first; hooks under way are ended by the second. */
   stop: { taking: AbortSignal; hooks: AbortSignal };
 };
@@ -39,17 +42,30 @@ export async function generate(
   const { store, telemetry } = deps;
   const watch = createStopwatch();
   const hooks = createGenerationHooks(deps.runner, deps.stop.hooks);
-  const step = createMinionStep(pending.rewrite, config, { generation: id, store, hooks, watch });
-  telemetry.generationBegan(id, pending.touched.length);
+  const causes = store.causesOf(pending);
+  const progress = { id, pending, causes, watch, minions: 0, done: 0 };
+  deps.running?.add(progress);
+  using _shown = { [Symbol.dispose]: () => void deps.running?.delete(progress) };
+  const step = createMinionStep(pending.rewrite, config, {
+    generation: id,
+    store,
+    hooks,
+    watch,
+    progress,
+    telemetry,
+  });
+  telemetry.generationBegan(id, pending.touched.length, causes);
   await step.runOwed();
   for (const event of ['policy-generation-pre-start', 'policy-generation-started'] as const) {
     const reason = await watch.time(STEPS.startHooks, () => hooks.run(event, id));
     if (reason !== undefined) {
-      const outcome = { failed: [], reason };
+      const outcome = { failed: [], reason, causes };
       return await finish(id, outcome, undefined, { config, deps, hooks, watch });
     }
   }
   const minions = await watch.time(STEPS.findTouched, () => findTouched(deps.bus, pending.touched));
+  progress.minions = minions.length;
+  telemetry.generationPlanned(id, { nodes: minions.length });
   doubtReturned(pending, minions, store);
   await compileMinions(timed(deps.bus, watch), minions, step.take, deps.stop.taking, pending.rewrite);
   const gone = () => removeGone(pending, minions, config, store);
@@ -60,7 +76,7 @@ export async function generate(
   if (again.length > 0) telemetry.minionsWait(id, again);
   const reason = failed.length === 0 ? undefined : `${failed.length} minions keep their old policies`;
   const work = { pending, lookedAt: [...minions, ...pending.gone], again };
-  return await finish(id, { failed, reason }, work, { config, deps, hooks, watch });
+  return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
 
 /** Who was deleted and is there again keeps its folder; the hooks of the deletion were told of it, and may have done anything with it. */
@@ -103,7 +119,7 @@ type Ending = {
 /** Tells what came of it; without `work`, what it was for stays to be done. `updated` holds also what an earlier one has put into force that was broken off. */
 async function finish(
   id: string,
-  outcome: Pick<GenerationRecord, 'failed' | 'reason'>,
+  outcome: Pick<GenerationRecord, 'failed' | 'reason' | 'causes'>,
   work: Work | undefined,
   { config, deps, hooks, watch }: Ending,
 ): Promise<GenerationRecord> {
@@ -120,6 +136,7 @@ async function finish(
     runEndHooks(record, updated, config.stateDir, hooks),
   );
   if (refresh !== undefined) record.refresh = refresh;
+  record.timing = watch.steps().steps.map(([step, ms]) => ({ step, ms: Math.round(ms) }));
   deps.store.end(record, work?.pending, work?.lookedAt ?? [], work?.again ?? []);
   deps.telemetry.generationEnded(record, watch.steps());
   return record;

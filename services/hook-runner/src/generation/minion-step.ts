@@ -1,6 +1,7 @@
-import { ColonnadeError, type TouchedMinion } from '@colonnade/contracts';
+import { ColonnadeError, POLICIES_KEY, type TouchedMinion } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { nameOf } from '../store/touches.ts';
+import type { Telemetry } from '../telemetry.ts';
 import type { Compiled } from './compile.ts';
 import { createForEach } from './for-each.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
@@ -22,7 +23,10 @@ import { STEPS } from './step-times.ts';
 export function createMinionStep(
   rewrite: boolean,
   config: Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>,
-  deps: Omit<Putting, 'stateDir' | 'hooksTime'>,
+  deps: Omit<Putting, 'stateDir' | 'hooksTime'> & {
+    progress: { done: number };
+    telemetry: Pick<Telemetry, 'generationWrites'>;
+  },
 ) {
   const { stateDir } = config;
   const { store, hooks, watch } = deps;
@@ -48,10 +52,13 @@ export function createMinionStep(
         if (result instanceof ColonnadeError) fail(minion, result);
       }
       const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store));
+      deps.progress.done += compiled.length - changed.length;
       if (changed.length === 0) return;
+      deps.telemetry.generationWrites(deps.generation, changed.length);
       const has = await findNodeHooks(hooks);
       const put = async (some: readonly Next[]) => {
         failed.push(...(await putPolicies(some, has, putting)));
+        deps.progress.done += some.length;
       };
       if (!has.ready && !has.finished) await put(changed);
       else await forEach(changed, (next) => put([next]));
@@ -72,7 +79,9 @@ function findChanged(
     const before = known.get(nameOf(minion));
     if (!rewrite && before === digest) return [];
     const unknown = !rewrite && before === undefined;
-    return [{ minion, digest, text, secrets: result.secrets, unknown }];
+    const { pillar, secrets, sources } = result;
+    const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_KEY);
+    return [{ minion, digest, text, secrets, unknown, origin: hasOrigin ? { sources } : undefined }];
   });
 }
 

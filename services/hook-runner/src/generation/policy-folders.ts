@@ -1,5 +1,6 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { type Accepted, decode, encodeOrdered, hooksAccepted } from '@colonnade/contracts';
 import { parseValue, type Value } from '@colonnade/value';
 import { policyOf, sealedNames } from './policy-text.ts';
 
@@ -27,14 +28,28 @@ export async function readPolicy(folder: string): Promise<{ readonly [name: stri
   return text === undefined ? undefined : (parseValue(text) as { readonly [name: string]: Value });
 }
 
+/** Beside the pillar of a minion that has rules, or whose master serves generations. */
+const ORIGIN_FILE = 'generation.json';
+const zOrigin = hooksAccepted.response.omit({ pillar: true });
+export type Origin = Omit<Accepted, 'pillar'>;
+
+/** Which generation wrote a folder of policies, and where its secrets come from; empty if the folder does not say. */
+export async function readOrigin(folder: string): Promise<Origin> {
+  return await readFile(path.join(folder, ORIGIN_FILE))
+    .then((text) => decode(zOrigin, text))
+    .catch(() => ({}));
+}
+
 /** The digest of the policies in a folder, as `policyOf` has it; undefined: there are none, or none that can be read. */
 export async function readDigest(folder: string): Promise<string | undefined> {
   const pillar = await readPolicy(folder).catch(() => undefined);
-  return pillar === undefined ? undefined : policyOf({ pillar, secrets: sealedNames(pillar) }).digest;
+  if (pillar === undefined) return undefined;
+  const { sources } = await readOrigin(folder);
+  return policyOf({ pillar, secrets: sealedNames(pillar), sources }).digest;
 }
 
 /** Writes the next policies of a minion, beside those in force; what a generation that was cut short has left goes. */
-export async function writeNext({ next }: PolicyFolders, text: string): Promise<void> {
+export async function writeNext({ next }: PolicyFolders, text: string, origin?: Origin): Promise<void> {
   // As nearly always, it is not there, and the folder above it is.
   const isMade = await mkdir(next, { mode: 0o700 }).then(
     () => true,
@@ -44,7 +59,10 @@ export async function writeNext({ next }: PolicyFolders, text: string): Promise<
     await rm(next, { recursive: true, force: true });
     await mkdir(next, { recursive: true, mode: 0o700 });
   }
-  await writeFile(path.join(next, POLICY_FILE), text, { flag: 'wx', mode: 0o600, flush: true });
+  const options = { flag: 'wx', mode: 0o600, flush: true };
+  await writeFile(path.join(next, POLICY_FILE), text, options);
+  if (origin !== undefined)
+    await writeFile(path.join(next, ORIGIN_FILE), encodeOrdered(zOrigin, origin), options);
 }
 
 /**

@@ -1,11 +1,16 @@
 import { hash } from 'node:crypto';
-import { canonicalMembers, canonicalText, type Value } from '@colonnade/value';
+import type { SecretSources } from '@colonnade/contracts';
+import { canonicalMembers, canonicalText, orderedText, type Value } from '@colonnade/value';
 
-export type CompiledPillar = { pillar: Value; secrets: readonly string[] };
+export type CompiledPillar = {
+  pillar: Value;
+  secrets: readonly string[];
+  sources?: SecretSources | undefined;
+};
 type Pillar = { readonly [name: string]: Value };
 
 /** The file of a minion's policies, and what makes two of them the same: a digest of `contentOf`. Each value is written once for both. */
-export function policyOf({ pillar, secrets }: CompiledPillar): { text: string; digest: string } {
+export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: string; digest: string } {
   const sealed = new Set(secrets);
   let text = '';
   let content = '';
@@ -17,6 +22,7 @@ export function policyOf({ pillar, secrets }: CompiledPillar): { text: string; d
     text += key + member.text;
     content += `${key}[${isSealed},${shown}]`;
   }
+  if (sources !== undefined) content += canonicalText(sources);
   return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
 }
 
@@ -43,6 +49,8 @@ export function sealedNames(pillar: Pillar): string[] {
 
 function ciphertextOf(value: Value): Value {
   const sealed = isObject(value) ? value.$enc : undefined;
+  if (isObject(sealed) && Array.isArray(sealed.parts))
+    return orderedText([sealed.merge ?? null, ...sealed.parts.map(ciphertextOf)]);
   // What is not sealed as it should be is compared as it is.
   return isObject(sealed) && typeof sealed.ct_b64 === 'string' ? sealed.ct_b64 : value;
 }

@@ -44,7 +44,14 @@ async function startWorld() {
     createMinionStep(
       false,
       { stateDir: dir, generationHooksMs, concurrency },
-      { generation, store, hooks: { ...hooks, ...more }, watch: createStopwatch() },
+      {
+        progress: { done: 0 },
+        telemetry: { generationWrites() {} },
+        generation,
+        store,
+        hooks: { ...hooks, ...more },
+        watch: createStopwatch(),
+      },
     );
   const foldersOf = (id: string) => policyFolders(dir, 'east', id);
   const read = async (id: string, which: 'current' | 'archive' = 'current') => {

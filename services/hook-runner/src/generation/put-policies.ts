@@ -7,6 +7,7 @@ import type { GenerationHooks } from './generation-hooks.ts';
 import {
   dropUnsealed,
   folderFaultOf,
+  type Origin,
   policyFolders,
   readDigest,
   swapFolders,
@@ -17,6 +18,7 @@ import { STEPS, type Stopwatch } from './step-times.ts';
 export type Next = Swapped & {
   text: string;
   secrets: readonly string[];
+  origin?: Origin | undefined;
   /** Nobody knows what is in force: these may be already, by a generation that was cut short. */
   unknown: boolean;
 };
@@ -63,7 +65,11 @@ export async function putPolicies(
   const missing = all.filter((next) => !there.includes(next));
   const written = await watch.time(STEPS.write, () =>
     choose(missing, async (next) => {
-      await writeNext(foldersOf(putting, next.minion), next.text);
+      await writeNext(
+        foldersOf(putting, next.minion),
+        next.text,
+        next.origin && { ...next.origin, generation },
+      );
       return true;
     }),
   );

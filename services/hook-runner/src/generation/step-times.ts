@@ -22,10 +22,12 @@ export type Stopwatch = ReturnType<typeof createStopwatch>;
 export function createStopwatch() {
   const steps = new Map<Step, number>(Object.values(STEPS).map((step) => [step, 0]));
   const beganMs = performance.now();
+  let current: Step = STEPS.startHooks;
   const add = (step: Step, startedMs: number) =>
     steps.set(step, (steps.get(step) ?? 0) + performance.now() - startedMs);
   return {
     async time<T>(step: Step, work: () => Promise<T>): Promise<T> {
+      current = step;
       const startedMs = performance.now();
       try {
         return await work();
@@ -41,6 +43,8 @@ export function createStopwatch() {
         add(step, startedMs);
       }
     },
+    /** The step that began last. */
+    current: () => current,
     /** Milliseconds of each, and of the whole until now. */
     steps: () => ({ steps: [...steps], totalMs: performance.now() - beganMs }),
   };

@@ -11,7 +11,9 @@ const zPillarData = z.object({ tgt_type: z.string(), tgt_id: z.string(), pillare
 const zPillarMovedData = zPillarData.extend({ from: zPillarData });
 const zMinionData = z.object({ master: z.string(), id: z.string() });
 const zMovedData = zMinionData.extend({ from_master: z.string() });
+const zNamedData = z.object({ name: z.string() });
 const zCollectionData = z.object({ id: z.string() });
+const zServingMaster = z.object({ serve: z.literal('generation') });
 export const EVERYBODY: readonly Touched[] = [{ kind: 'all' }];
 const zImportData = z.object({ scopes: z.array(z.string()) });
 
@@ -26,6 +28,12 @@ export function touchedBy(event: CloudEvent): readonly Touched[] {
   } catch {
     return EVERYBODY;
   }
+}
+
+/** A change in words, such as `pillar.updated motd at clock 42`. */
+export function causeOf({ type, subject, data, clock }: CloudEvent): string {
+  const name = zNamedData.safeParse(data).data?.name ?? subject;
+  return `${type.replace(/^colonnade\.|\.v\d+$/gu, '')} ${name} at clock ${clock}`;
 }
 
 /** The minion whose folder may go when the hooks of the event have ended: it was deleted, or has moved from there. */
@@ -47,6 +55,9 @@ function readTouched({ type, data }: CloudEvent): readonly Touched[] {
     const { master, id } = zMinionData.parse(data);
     return [zTouched.parse({ kind: 'minion', master, id })];
   }
+  // Its minions need a generation that says where their secrets come from.
+  if (aggregate === 'master' && what === 'updated' && zServingMaster.safeParse(data).success)
+    return EVERYBODY;
   if (aggregate !== 'pillar') return [];
   if (what !== 'moved') return touchedByPillar(zPillarData.parse(data));
   const { from, ...to } = zPillarMovedData.parse(data);

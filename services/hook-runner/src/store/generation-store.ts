@@ -1,6 +1,14 @@
-import type { Touched, TouchedMinion } from '@colonnade/contracts';
+import type { TouchedMinion } from '@colonnade/contracts';
 import type { Database } from './database.ts';
-import { createTouches, type MinionName, minionNamed, nameOf, type Pending, touchOf } from './touches.ts';
+import {
+  createTouches,
+  type MinionName,
+  minionNamed,
+  nameOf,
+  type Pending,
+  type Touch,
+  touchOf,
+} from './touches.ts';
 
 /** How one generation went. */
 export type GenerationRecord = {
@@ -14,6 +22,8 @@ export type GenerationRecord = {
   reason: string | undefined;
   /** Whether Salt was told to refresh the updated minions. Absent: there was nobody to refresh, or nobody knows. */
   refresh?: Refresh;
+  causes?: string[];
+  timing?: { step: string; ms: number }[];
 };
 
 /** `waiting`: the masters are not notified yet. `dropped`: they could not be for too long. `off`: the hook for it is switched off. */
@@ -33,9 +43,11 @@ export type Swapped = { minion: TouchedMinion; digest: string };
 /** What is to be generated, what has been, and what is in force. Every write is under the fence of the leader. */
 export type GenerationStore = {
   /** All of them in one transaction: an import may touch thousands, and each transaction waits for the disk. */
-  touch(touched: readonly Touched[], how?: { rewrite?: boolean; gone?: boolean }): void;
+  touch(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
   /** What is due. */
   pending(): Pending | undefined;
+  /** The newest ten changes behind it. Of several that touch the same minions, only the last is known. */
+  causesOf(pending: Pending): string[];
   /** Milliseconds until the next minion is tried again; undefined: none waits. */
   dueInMs(): number | undefined;
   /** Digests of the policies in force, by `master/id`; none where nobody knows, as in the middle of a swap. */
@@ -79,6 +91,9 @@ export type GenerationStore = {
   history(limit: number, before?: string): readonly GenerationSummary[];
   find(id: string): GenerationRecord | undefined;
   forgetBefore(ms: number): void;
+  /** The oldest generation whose event is not published yet. */
+  nextUnpublished(): string | undefined;
+  notePublished(id: string): void;
 };
 
 export function createGenerationStore(
@@ -94,6 +109,8 @@ export function createGenerationStore(
       }),
     pending: touches.pending,
     dueInMs: touches.dueInMs,
+    causesOf: touches.causesOf,
+    notePublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
     ...policiesOf(db, write),
     lost: (minions, forMs) => noteLost(db, write, minions, nowMs(), forMs),
     doubt: (minions) =>
@@ -108,6 +125,7 @@ export function createGenerationStore(
           record.id,
           JSON.stringify(record),
         );
+        db.run('INSERT OR IGNORE INTO unpublished (generation) VALUES (?)', record.id);
         if (pending !== undefined) touches.drop(pending, lookedAt);
         db.run('DELETE FROM swapped');
         for (const { minion, inMs, ...how } of again) touches.add(touchOf(minion), { ...how, inMs });
@@ -128,8 +146,10 @@ export function createGenerationStore(
   };
 }
 
-function recordsOf(db: Database): Pick<GenerationStore, 'history' | 'find'> {
+function recordsOf(db: Database): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished'> {
   return {
+    nextUnpublished: () =>
+      db.get<{ id: string }>('SELECT generation AS id FROM unpublished ORDER BY 1 LIMIT 1')?.id,
     history: (limit, before = '~') =>
       db
         .all<Omit<GenerationSummary, 'reason'> & { reason: string | null }>(

@@ -70,4 +70,9 @@ export const MIGRATIONS: readonly string[] = [
   ) STRICT;
   CREATE INDEX retries_by_time ON retries (due_ms);
   `,
+  // cause: the change behind a touch. unpublished: generations whose event the stream does not have yet.
+  `
+  ALTER TABLE touches ADD COLUMN cause TEXT;
+  CREATE TABLE unpublished (generation TEXT NOT NULL PRIMARY KEY REFERENCES generations (id) ON DELETE CASCADE) STRICT;
+  `,
 ];

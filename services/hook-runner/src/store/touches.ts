@@ -11,6 +11,9 @@ export const minionNamed = (name: string): MinionName => {
   return { master, id };
 };
 
+/** Whom a change concerns, and that change in words. */
+export type Touch = Touched & { cause?: string };
+
 export type Pending = {
   /** What `end` takes away: what was due then. Changes that come meanwhile join the next generation. */
   upTo: number;
@@ -31,11 +34,13 @@ type Row = { id: number; touched: string; rewrite: number; tries: number; gone: 
 /** A clock that was set back must not keep a minion waiting: nobody waits longer than this. */
 const LONGEST_WAIT_MS = 3_600_000;
 const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${LONGEST_WAIT_MS})`;
+const CAUSES = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why FROM touches
+  WHERE id <= ?2 AND ${IS_DUE} AND why IS NOT NULL GROUP BY why ORDER BY max(id) DESC LIMIT 10`;
 
 /** Whom changes concern, and who is tried again, until a generation that came to its end has taken them. Writes are the caller's transaction. */
 export function createTouches(db: Database, nowMs: () => number) {
   return {
-    add(touched: Touched, { rewrite = false, gone = false, tries = 0, inMs }: How = {}): void {
+    add({ cause, ...touched }: Touch, { rewrite = false, gone = false, tries = 0, inMs }: How = {}): void {
       const dueMs = inMs === undefined ? 0 : Math.ceil(nowMs() + inMs);
       // The same again takes its place, behind what a generation has taken meanwhile: while none comes to its end, it is one row still.
       if (inMs === undefined) {
@@ -45,8 +50,8 @@ export function createTouches(db: Database, nowMs: () => number) {
         );
       }
       db.run(
-        'INSERT INTO touches (touched, rewrite, gone, tries, due_ms) VALUES (?, ?, ?, ?, ?)',
-        ...[JSON.stringify(touched), rewrite ? 1 : 0, gone ? 1 : 0, tries, dueMs],
+        'INSERT INTO touches (touched, rewrite, gone, tries, due_ms, cause) VALUES (?, ?, ?, ?, ?, ?)',
+        ...[JSON.stringify(touched), rewrite ? 1 : 0, gone ? 1 : 0, tries, dueMs, cause ?? null],
       );
     },
     pending(): Pending | undefined {
@@ -54,6 +59,7 @@ export function createTouches(db: Database, nowMs: () => number) {
       const all = db.all<Row>(`SELECT *, ${IS_DUE} AS due FROM touches ORDER BY id`, atMs);
       return readPending(all, atMs);
     },
+    causesOf: ({ atMs, upTo }: Pending) => db.all<{ why: string }>(CAUSES, atMs, upTo).map(({ why }) => why),
     dueInMs(): number | undefined {
       const sql = `SELECT min(due_ms) AS due FROM touches WHERE NOT ${IS_DUE}`;
       const due = db.get<{ due: number | null }>(sql, nowMs())?.due ?? undefined;

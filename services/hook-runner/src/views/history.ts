@@ -62,7 +62,7 @@ export function viewGenerations(
 
 /** @throws ColonnadeError `not_found`, `unavailable` */
 export function viewGenerationDetail(
-  { id }: z.output<typeof hooksGeneration.request>,
+  { id, explained }: z.output<typeof hooksGeneration.request>,
   store: Pick<GenerationStore, 'find'>,
 ): z.output<typeof hooksGeneration.response> {
   const record = store.find(id);
@@ -80,6 +80,7 @@ export function viewGenerationDetail(
       ...{ updatedCount: record.updated.length, failedCount: record.failed.length },
     }),
     ...(record.refresh === undefined ? {} : { refresh: record.refresh }),
+    ...(explained ? { causes: record.causes, timing: record.timing } : {}),
     ...{ updated, failed, names_left_out: all - updated.length - failed.length },
   };
 }

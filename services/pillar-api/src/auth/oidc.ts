@@ -33,9 +33,12 @@ export type Oidc = {
 /** Seconds by which the clocks of two hosts may differ. */
 const CLOCK_TOLERANCE_S = 30;
 
+const FEWER_GROUPS =
+  'Use app roles (OIDC_GROUPS_CLAIM=roles), or let the issuer send only groups assigned to the application';
+
 /** A JSON Web Token by its form; whether it is one, `verify` says. */
 export function looksLikeJwt(token: string): boolean {
-  return token.length <= LIMITS.oidcTokenChars && /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token);
+  return /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token);
 }
 
 /** Bearer tokens of one OpenID Connect issuer. @throws ColonnadeError `misconfigured` */
@@ -46,6 +49,8 @@ function createOidc(options: OidcOptions, keys: IssuerKeys = createIssuerKeys(op
   return {
     maxAgeS: options.maxAgeS,
     async verify(token, nowMs) {
+      if (token.length > LIMITS.oidcTokenChars)
+        throw refuse(`it has more than ${LIMITS.oidcTokenChars} characters. ${FEWER_GROUPS}`);
       if (!isCompactToken(token)) throw refuse('not well formed');
       const getKey = await keys.get();
       try {
@@ -69,6 +74,11 @@ function createOidc(options: OidcOptions, keys: IssuerKeys = createIssuerKeys(op
 function identityOf(options: OidcOptions, payload: JWTPayload): OidcIdentity {
   const sub = zUserSub.safeParse(payload[options.subClaim]);
   if (!sub.success) throw refuse(`its claim "${options.subClaim}" is no user of ours`);
+  if (Object.hasOwn(payload._claim_names ?? {}, options.groupsClaim)) {
+    throw refuse(
+      `the user has too many groups, so the issuer left out "${options.groupsClaim}". ${FEWER_GROUPS}`,
+    );
+  }
   const held = rolesOfGroups(options.groupRoles, groupsOf(payload, options.groupsClaim));
   const jti = typeof payload.jti === 'string' ? payload.jti : undefined;
   return { ...held, sub: sub.data, jti, issuedAtMs: (payload.iat ?? 0) * 1000 };
@@ -77,7 +87,11 @@ function identityOf(options: OidcOptions, payload: JWTPayload): OidcIdentity {
 /** Total. What the token is wrong about is told: it is the sender's own, and says nothing of ours. */
 function toRefusal(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
-  if (thrown instanceof errors.JWTExpired) return refuse('it has expired');
+  if (thrown instanceof errors.JWTExpired) {
+    return refuse(
+      thrown.claim === 'iat' ? 'it was issued longer ago than OIDC_MAX_TOKEN_AGE_S' : 'it has expired',
+    );
+  }
   if (thrown instanceof errors.JWTClaimValidationFailed) return refuse(`wrong or missing "${thrown.claim}"`);
   if (thrown instanceof errors.JOSEAlgNotAllowed)
     return refuse('signed with an algorithm that is not allowed');

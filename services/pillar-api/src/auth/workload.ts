@@ -1,6 +1,7 @@
 import {
   ColonnadeError,
   ENROLMENT_TOKEN,
+  HOST_KEY,
   type Permission,
   WORKLOAD_AUDIENCE,
   type Workload,
@@ -15,7 +16,7 @@ import {
 
 type StateStore = Pick<EstateStore, 'getTask' | 'getMaster' | 'getMinion' | 'getService'>;
 
-/** Who comes with an identity of a workload, or with a one-time token for the first one. */
+/** Who comes with an identity of a workload, or with a one-time token or a host's key to get one. */
 export type WorkloadCredential =
   | { kind: 'identity'; identity: WorkloadIdentity; token: string }
   | { kind: 'enrolment'; token: string };
@@ -30,7 +31,7 @@ export const RIGHTS_OF: Readonly<Record<Workload['kind'] | 'enrolment', readonly
   task: ['identity:self', 'identity:pillars'],
   minion: ['identity:self', 'identity:pillars'],
   master: ['identity:self', 'identity:minions'],
-  service: ['identity:self', 'event:publish'],
+  service: ['identity:self', 'event:publish', 'event:receive'],
   enrolment: ['identity:enrol'],
 };
 
@@ -49,7 +50,7 @@ export function createWorkloads(store: StateStore, keys: KeySet): Workloads {
   const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
   return {
     async authenticate(token, nowMs) {
-      if (ENROLMENT_TOKEN.test(token)) return { kind: 'enrolment', token };
+      if (ENROLMENT_TOKEN.test(token) || HOST_KEY.test(token)) return { kind: 'enrolment', token };
       if (!looksLikeWorkloadToken(token)) return undefined;
       const identity = await verify(token);
       if (!(await isAlive(store, identity, nowMs)))

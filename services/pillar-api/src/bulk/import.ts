@@ -1,16 +1,20 @@
 import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import type { Changed } from '@colonnade/audit';
 import { type BulkFormat, type Call, ColonnadeError, type ImportReport, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { noteChange } from '../estate/audit-changes.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import type { Kms } from '../secrets/kms.ts';
+import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Schemas } from '../tasks/templates/schemas.ts';
 import type { Events } from '../telemetry.ts';
 import { createImportEvents } from './import-events.ts';
 import { atLine, identityOf, planRecord } from './plan.ts';
 import { createLookup, type Planned, type Step } from './planned.ts';
 import { createWholeness, readRecords } from './read-records.ts';
-import { checkConfirmed, createReporting } from './report.ts';
+import { auditedChange, checkConfirmed, createReporting } from './report.ts';
 import { sealPlanned } from './seal-batch.ts';
 
 /** Canonical bytes of values that are held before they are staged. */
@@ -23,12 +27,15 @@ export type ImportAsk = {
   dryRun: boolean;
   replaceSecrets: boolean;
   confirm: string | undefined;
+  /** Stops the import, unless it is taking effect already. */
+  signal: AbortSignal;
 };
 
 type Parts = {
   store: EstateStorePart;
   kms: Kms;
-  schemas: Pick<Schemas, 'check'>;
+  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  subscriptions: Pick<Subscriptions, 'plan'>;
   newCall: () => Call;
 };
 type EstateStorePart = Pick<
@@ -46,7 +53,7 @@ const NOTHING = { since: undefined, scopes: [], collections: false, masters: [],
  *   wrote what the file changes
  */
 export async function importEstate(
-  { store, kms, schemas, newCall }: Parts,
+  { store, kms, schemas, subscriptions, newCall }: Parts,
   ask: ImportAsk,
 ): Promise<ImportReport> {
   const { principal, dryRun } = ask;
@@ -55,6 +62,7 @@ export async function importEstate(
   const reporting = createReporting(ask.replaceSecrets);
   const events = createImportEvents(id);
   let changes = 0;
+  const audited: Changed[] = [];
   const stage = async (steps: readonly Step[]) => {
     const some = steps.filter(({ planned }) => planned.change !== undefined);
     if (some.length === 0 || dryRun) return;
@@ -63,13 +71,17 @@ export async function importEstate(
     await store.stageImport(id, staged);
     for (const { planned } of some) events.add(planned);
     changes += staged.length;
+    audited.push(...some.map(({ planned }) => auditedChange(planned)));
   };
   try {
     await forEachBatch(
-      plan(store, schemas, ask, (line, error) => reporting.refuse(line, error)),
+      plan(store, { schemas, subscriptions }, ask, (line, error) => reporting.refuse(line, error)),
       async (steps) => {
         for (const { line, planned } of steps) reporting.add(line, planned);
         await stage(steps);
+        // Lets the news of a closed connection arrive.
+        await setImmediate();
+        ask.signal.throwIfAborted();
       },
     );
     if (dryRun) return reporting.report({ dry_run: true, clock: compared.tick });
@@ -77,6 +89,7 @@ export async function importEstate(
     if (changes === 0) return reporting.report({ dry_run: false, clock: compared.tick });
     const batch = { changes, by: principal.sub, atMs: Date.now(), events: withTrace(events.drafts()) };
     const { clock } = await store.applyImport(id, batch);
+    for (const change of audited) noteChange(change);
     return reporting.report({ dry_run: false, clock: clock.tick });
   } catch (thrown) {
     // What cannot be dropped now is swept later.
@@ -88,7 +101,7 @@ export async function importEstate(
 /** Plans record after record. What is refused ends a real import; a dry run tells of it and goes on. */
 async function* plan(
   store: EstateStorePart,
-  schemas: Parts['schemas'],
+  checks: Pick<Parts, 'schemas' | 'subscriptions'>,
   { stream, format, principal, dryRun, replaceSecrets }: ImportAsk,
   refuse: (line: number, error: ColonnadeError) => void,
 ): AsyncGenerator<Step> {
@@ -111,7 +124,7 @@ async function* plan(
       }
       whole.count();
       if (record instanceof ColonnadeError) throw record;
-      const planned = await planRecord({ principal, store, lookup, schemas, replaceSecrets }, record);
+      const planned = await planRecord({ principal, store, lookup, ...checks, replaceSecrets }, record);
       const identity = identityOf(planned);
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);

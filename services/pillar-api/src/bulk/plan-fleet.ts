@@ -3,7 +3,9 @@ import { namedCollections } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { inventoryEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
+import { serveField } from '../policies/serve.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
+import { subscriberOf } from '../subscriptions/subscriber.ts';
 import {
   isUnchanged,
   may,
@@ -61,10 +63,17 @@ export async function planMaster({ principal, lookup }: Planning, asked: Of<'mas
   const found = await lookup.getMaster(id);
   const envs = asked.envs ?? found?.envs ?? [];
   const onUnknownMinion = asked.on_unknown_minion ?? found?.onUnknownMinion ?? 'register';
-  const record = { id, envs, onUnknownMinion, tokenIds: found?.tokenIds ?? [] };
-  const view = (of: Pick<typeof record, 'envs' | 'onUnknownMinion'>) => ({
+  const record = {
+    id,
+    envs,
+    onUnknownMinion,
+    ...serveField(asked.serve ?? found?.serve),
+    tokenIds: found?.tokenIds ?? [],
+  };
+  const view = (of: Pick<typeof record, 'envs' | 'onUnknownMinion' | 'serve'>) => ({
     envs: [...of.envs],
     on_unknown_minion: of.onUnknownMinion,
+    ...serveField(of.serve),
   });
   const planned = { kind: 'master', key: id, ...shown(found && view(found), view(record)) } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
@@ -123,21 +132,24 @@ export async function planInventory(
  * @throws ColonnadeError unprocessable (a schema that is none) | too_large | forbidden
  */
 export async function planService(
-  { principal, lookup, schemas }: Planning,
-  { id, types }: Of<'service'>,
+  { principal, lookup, schemas, subscriptions }: Planning,
+  { id, types, subscription }: Of<'service'>,
 ): Promise<Planned> {
   const found = await lookup.getService(id);
-  const after = shownTypes(valueOfTypes(types));
-  const before = found === undefined ? {} : { before: shownTypes(found.types) };
+  const subscriber = found && subscriberOf(found);
+  const after = shownService(valueOfTypes(types), subscription ?? subscriber?.wants);
+  const before = found === undefined ? {} : { before: shownService(found.types, subscriber?.wants) };
   const planned = { kind: 'service', key: id, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   may(principal, 'service:write');
   await checkTypes(schemas, principal.rateKey, types);
-  const record = { id, types: valueOfTypes(types), enrolmentIds: found?.enrolmentIds ?? [] };
+  const { tick: _, ...kept } = found ?? { tick: 0, enrolmentIds: [] };
+  const receiving = subscription && { subscription: await subscriptions.plan(subscription, subscriber) };
+  const record = { ...kept, ...receiving, id, types: valueOfTypes(types) };
   return { ...planned, change: { kind: 'service.put', expect: found?.tick ?? 'absent', record } };
 }
 
 /** Schemas as they are: `fromPlain` would make 1.0 of it 1. */
-function shownTypes(types: Value): Value {
-  return Object.assign(fromPlain({}) as ValueObject, { types });
+function shownService(types: Value, subscription: object | undefined): Value {
+  return Object.assign(fromPlain(subscription ? { subscription } : {}) as ValueObject, { types });
 }

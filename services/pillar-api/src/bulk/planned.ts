@@ -1,4 +1,10 @@
-import { type BulkRecord, ColonnadeError, type Permission, type PillarContext } from '@colonnade/contracts';
+import {
+  type BulkRecord,
+  ColonnadeError,
+  type ObjectRef,
+  type Permission,
+  type PillarContext,
+} from '@colonnade/contracts';
 import type {
   CollectionRecord,
   EstateStore,
@@ -12,6 +18,7 @@ import type {
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Schemas } from '../tasks/templates/schemas.ts';
 
 export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
@@ -24,6 +31,8 @@ export type Planned = {
   change: ImportChange | undefined;
   /** The pillarenv of a pillar. */
   scope?: string;
+  /** How audit records name a pillar. */
+  objectRef?: ObjectRef;
   isSecret?: boolean;
   before?: Value;
   after?: Value;
@@ -40,7 +49,8 @@ export type Planning = {
   principal: Principal;
   store: Pick<EstateStore, 'findPillar'>;
   lookup: Lookup;
-  schemas: Pick<Schemas, 'check'>;
+  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  subscriptions: Pick<Subscriptions, 'plan'>;
   replaceSecrets: boolean;
 };
 export type Of<K extends Kind> = Extract<BulkRecord, { kind: K }>;

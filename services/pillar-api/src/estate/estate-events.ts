@@ -10,6 +10,7 @@ import type {
   TemplateRecord,
 } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
+import { serveField } from '../policies/serve.ts';
 
 /** What the outbox gets. Never a value: a subscriber that needs one asks for it, with rights of its own. */
 
@@ -48,10 +49,10 @@ export function collectionEvent(
 
 export function masterEvent(
   type: Of<'master'>,
-  master: Pick<MasterRecord, 'id' | 'envs' | 'onUnknownMinion'>,
+  master: Pick<MasterRecord, 'id' | 'envs' | 'onUnknownMinion' | 'serve'>,
 ): OutboxDraft {
   const { id, envs, onUnknownMinion } = master;
-  const data = { id, envs: [...envs], on_unknown_minion: onUnknownMinion };
+  const data = { id, envs: [...envs], on_unknown_minion: onUnknownMinion, ...serveField(master.serve) };
   return { type, subject: `/masters/${id}`, data: fromPlain(data) };
 }
 

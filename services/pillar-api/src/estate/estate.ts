@@ -1,6 +1,7 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, checkMergeOptions, LIMITS } from '@colonnade/contracts';
 import type { AnswerDraft, EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import { inSpan } from '@colonnade/service-kit/spans';
+import { notePillars } from './audit-changes.ts';
 import { withTrace } from './outbox-trace.ts';
 
 /** The estate as the routes use it: the store, its incarnation for ETags, and writes that wake the relay. */
@@ -23,6 +24,10 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
     store,
     incarnation: async () => (await store.snapshot(NOTHING)).clock.incarnation,
     async write({ by, mutations, events, idempotency }) {
+      for (const one of mutations) {
+        if (one.kind === 'pillar.create' || one.kind === 'pillar.restore') checkMergeOptions(one.record);
+        if (one.kind === 'pillar.move') checkMergeOptions({ ...one.place, value: one.value });
+      }
       const kept = idempotency === undefined ? {} : { idempotency };
       const atMs = Date.now();
       try {
@@ -30,6 +35,7 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
           store.write({ by, mutations, events: withTrace(events), atMs, ...kept }),
         );
         wakeRelay();
+        notePillars(events);
         return { ...result, atMs };
       } catch (thrown) {
         throw asHttpError(thrown);

@@ -13,7 +13,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
-type Asked = Pick<PillarCreate, 'tgt_type' | 'tgt_id' | 'minion_id' | 'master' | 'collection_id'>;
+type Asked = Pick<PillarCreate, 'tgt_type' | 'tgt_id' | 'minion_id' | 'master' | 'collection_id' | 'env'>;
 type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate'>;
 
 /**
@@ -23,6 +23,7 @@ type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'g
  * @throws ColonnadeError `unprocessable` | `unknown_master` | `unknown_minion`
  */
 export async function resolveTarget(estate: Lookup, asked: Asked, user: string): Promise<ResolvedTarget> {
+  if (asked.tgt_type !== 'root') refuseFields(asked, ['env']);
   switch (asked.tgt_type) {
     case 'root':
       return resolveRoot(asked);
@@ -42,7 +43,17 @@ function resolveRoot(asked: Asked): ResolvedTarget {
   if (asked.tgt_id !== undefined && asked.tgt_id !== ROOT_TGT_ID) {
     throw refuse('tgt_id', `of a root pillar it is "${ROOT_TGT_ID}", or left out`);
   }
-  return rootTarget;
+  return { ...rootTarget, pillarenv: asked.env ?? rootTarget.pillarenv };
+}
+
+/** A pillar in an environment that no master lists reaches nobody. @throws ColonnadeError `unprocessable` */
+export async function requireListed(
+  store: Pick<EstateStore, 'listMasters'>,
+  env = rootTarget.pillarenv,
+): Promise<void> {
+  if (env === rootTarget.pillarenv || (await store.listMasters()).some(({ envs }) => envs.includes(env)))
+    return;
+  throw refuse('env', 'no master lists this environment; add it with: colonnade master set ID --env NAME');
 }
 
 async function resolveMinion(estate: Lookup, asked: Asked): Promise<ResolvedTarget> {
@@ -97,7 +108,7 @@ function oneId(
   );
 }
 
-function refuseFields(asked: Asked, fields: readonly ('minion_id' | 'master' | 'collection_id')[]): void {
+function refuseFields(asked: Asked, fields: readonly (keyof Asked)[]): void {
   const found = fields.find((field) => asked[field] !== undefined);
   if (found !== undefined) throw refuse(found, `does not belong to a ${asked.tgt_type} pillar`);
 }

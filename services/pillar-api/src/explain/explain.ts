@@ -11,13 +11,14 @@ import {
 import type { EstateStore, VersionMark } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
+import { explainMergedKeys } from './merged-keys.ts';
 import { openPast } from './past.ts';
 import type { FindPillar, SupposedChange } from './supposed-changes.ts';
 
 type Asked = z.output<typeof mergerExplain.request>;
 type Key = Explained['keys'][number];
 type Deps = {
-  store: Pick<EstateStore, 'findPillar' | 'readScopeHistory' | 'getVersion'>;
+  store: Pick<EstateStore, 'findPillar' | 'readScopeHistory' | 'getVersion' | 'getPillar'>;
   bus: Pick<Bus, 'request'>;
   call: Call;
 };
@@ -36,7 +37,8 @@ export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Pr
   const { store } = deps;
   const changes = await suppose((...place) => store.findPillar(...place));
   const answer = await askMerger(deps, { ...asked, ...withoutValues(changes) });
-  return { ...answer, keys: answer.keys.map((key) => showKey(key, key.value, changes, asked)) };
+  const keys = answer.keys.map((key) => showKey(key, key.value, changes, asked));
+  return await withMerges(deps, { ...answer, keys }, changes, asked);
 }
 
 /**
@@ -75,7 +77,18 @@ export async function explainPast(
     const shown = showKey(key, values.get(winner.pid ?? '') ?? null, changes, asked);
     return { ...shown, ...(isPurged ? { purged: true } : {}), winner, overrode: key.overrode.map(version) };
   });
-  return { ...answer, at: past.tick, keys };
+  return await withMerges(deps, { ...answer, at: past.tick, keys }, changes, asked);
+}
+
+async function withMerges(
+  { store }: Deps,
+  answer: Explained,
+  changes: readonly SupposedChange[],
+  asked: Asked,
+) {
+  return await explainMergedKeys(store, answer, changes, asked.omit_values === true).catch((thrown) => {
+    throw asTooLargeToTell(thrown, asked);
+  });
 }
 
 async function askMerger({ bus, call }: Deps, asked: Asked) {

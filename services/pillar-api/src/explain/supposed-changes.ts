@@ -1,4 +1,9 @@
-import { ColonnadeError, type PreviewChange, type UnsavedChange } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  checkMergeOptions,
+  type PreviewChange,
+  type UnsavedChange,
+} from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { resolveTarget } from '../estate/target.ts';
@@ -65,6 +70,7 @@ async function suppose(
     return { ...place, is_secret: stored.isSecret, value: undefined };
   }
   const isSecret = change.is_secret ?? stored?.isSecret ?? false;
+  checkMergeOptions({ name, value: value ?? null, isSecret });
   if (isSecret) return { ...place, is_secret: true, value: undefined };
   if (value === undefined) throw refuse('value', 'is missing');
   checkOpenValue(value);

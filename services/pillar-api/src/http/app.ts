@@ -6,7 +6,6 @@ import {
   ColonnadeError,
   type ErrorCode,
   LIMITS,
-  type Method,
   type OperationScope,
   type Permission,
   startCall,
@@ -15,6 +14,7 @@ import type { OpsRoute } from '@colonnade/service-kit';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify';
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import { collectChanges } from '../estate/audit-changes.ts';
 import type { Events } from '../telemetry.ts';
 import { isJsonBody, parseBody } from './body.ts';
 import {
@@ -25,6 +25,8 @@ import {
   requireHost,
 } from './connection.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
+import { refuseEmptyId, tellNoRoute } from './no-route.ts';
+import { withParser } from './own-parser.ts';
 import { fromHttpError, writeProblem } from './problem.ts';
 import { limitRate, type Rates } from './rates.ts';
 import { type OnRefused, tellRefusal } from './refusal.ts';
@@ -106,7 +108,7 @@ export function createApp(options: AppOptions): FastifyInstance {
   app.setNotFoundHandler((request, reply) => {
     throw noRoute(request, reply);
   });
-  for (const route of options.routes) registerRoute(app, route);
+  for (const route of options.routes) withParser(app, route.parse, (scope) => registerRoute(scope, route));
   for (const route of options.opsRoutes) registerOpsRoute(app, route, options.metricsAnonymous);
   return app;
 }
@@ -196,7 +198,10 @@ function authorise(request: FastifyRequest): void {
   if (request.denial !== undefined) throw request.denial;
   if (request.principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
   if (request.principal.workload?.kind === 'enrolment' && permission !== 'identity:enrol')
-    throw new ColonnadeError('unauthorized', 'a one-time token is good for POST /identity/enrol alone');
+    throw new ColonnadeError(
+      'unauthorized',
+      'a one-time token is good for POST /identity/enrol alone, and a key for POST /identity/token',
+    );
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');
   const { permissions, access } = request.principal;
@@ -214,7 +219,8 @@ function registerRoute(app: FastifyInstance, { operation, audit, rates, onRefuse
       const { audit, principal } = request;
       const call = { ...request.call, user: principal.sub };
       const recorded = audit === undefined ? call : { ...call, auditID: audit.auditID };
-      return run(request, reply, principal, recorded);
+      refuseEmptyId(request);
+      return collectChanges(operation, audit?.changed, () => run(request, reply, principal, recorded));
     },
   });
 }
@@ -234,24 +240,6 @@ function registerOpsRoute(app: FastifyInstance, route: OpsRoute, metricsAnonymou
       return answer.body;
     },
   });
-}
-
-const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
-
-function tellNoRoute(
-  app: FastifyInstance,
-  reason: ColonnadeError | undefined,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): ColonnadeError {
-  if (reason?.code === 'method_not_allowed') reply.header('allow', METHODS.join(', '));
-  if (reason !== undefined) return reason;
-  const path = request.url.split('?', 1)[0] ?? '/';
-  const allowed: string[] = METHODS.filter((method) => app.findRoute({ url: path, method }) !== null);
-  if (allowed.length === 0) return new ColonnadeError('not_found', 'there is no such path');
-  if (allowed[0] === 'GET') allowed.splice(1, 0, 'HEAD');
-  reply.header('allow', allowed.join(', '));
-  return new ColonnadeError('method_not_allowed', `this path takes ${allowed.join(', ')}`);
 }
 
 /** What Fastify refuses for its body before it says that there is no such route, a QUERY without one among it. */

@@ -10,7 +10,7 @@ import {
   pillarRef,
   pillarRefOfBody,
 } from '@colonnade/audit';
-import type { ObjectRef } from '@colonnade/contracts';
+import { AUDIT_DRY_RUN, type ObjectRef } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
@@ -93,7 +93,18 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
     ...(request.problemCode === undefined ? {} : { reason: request.problemCode }),
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
+      ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
+      ...(request.problemCode === 'bad_request' && request.raw.socket?.destroyed
+        ? { 'colonnade/aborted': 'true' }
+        : {}),
       ...(typeof location === 'string' ? { 'colonnade/location': location } : {}),
     },
   };
+}
+
+/** An operation without dry runs refuses the field, so only a success counts. */
+function isDryRun({ query, body }: FastifyRequest, reply: FastifyReply): boolean {
+  const flagOf = (fields: unknown) => (fields as { dry_run?: unknown } | null | undefined)?.dry_run;
+  const isAsked = flagOf(query) === 'true' || flagOf((body as ParsedBody | undefined)?.tree) === true;
+  return isAsked && reply.statusCode < 400;
 }

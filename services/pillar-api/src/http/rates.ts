@@ -3,8 +3,8 @@ import type { FastifyReply } from 'fastify';
 
 /** A token bucket for each caller, in memory: of several processes each has its own. */
 export type Rates = {
-  /** Takes one request of this caller's. */
-  take(key: string): Taken;
+  /** Takes one request of this caller's, or `count` at once. */
+  take(key: string, count?: number): Taken;
 };
 
 export type Taken = {
@@ -24,17 +24,17 @@ export function createRates(options: { perMinute: number; burst: number; nowMs?:
   const perMs = perMinute / 60_000;
   const buckets = new Map<string, { level: number; atMs: number }>();
   return {
-    take(key) {
+    take(key, count = 1) {
       const now = nowMs();
       const bucket = buckets.get(key) ?? { level: burst, atMs: now };
       const level = Math.min(burst, bucket.level + (now - bucket.atMs) * perMs);
-      const allowed = level >= 1;
-      const left = allowed ? level - 1 : level;
+      const allowed = level >= count;
+      const left = allowed ? level - count : level;
       // Taken out and put back: the order of the map is that of the last use.
       buckets.delete(key);
       if (buckets.size >= REMEMBERED) buckets.delete(buckets.keys().next().value as string);
       buckets.set(key, { level: left, atMs: now });
-      const missing = allowed ? burst - left : 1 - left;
+      const missing = allowed ? burst - left : count - left;
       return {
         allowed,
         limit: burst,
@@ -50,8 +50,8 @@ export function createRates(options: { perMinute: number; burst: number; nowMs?:
  * how many more there are.
  * @throws ColonnadeError `rate_limited`
  */
-export function limitRate(rates: Rates, key: string, reply: FastifyReply): void {
-  const { allowed, limit, remaining, resetS } = rates.take(key);
+export function limitRate(rates: Rates, key: string, reply: FastifyReply, count = 1): void {
+  const { allowed, limit, remaining, resetS } = rates.take(key, count);
   reply.header('ratelimit-limit', String(limit));
   reply.header('ratelimit-remaining', String(remaining));
   reply.header('ratelimit-reset', String(resetS));

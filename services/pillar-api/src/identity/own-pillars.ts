@@ -4,6 +4,8 @@ import {
   LIMITS,
   type OpenContext,
   type ownScopes,
+  restoreOrder,
+  splitOrder,
   type Workload,
   type zOwnPillars,
 } from '@colonnade/contracts';
@@ -74,7 +76,7 @@ async function openAll(
   for (const batch of batchesOf(rows)) {
     const items = batch.map((row): { context: OpenContext; enc: Value } => ({
       context: toWire(row),
-      enc: row.value,
+      enc: splitOrder(row.value).value,
     }));
     const answer = await kms.openForWorkload({ token, items }, call);
     for (const [at, row] of batch.entries()) {
@@ -82,7 +84,7 @@ async function openAll(
       if (item === undefined)
         throw new ColonnadeError('internal', 'the key service answered with too few items');
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
-      opened.set(row, item.result);
+      opened.set(row, restoreOrder(item.result, row.value));
     }
   }
   return opened;

@@ -1,5 +1,6 @@
 import { fieldText, OPERATIONS, type Operation, PROBLEM_MEDIA_TYPE, zProblem } from '@colonnade/contracts';
 import { z } from 'zod';
+import { linksOf, operationIdOf } from './links.ts';
 
 type Json = Record<string, unknown>;
 
@@ -18,7 +19,7 @@ export function buildOpenApi(): Json {
     info: {
       title: 'Colonnade',
       version: '1',
-      summary: 'Pillar data of a Salt estate, its secrets sealed',
+      summary: 'Pillar data of a Salt estate, with encrypted secrets',
       license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       description:
         'Bodies are JSON in UTF-8; integers stay integers and floats stay floats (`1` is not `1.0`). Changes need If-Match with the ETag that was read. ' +
@@ -42,7 +43,10 @@ export function buildOpenApi(): Json {
 }
 
 const HEADERS = {
-  ETag: { description: 'Of the record as it is now; for If-Match.', schema: { type: 'string' } },
+  ETag: {
+    description: 'The version of the record. Send it as If-Match to change the record.',
+    schema: { type: 'string' },
+  },
   'Audit-ID': { description: 'Names the audit record of this request.', schema: { type: 'string' } },
   'RateLimit-Remaining': {
     description: 'Requests that may follow at once.',
@@ -52,17 +56,17 @@ const HEADERS = {
 };
 
 function describe(operation: Operation): Json {
-  const { name, method, path, summary, status, otherStatus, accepts } = operation;
+  const { name, path, summary, status, otherStatus, accepts } = operation;
   const parameters = parametersOf(operation);
   return {
-    operationId: `${method.toLowerCase()}${path.replace(/[^a-z]+(\w?)/giu, (_, c: string) => c.toUpperCase())}`,
+    operationId: operationIdOf(operation),
     tags: [path.split('/')[1] ?? name],
     summary,
     description: describeRights(operation),
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(accepts === undefined ? requestBodyOf(operation) : streamOf(accepts)),
     responses: {
-      [String(status)]: answerOf(operation, status === 201 ? 'Made' : 'Done'),
+      [String(status)]: answerOf(operation, status === 201 ? 'Created' : 'Done'),
       ...(otherStatus === undefined ? {} : { [String(otherStatus)]: answerOf(operation, 'Done') }),
       default: {
         description: 'A problem',
@@ -102,12 +106,25 @@ function parametersOf(operation: Operation): Json[] {
     ...sampleOf(example.query?.[name]),
   }));
   const headers = [
-    example.ifMatch === undefined ? [] : header('If-Match', 'The ETag that was read, or `*`.'),
-    example.ifNoneMatch ? header('If-None-Match', '`*`: makes what is not there yet.') : [],
+    conditionsOf(operation),
     idempotency === 'kept' ? header('Idempotency-Key', 'The same answer to the same request.') : [],
     answers?.includes('text/event-stream') ? header('Last-Event-ID', 'Goes on after this event.') : [],
   ];
   return [...inPath, ...inQuery, ...headers.flat()];
+}
+
+/** A PUT that creates or changes a record needs one of these. */
+const EITHER = {
+  'If-Match': 'The ETag that was read. Required to change a record that exists.',
+  'If-None-Match': '`*`. Required to create the record.',
+};
+
+function conditionsOf({ conditions, example, method, otherStatus }: Operation): Json[] {
+  const isEither = example?.ifNoneMatch || (method === 'PUT' && otherStatus && example?.ifMatch);
+  const optional = conditions ?? (isEither ? EITHER : undefined);
+  if (optional !== undefined) return Object.entries(optional).map(([name, when]) => header(name, when));
+  if (example?.ifMatch === undefined) return [];
+  return [{ ...header('If-Match', 'The ETag that was read, or `*`.'), required: true }];
 }
 
 function header(name: string, description: string): Json {
@@ -144,12 +161,34 @@ function textOf(mediaTypes: readonly string[]): Json {
   return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema: { type: 'string' } }]));
 }
 
-function answerOf({ answer, answers }: Operation, description: string): Json {
+/** OpenAPI 3.1 has no word for the items of a stream. This extension is `itemSchema` of 3.2. */
+function eventStreamOf(events: NonNullable<Operation['events']>): Json {
+  const oneOf = Object.entries(events).map(([name, data]) => ({
+    type: 'object',
+    required: ['event', 'data'],
+    properties: {
+      event: { const: name },
+      id: { type: 'string' },
+      data: { type: 'string', contentMediaType: 'application/json', contentSchema: schemaOf(data) },
+    },
+  }));
+  return { 'text/event-stream': { 'x-oai-itemSchema': { oneOf } } };
+}
+
+function answerOf(operation: Operation, description: string): Json {
+  const { answer, answers, events } = operation;
   const schema = schemaOf(answer);
   const headers = headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining');
+  if (events !== undefined) return { description, headers, content: eventStreamOf(events) };
   if (answers !== undefined) return { description, headers, content: textOf(answers) };
   if (isNothing(schema)) return { description, headers };
-  return { description, headers, content: { 'application/json': { schema } } };
+  const links = linksOf(operation);
+  return {
+    description,
+    headers,
+    content: { 'application/json': { schema } },
+    ...(Object.keys(links).length === 0 ? {} : { links }),
+  };
 }
 
 function headerRefs(...names: readonly (keyof typeof HEADERS)[]): Json {

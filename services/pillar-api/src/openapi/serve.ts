@@ -3,7 +3,7 @@ import type { OpsRoute } from '@colonnade/service-kit';
 import { buildOpenApi } from './build.ts';
 
 /** Nothing from elsewhere, nothing inline, in no frame. */
-const PAGE_HEADERS = {
+export const PAGE_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   'referrer-policy': 'no-referrer',

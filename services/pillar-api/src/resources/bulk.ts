@@ -14,8 +14,11 @@ const IMPORTS_AT_ONCE = 1;
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
 /** Many records in one request: in, all or nothing, and out, the whole estate of one moment. */
-export function bulkRoutes({ estate, kms, schemas, config }: Parts): readonly Route[] {
+export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
   let running = 0;
+  // An export may hold a schema that is refused as a new one. It only has to run.
+  const checkStored: typeof schemas.check = async (caller, schema) =>
+    void (await schemas.faultsOf(caller, schema, null));
   return [
     implementStreamed('POST /import', async ({ principal, query, body, call }) => {
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
@@ -24,19 +27,20 @@ export function bulkRoutes({ estate, kms, schemas, config }: Parts): readonly Ro
         const why = 'format: is not what the Content-Type says';
         throw new ColonnadeError('unprocessable', why, { field: 'format' });
       }
-      if (running >= IMPORTS_AT_ONCE) throw new ColonnadeError('overloaded', 'another import is under way');
+      if (running >= IMPORTS_AT_ONCE)
+        throw new ColonnadeError('overloaded', 'another import is under way; try again when it has ended');
       running += 1;
       try {
         const report = await importEstate(
           // It takes longer than a request may wait for other services: each of those calls has the time to itself.
           {
-            ...{ store: estate.store, kms, schemas },
+            ...{ store: estate.store, kms, schemas: { ...schemas, check: checkStored }, subscriptions },
             newCall: () => restartCall(config.requestBudgetMs, call),
           },
           {
             // Not destroyed when the rest is not read: the answer goes over the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
-            ...{ format, principal, confirm: query.confirm },
+            ...{ format, principal, confirm: query.confirm, signal: body.left },
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
           },

@@ -4,9 +4,12 @@ import {
   hooksGenerations,
   hooksHistory,
   hooksList,
+  hooksMinionPolicies,
   hooksPolicyDiff,
+  hooksProgress,
   hooksTry,
   restartCall,
+  toColonnadeError,
 } from '@colonnade/contracts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -28,11 +31,21 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
       return { body: { items: generations, next_cursor: writeCursor(next) } };
     }),
     implement('GET /generations/:id', async ({ params, call }) => ({
-      body: await bus.request(hooksGeneration, params, call),
+      body: await bus.request(hooksGeneration, { ...params, explained: true }, call).catch((thrown) => {
+        // hook-runner 0.1 refuses the field.
+        if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+        return bus.request(hooksGeneration, params, call);
+      }),
+    })),
+    implement('GET /generations/current', async ({ call }) => ({
+      body: await bus.request(hooksProgress, {}, call),
     })),
     // Plain values of every scope the minion has are in it, so the permission must hold for the whole estate.
     implement('GET /masters/:master/minions/:id/policies/diff', async ({ params: { master, id }, call }) => ({
       body: await bus.request(hooksPolicyDiff, { master, minion_id: id }, call),
+    })),
+    implement('GET /masters/:master/minions/:id/policies', async ({ params: { master, id }, call }) => ({
+      body: await bus.request(hooksMinionPolicies, { master, minion_id: id }, call),
     })),
     implement('GET /hooks', async ({ query, call }) => {
       const { events } = await bus.request(hooksList, {}, call);

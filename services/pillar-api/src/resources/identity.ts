@@ -1,4 +1,12 @@
-import { ColonnadeError, minionEnv, ownScopes, type Workload } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  ENROLMENT_TOKEN,
+  HOST_KEY,
+  hostKey,
+  minionEnv,
+  ownScopes,
+  type Workload,
+} from '@colonnade/contracts';
 import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -21,13 +29,16 @@ export function identityRoutes({ estate, kms }: Parts): readonly Route[] {
       if (body.minion !== undefined) await findOwnMinion(estate, identity.workload, body.minion);
       return { body: viewIssued(await kms.renewWorkload({ token, ...body }, call)) };
     }),
-    implement('POST /identity/enrol', async ({ principal: { workload: credential }, call }) => {
-      if (credential?.kind !== 'enrolment')
-        throw new ColonnadeError('forbidden', 'this needs a one-time token');
-      const issued = await kms.enrol(credential.token, call).catch((thrown) => {
-        throw asOwnRefusal(thrown);
-      });
-      return { body: { ...viewIssued(issued), workload: issued.workload } };
+    implement('POST /identity/enrol', async ({ principal, body: { secret } = {}, call }) => {
+      const [token, sid = ''] = requireCredential(principal, ENROLMENT_TOKEN, 'a one-time token');
+      const issued = await kms.enrol({ token, secret }, call).catch(refuseCredential);
+      return {
+        body: { ...viewIssued(issued), workload: issued.workload, key: secret && hostKey(sid, secret) },
+      };
+    }),
+    implement('POST /identity/token', async ({ principal, call }) => {
+      const [key] = requireCredential(principal, HOST_KEY, 'the key of a host, from POST /identity/enrol');
+      return { body: viewIssued(await kms.useHostKey(key, call).catch(refuseCredential)) };
     }),
     implement('GET /identity/pillars', async ({ principal, call }) => {
       const { identity, token } = requireIdentity(principal);
@@ -49,7 +60,8 @@ export function identityRoutes({ estate, kms }: Parts): readonly Route[] {
   ];
 }
 
-function requireIdentity({ workload }: Principal): { identity: WorkloadIdentity; token: string } {
+/** The caller's identity and its token. @throws ColonnadeError `forbidden` for a person */
+export function requireIdentity({ workload }: Principal): { identity: WorkloadIdentity; token: string } {
   if (workload?.kind === 'identity') return workload;
   throw new ColonnadeError('forbidden', 'this is for workloads, with an identity of their own');
 }
@@ -59,14 +71,21 @@ function masterOf(workload: Workload): string {
   throw new ColonnadeError('forbidden', "this is for masters' identities");
 }
 
-async function findOwnMinion(estate: Estate, workload: Workload, id: string) {
+/** A minion of the calling master. @throws ColonnadeError `forbidden` | `not_found` */
+export async function findOwnMinion(estate: Estate, workload: Workload, id: string) {
   const minion = await estate.store.getMinion(masterOf(workload), id);
   if (minion === undefined) throw new ColonnadeError('not_found', 'the master has no such minion');
   return minion;
 }
 
-/** Of a refused one-time token it is the token the request came with that is at fault. */
-function asOwnRefusal(thrown: unknown): unknown {
+function requireCredential({ workload }: Principal, form: RegExp, what: string): RegExpExecArray {
+  const found = form.exec(workload?.token ?? '');
+  if (found === null) throw new ColonnadeError('unauthorized', `this needs ${what}`);
+  return found;
+}
+
+/** When crypto-kms refuses a one-time token or a key, the caller is not authenticated. */
+function refuseCredential(thrown: unknown): never {
   const isRefused = thrown instanceof ColonnadeError && thrown.code === 'kms_refused';
-  return isRefused ? new ColonnadeError('unauthorized', thrown.message, { cause: thrown }) : thrown;
+  throw isRefused ? new ColonnadeError('unauthorized', thrown.message, { cause: thrown }) : thrown;
 }

@@ -1,6 +1,7 @@
 import type { Route } from '../http/route.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
+import { eventRoutes } from './events.ts';
 import { explainRoutes } from './explain.ts';
 import { hookRoutes } from './hooks.ts';
 import { identityRoutes } from './identity.ts';
@@ -9,6 +10,7 @@ import { keyRoutes } from './keys.ts';
 import { masterRoutes } from './masters.ts';
 import { minionMoveRoutes } from './minion-move.ts';
 import { minionRoutes } from './minions.ts';
+import { overviewRoutes } from './overview.ts';
 import type { Parts } from './parts.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
@@ -17,7 +19,9 @@ import { revocationRoutes } from './revocations.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
 import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
-import { serviceEventRoutes, serviceRoutes } from './services.ts';
+import { enrolmentRoutes, serviceRoutes } from './services.ts';
+import { sharedFileRoutes } from './shared-files.ts';
+import { deadLetterRoutes, subscriptionRoutes } from './subscriptions.ts';
 import { taskRoutes } from './tasks.ts';
 import { templateRoutes } from './templates.ts';
 import { tokenRoutes } from './tokens.ts';
@@ -37,8 +41,12 @@ export function allRoutes(parts: Parts): readonly Route[] {
     ...collectionRoutes(parts),
     ...masterRoutes(parts),
     ...serviceRoutes(parts),
-    ...serviceEventRoutes(parts),
+    ...eventRoutes(parts),
+    ...subscriptionRoutes(parts),
+    ...deadLetterRoutes(parts),
+    ...enrolmentRoutes(parts),
     ...identityRoutes(parts),
+    ...sharedFileRoutes(parts),
     ...templateRoutes(parts),
     ...taskRoutes(parts),
     ...minionRoutes(parts),
@@ -48,6 +56,7 @@ export function allRoutes(parts: Parts): readonly Route[] {
     ...revocationRoutes(parts),
     ...keyRoutes(parts),
     ...selfRoutes(parts),
+    ...overviewRoutes(parts),
     ...explainRoutes(parts),
     ...hookRoutes(parts),
   ];

@@ -15,6 +15,7 @@ import { masterEvent } from '../estate/estate-events.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
+import { serveField } from '../policies/serve.ts';
 import type { Kms } from '../secrets/kms.ts';
 import type { Parts } from './parts.ts';
 import { viewMaster, viewTime } from './views.ts';
@@ -38,6 +39,7 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
         envs: body.envs ?? [],
         tokenIds: [token.jti],
         onUnknownMinion: body.on_unknown_minion ?? 'register',
+        ...serveField(body.serve),
       };
       const written = estate.write({
         by: principal.sub,
@@ -55,8 +57,13 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
     implement('GET /masters/:id', masters.get),
     implement(
       'PUT /masters/:id',
-      masters.change(async ({ tick: expect, ...before }, { body }) => {
-        const record = { ...before, envs: body.envs, onUnknownMinion: body.on_unknown_minion };
+      masters.change(async ({ tick: expect, serve, ...before }, { body }) => {
+        const record = {
+          ...before,
+          envs: body.envs,
+          onUnknownMinion: body.on_unknown_minion,
+          ...serveField(body.serve ?? serve),
+        };
         return {
           record,
           mutations: [{ kind: 'master.put', expect, record }],

@@ -39,6 +39,12 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
         return { body: view, location: minionPath(record) };
       },
     ),
+    implement('GET /minions', async (input) => {
+      const { master, search, collection } = input.query;
+      if (master !== undefined) await requireMaster(estate, master);
+      const filter = { master, search, collections: collection === undefined ? undefined : [collection] };
+      return minions.page(input, input.query, (page) => estate.store.listMinions(filter, page));
+    }),
     implement('GET /masters/:master/minions', async (input) => {
       const { master } = input.params;
       await requireMaster(estate, master);

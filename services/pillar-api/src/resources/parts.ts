@@ -9,6 +9,7 @@ import type { Rates } from '../http/rates.ts';
 import type { Lifecycle } from '../minions/lifecycle.ts';
 import type { Kms } from '../secrets/kms.ts';
 import type { Rewrap } from '../secrets/rewrap/worker.ts';
+import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
 import type { Schemas } from '../tasks/templates/schemas.ts';
 import type { Events } from '../telemetry.ts';
@@ -17,9 +18,13 @@ import type { Events } from '../telemetry.ts';
 export type Parts = {
   estate: Estate;
   kms: Kms;
-  bus: Pick<Bus, 'request' | 'publishDurable' | 'isConnected'>;
+  bus: Pick<
+    Bus,
+    'request' | 'survey' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
+  >;
   /** Of each service, for its events. */
   eventRates: Rates;
+  subscriptions: Subscriptions;
   events: Pick<Events, 'serviceEvent' | 'inventoryFailed'>;
   idempotency: Idempotency;
   retention: HistoryRetention;
@@ -29,7 +34,12 @@ export type Parts = {
   changes: Changes;
   config: Pick<
     PillarApiConfig,
-    'requestsPerMinute' | 'requestsBurst' | 'denialsPerMinute' | 'eventsPerMinute' | 'requestBudgetMs'
+    | 'requestsPerMinute'
+    | 'requestsBurst'
+    | 'denialsPerMinute'
+    | 'eventsPerMinute'
+    | 'inboxEvents'
+    | 'requestBudgetMs'
   >;
   schemas: Schemas;
   lifecycle: Lifecycle;

@@ -1,23 +1,29 @@
 import { randomUUID } from 'node:crypto';
-import { ColonnadeError, isSaltControlName, type PillarCreate } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  checkMergeOptions,
+  isSaltControlName,
+  type PillarCreate,
+} from '@colonnade/contracts';
 import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
+import { claimsToDefine } from '@colonnade/policies';
 import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
-import { resolveTarget } from '../estate/target.ts';
+import { requireListed, resolveTarget } from '../estate/target.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { recordsOf, type Write } from '../http/records.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
-import type { Kms } from '../secrets/kms.ts';
+import { checkDefinition, refuseSecretDefinition } from '../policies/check-definition.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
 import type { Parts } from './parts.ts';
 import { shownValue, viewPillar } from './views.ts';
 
 /** To create, change, read and delete one pillar, as Salt.Box has it. */
-export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Route[] {
+export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   return [
     implement('POST /pillars', async (input) => {
@@ -28,7 +34,7 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
         input,
         'POST /pillars',
         async (keep) => {
-          const record = await newPillar(estate, kms, input);
+          const record = await newPillar({ estate, kms, schemas }, input);
           const kept = fromPlain({ pid: record.pid });
           const events = [pillarEvent('pillar.created', record)];
           const mutations = [{ kind: 'pillar.create', record } as const];
@@ -45,9 +51,11 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
     }),
     implement(
       'PUT /pillars/:pid',
-      pillars.change(async (pillar, { body: { value } }) => {
+      pillars.change(async (pillar, { principal, body: { value } }) => {
         if (pillar.isSecret) throw secretImmutable(pillar);
         checkOpenValue(value);
+        if ([pillar.value, value].some((one) => claimsToDefine(pillar.name, one)))
+          await checkDefinition({ store: estate.store, schemas, principal }, { ...pillar, value });
         return withValue(pillar, value, false);
       }),
     ),
@@ -78,6 +86,7 @@ export function pillarsOf(estate: Estate) {
 function withValue(pillar: PillarRecord, value: Value, isSecret: boolean): Write & { record: PillarRecord } {
   const { pid, tick: expectTick } = pillar;
   const record = { ...pillar, value, isSecret };
+  checkMergeOptions(record);
   return {
     record,
     mutations: [{ kind: 'pillar.update', pid, expectTick, value, isSecret }],
@@ -85,13 +94,18 @@ function withValue(pillar: PillarRecord, value: Value, isSecret: boolean): Write
   };
 }
 
-async function newPillar(estate: Estate, kms: Kms, input: Input<unknown, unknown, PillarCreate>) {
+async function newPillar(
+  { estate, kms, schemas }: Pick<Parts, 'estate' | 'kms' | 'schemas'>,
+  input: Input<unknown, unknown, PillarCreate>,
+) {
   const { body } = input;
   const target = await resolveTarget(estate.store, body, input.principal.sub);
   const context = { ...target, name: body.name };
   await requireOn(input.principal, 'pillar:write', context);
+  await requireListed(estate.store, body.env);
   const isSecret = body.is_secret ?? false;
   if (!isSecret) checkOpenValue(body.value);
+  await checkDefinition({ store: estate.store, schemas, principal: input.principal }, { ...body, isSecret });
   const value = isSecret ? await sealForStore(kms, input, context, body.value) : body.value;
   return { pid: randomUUID(), ...context, value, isSecret };
 }
@@ -142,6 +156,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       'POST /pillars/:pid/seal',
       pillars.change(async (pillar, { call }) => {
         if (pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is a secret already');
+        if (claimsToDefine(pillar.name, pillar.value)) refuseSecretDefinition(pillar.name);
         return withValue(pillar, await kms.seal(pillar, pillar.value, call), true);
       }),
     ),

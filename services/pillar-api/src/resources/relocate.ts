@@ -3,7 +3,7 @@ import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { pillarMovedEvent } from '../estate/estate-events.ts';
-import { resolveTarget } from '../estate/target.ts';
+import { requireListed, resolveTarget } from '../estate/target.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../secrets/kms.ts';
 import { resealOne } from '../secrets/seal.ts';
@@ -26,6 +26,7 @@ export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
     implement('POST /pillars/:pid/move', async (input) => {
       const pillar = await pillars.findToChange(input);
       const target = await resolveTarget(estate.store, input.body, input.principal.sub);
+      await requireListed(estate.store, input.body.env);
       return { body: await relocate(estate, kms, input, pillar, { ...target, name: pillar.name }) };
     }),
   ];

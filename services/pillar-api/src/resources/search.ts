@@ -64,6 +64,7 @@ function filterOf(body: PillarList): PillarFilter {
   const all = ofMinion ? (['minion'] as const) : (['minion', 'root'] as const);
   return {
     tgtTypes: body.tgt_type === undefined ? all : [body.tgt_type],
+    ...(body.env === undefined ? {} : { pillarenv: body.env }),
     ...(body.name === undefined ? {} : { name: body.name }),
     ...(body.minion_id === undefined ? {} : { tgtId: body.minion_id }),
     ...(body.master === undefined ? {} : { master: body.master }),

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError, remainingMs } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
@@ -22,7 +23,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       const { after, limit } = pageOptions(query);
       const { rows, next } = await fillPage(
         { after: readTick(after), limit },
-        (page) => readVersions(estate.store, pid, page),
+        (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
         (version) => isVisible(version),
         ({ tick }) => tick,
         shownValue,
@@ -41,8 +42,11 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       if (newest === undefined) throw noPillar();
       const find = (tick: string, field: string) =>
         findVersion(estate.store, newest.pid, Number(tick), field);
-      const from = await find(query.from, 'from');
       const to = query.to === undefined ? newest : await find(query.to, 'to');
+      const from =
+        query.from === undefined
+          ? ((await estate.store.getVersionBefore(to.pid, to.tick)) ?? to)
+          : await find(query.from, 'from');
       for (const version of [from, to]) await requireOn(principal, permission, version);
       return { body: viewDiff(from, to) };
     }),
@@ -69,6 +73,18 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       });
       return {};
     }),
+    implement('GET /history/deleted', async ({ principal, permission, query }) => {
+      const { rows, next } = await fillPage<PillarVersion, string>(
+        pageOptions(query),
+        // Other requests get their turn between two slices of the history.
+        (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
+        await selectOn(principal, permission),
+        ({ pid }) => pid,
+        shownValue,
+      );
+      const items = rows.map((version) => ({ ...viewVersion(version), pid: version.pid }));
+      return { body: { items, next_cursor: writeCursor(next) } };
+    }),
     implement('GET /history/retention', async () => {
       const { keepVersions, keepDays, runMs } = retention.settings;
       return { body: { keep_versions: keepVersions ?? null, keep_days: keepDays ?? null, run_ms: runMs } };
@@ -87,10 +103,10 @@ function noPillar(): ColonnadeError {
 async function readVersions(
   store: Pick<EstateStore, 'listVersions'>,
   pid: string,
-  page: { after: number | undefined; limit: number },
+  page: { after: number | undefined; limit: number; newestFirst: boolean },
 ) {
   // One more than the page, which only says whether there is a next one.
-  const found = await store.listVersions(pid, { after: page.after ?? 0, limit: page.limit + 1 });
+  const found = await store.listVersions(pid, { ...page, limit: page.limit + 1 });
   const rows = found.slice(0, page.limit);
   return { rows, next: found.length > page.limit ? rows.at(-1)?.tick : undefined };
 }
@@ -113,7 +129,8 @@ export async function findVersion(
   throw new ColonnadeError('unprocessable', `${field}: the pillar has no version of this clock`, { field });
 }
 
-function viewVersion(version: PillarVersion) {
+/** A version as answers show it: a secret masked, a purged value as null. */
+export function viewVersion(version: PillarVersion) {
   return {
     op: version.op,
     tgt_type: version.tgtType,

@@ -32,8 +32,10 @@ import { parseValue, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { kindOf } from '../auth/revocations.ts';
 import { etagOf } from '../http/etag.ts';
+import { serveField } from '../policies/serve.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
 import { typesOf } from '../service-events/own-types.ts';
+import { subscriberOf } from '../subscriptions/subscriber.ts';
 
 /** What a record looks like in an answer. The one place where a secret's value becomes the mask. */
 
@@ -79,7 +81,14 @@ export function viewCollection(
 export function viewService(service: ServiceRecord, incarnation: string): z.output<typeof zServiceView> {
   const { id, enrolmentIds, tick } = service;
   const types = [...typesOf(service)];
-  return { id, types, enrolment_ids: [...enrolmentIds], clock: tick, etag: etagOf(id, incarnation, tick) };
+  return {
+    id,
+    types,
+    subscription: subscriberOf(service)?.wants,
+    enrolment_ids: [...enrolmentIds],
+    clock: tick,
+    etag: etagOf(id, incarnation, tick),
+  };
 }
 
 export function viewMaster(master: MasterRecord, incarnation: string): z.output<typeof zMasterView> {
@@ -87,6 +96,7 @@ export function viewMaster(master: MasterRecord, incarnation: string): z.output<
     id: master.id,
     envs: [...master.envs],
     on_unknown_minion: master.onUnknownMinion,
+    ...serveField(master.serve),
     token_ids: [...master.tokenIds],
     clock: master.tick,
     etag: etagOf(master.id, incarnation, master.tick),

@@ -5,6 +5,7 @@ import {
   LIMITS,
   type OpenContext,
   type PillarContext,
+  splitOrder,
 } from '@colonnade/contracts';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
@@ -38,7 +39,10 @@ export async function findUnopenable(
   const bad = new Set<number>();
   let at = 0;
   for (const chunk of chunksOf(values)) {
-    const items = chunk.map(({ context, value }) => ({ context: toWire(context), enc: value }));
+    const items = chunk.map(({ context, value }) => ({
+      context: toWire(context),
+      enc: splitOrder(value).value,
+    }));
     const answer = await kms.check({ items }, call);
     checkCount(answer.items, chunk);
     for (const item of answer.items) {

@@ -2,10 +2,12 @@ import type { Bus } from '@colonnade/bus';
 import {
   type Call,
   ColonnadeError,
+  carryOrder,
   type Endpoint,
   type ErrorCode,
   encodeTree,
   type GrantedEndpoint,
+  keepOrder,
   kmsCheck,
   kmsDeleteReader,
   kmsDestroyKey,
@@ -27,8 +29,11 @@ import {
   kmsSeal,
   kmsSetMinVersion,
   kmsUndestroyKey,
+  kmsUseHostKey,
   kmsVerifyForApi,
   type PillarContext,
+  restoreOrder,
+  splitOrder,
   type Ungranted,
   zEnc,
 } from '@colonnade/contracts';
@@ -85,21 +90,28 @@ export function createKms(bus: Pick<Bus, 'request'>) {
         return { context: values[i]?.context as PillarContext, value: encodeTree(zEnc, item.result) };
       });
       await requireOpening({ check }, sealed, call);
-      return sealed.map(({ value }) => value);
+      return sealed.map(({ value }, i) => keepOrder(value, values[i]?.value ?? null));
     },
-    async open(by: Granter, context: PillarContext, enc: Value, call: Call): Promise<Value> {
-      return (await askFor(by, kmsOpenForApi, { context: toWire(context), enc }, call)).value;
+    async open(by: Granter, context: PillarContext, stored: Value, call: Call): Promise<Value> {
+      const asked = { context: toWire(context), enc: splitOrder(stored).value };
+      return restoreOrder((await askFor(by, kmsOpenForApi, asked, call)).value, stored);
     },
     async verify(by: Granter, context: PillarContext, enc: Value, call: Call): Promise<void> {
-      await askFor(by, kmsVerifyForApi, { context: toWire(context), enc }, call);
+      await askFor(by, kmsVerifyForApi, { context: toWire(context), enc: splitOrder(enc).value }, call);
     },
     /** As sealAll, but each of them has its own error. */
     async reseal(by: Granter, moves: readonly Relocation[], call: Call): Promise<Resealed[]> {
-      const asked = moves.map(({ from, to, value }) => ({ from: toWire(from), to: toWire(to), enc: value }));
+      const asked = moves.map(({ from, to, value }) => ({
+        from: toWire(from),
+        to: toWire(to),
+        enc: splitOrder(value).value,
+      }));
       const { items } = await askFor(by, kmsReseal, { items: asked }, call);
       checkCount(items, moves);
-      const done = items.map((item) =>
-        item.ok ? { ok: true as const, result: encodeTree(zEnc, item.result) } : item,
+      const done = items.map((item, i) =>
+        item.ok
+          ? { ok: true as const, result: carryOrder(encodeTree(zEnc, item.result), moves[i]?.value ?? null) }
+          : item,
       );
       const sealed = done.flatMap((item, i) =>
         item.ok ? [{ context: moves[i]?.to as PillarContext, value: item.result }] : [],
@@ -124,7 +136,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       ask(kmsRenewWorkload, message, call),
     makeEnrolment: (by: Granter, asked: Ungranted<typeof kmsMakeEnrolment.request>, call: Call) =>
       askFor(by, kmsMakeEnrolment, asked, call),
-    enrol: (token: string, call: Call) => ask(kmsEnrol, { token }, call),
+    enrol: (message: z.output<typeof kmsEnrol.request>, call: Call) => ask(kmsEnrol, message, call),
+    useHostKey: (key: string, call: Call) => ask(kmsUseHostKey, { key }, call),
     openForWorkload: (message: z.output<typeof kmsOpenForWorkload.request>, call: Call) =>
       ask(kmsOpenForWorkload, message, call),
     async listKeys(call: Call) {

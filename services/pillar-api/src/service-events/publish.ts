@@ -5,15 +5,13 @@ import {
   ColonnadeError,
   type DeadLetterReason,
   type ErrorCode,
-  type EventPublish,
-  encode,
   eventMsgId,
   LIMITS,
+  type SentEvent,
   serviceEventSubject,
-  zCloudEvent,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import { canonicalText, type Value } from '@colonnade/value';
+import { canonicalText, orderedText, type Value } from '@colonnade/value';
 import type { Schemas } from '../tasks/templates/schemas.ts';
 import { typesOf } from './own-types.ts';
 
@@ -26,9 +24,9 @@ export async function checkServiceEvent(
   schemas: Pick<Schemas, 'faultsOf'>,
   caller: string,
   service: ServiceRecord,
-  { type, data = null }: EventPublish,
+  { data = null, data_base64: bytes, ...attributes }: SentEvent,
 ): Promise<void> {
-  const own = typesOf(service).find((one) => one.type === type);
+  const own = typesOf(service).find((one) => one.type === attributes.type);
   if (own === undefined) {
     const how = 'an admin adds it with PUT /services/{id}';
     throw new EventRefusal(
@@ -38,11 +36,22 @@ export async function checkServiceEvent(
       'type',
     );
   }
-  if (Buffer.byteLength(canonicalText(data)) > LIMITS.serviceEventBytes) {
+  if (Buffer.byteLength(bytes ?? canonicalText(data)) > LIMITS.serviceEventBytes) {
     const what = `data: is over ${LIMITS.serviceEventBytes} bytes`;
     throw new EventRefusal('too_large', 'too_large', what, 'data');
   }
+  if (Buffer.byteLength(canonicalText(attributes as Value)) > LIMITS.eventAttributesBytes) {
+    const what = `the attributes are over ${LIMITS.eventAttributesBytes} bytes together`;
+    throw new EventRefusal('too_large', 'too_large', what, 'attributes');
+  }
   if (own.schema === undefined) return;
+  if (bytes !== undefined)
+    throw new EventRefusal(
+      'schema_refused',
+      'unprocessable',
+      'data: a type with a schema needs JSON',
+      'data',
+    );
   const [fault] = await faultsOf(schemas, caller, own.schema, data);
   if (fault === undefined) return;
   const field = `data${fault.path.replaceAll('/', '.')}`;
@@ -67,17 +76,17 @@ async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, sche
 export async function publishServiceEvent(
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>,
   from: { service: string; enrolment: string },
-  { id, type, subject = '', time = new Date().toISOString(), data = null }: EventPublish,
+  { subject = '', time = new Date().toISOString(), data = null, ...sent }: SentEvent,
   call: Call,
-): Promise<{ duplicate: boolean }> {
+): Promise<{ seq: number; duplicate: boolean }> {
   // The client would keep it and send it after a reconnect, when its service has been told otherwise.
   if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
-  const event = buildServiceEvent(from, { id, type, subject, time, data });
+  const event = buildServiceEvent(from, { ...sent, subject, time, data });
   return bus.publishDurable(
     {
-      subject: serviceEventSubject(from.service, type),
+      subject: serviceEventSubject(from.service, sent.type),
       msgId: eventMsgId(event),
-      payload: encode(zCloudEvent, event),
+      payload: Buffer.from(orderedText(event)),
       allowDuplicate: true,
     },
     call,

@@ -24,6 +24,7 @@ type BridgeOptions = {
   events: SessionEvents & {
     outcome(outcome: EntryOutcome): void;
     claimed(entry: Entry): void;
+    waited(longestMs: number): void;
     redisFault(error: Error): void;
     streamFault(fault: StreamFault): void;
     recordFailed(thrown: unknown): void;
@@ -53,6 +54,7 @@ export function createBridge(options: BridgeOptions): Bridge {
   const backlog = createBacklog();
   const handleDeps = createHandleDeps(options, commands, session);
   const inFlight = createInFlight(options.concurrency, (entry) => handleEntry(entry, handleDeps));
+  const telling = setInterval(() => events.waited(backlog.oldestMs()), 1000).unref();
   let draining = false;
 
   const shared = { consumer, session, streams, inFlight, onFault: events.redisFault };
@@ -78,6 +80,7 @@ export function createBridge(options: BridgeOptions): Bridge {
     addRefresh: (refresh) => addRefresh(commands, refresh),
     async [Symbol.asyncDispose]() {
       draining = true;
+      clearInterval(telling);
       await session[Symbol.asyncDispose]();
       await readLoop[Symbol.asyncDispose]();
       await inFlight.whenIdle();

@@ -6,7 +6,14 @@ import { Redis, type RedisOptions } from 'ioredis';
 
 export type RedisAddress = {
   /** Who knows where the Redis is; its host and port in `url` then count for nothing. */
-  sentinels?: { hosts: readonly { host: string; port: number }[]; name: string } | undefined;
+  sentinels?:
+    | {
+        hosts: readonly { host: string; port: number }[];
+        name: string;
+        user?: string | undefined;
+        password?: string | undefined;
+      }
+    | undefined;
   /** `redis://host:port`, or `rediss://` for TLS. */
   url: string;
   user: string | undefined;
@@ -64,6 +71,10 @@ function whereIs({ url, sentinels, caFile }: RedisAddress): RedisOptions {
   return {
     sentinels: [...sentinels.hosts],
     name: sentinels.name,
+    ...(sentinels.user === undefined ? {} : { sentinelUsername: sentinels.user }),
+    ...(sentinels.password === undefined ? {} : { sentinelPassword: sentinels.password }),
+    // A Sentinel that hangs must not keep the client from asking the next one.
+    sentinelCommandTimeout: COMMAND_TIMEOUT_MS,
     ...(isTls ? { tls, sentinelTLS: tls, enableTLSForSentinelMode: true } : {}),
     // The one that was the master is a replica now: ask the Sentinels again.
     reconnectOnError: (error) => error.message.startsWith('READONLY'),

@@ -95,6 +95,10 @@ function refused(where: string, why: 'revoked' | 'changed' | 'new'): ColonnadeEr
 function sshError(cause: Error & { level?: string }, where: string, user: string): ColonnadeError {
   if (cause.level === 'client-authentication')
     return new ColonnadeError('unauthorized', `${where} does not accept the key for ${user}`, { cause });
+  if (/no matching key exchange/iu.test(cause.message)) {
+    const fix = 'add curve25519-sha256 to KexAlgorithms of its sshd; tls-rotator has no post-quantum one';
+    return new ColonnadeError('unavailable', `${where} offers no usable key exchange: ${fix}`, { cause });
+  }
   if (/no matching.*host key/iu.test(cause.message))
     return new ColonnadeError('forbidden', `${where} has no key of the types that are pinned`, { cause });
   return new ColonnadeError('unavailable', `${where} cannot be reached by SSH: ${cause.message}`, { cause });

@@ -8,21 +8,67 @@ function element(name, ...children) {
   return made;
 }
 
-function block(title, value) {
-  return [element('h4', title), element('pre', JSON.stringify(value, undefined, 2))];
+/** A text in which backticks mark code. */
+function prose(text = '') {
+  return text.split('`').map((part, at) => (at % 2 === 1 ? element('code', part) : part));
 }
 
-function parameters(list) {
-  const rows = list.map(({ name, in: place, required, description = '', schema }) =>
-    element(
-      'tr',
-      element('td', element('code', name)),
-      element('td', place),
-      element('td', required ? 'required' : ''),
-      element('td', description || JSON.stringify(schema)),
-    ),
-  );
-  return [element('h4', 'Parameters'), element('table', ...rows)];
+function link(id, text) {
+  return Object.assign(element('a', text), { href: `#${id}` });
+}
+
+function table(title, rows) {
+  if (rows.length === 0) return [];
+  const lines = rows.map((cells) => element('tr', ...cells.map((cell) => element('td', ...prose(cell)))));
+  return [element('h3', title), element('table', ...lines)];
+}
+
+function typeOf(schema) {
+  const choices = schema.enum?.map((one) => `\`${one}\``) ?? (schema.anyOf ?? schema.oneOf)?.map(typeOf);
+  if (choices !== undefined) return [...new Set(choices)].join(', ');
+  return schema.type === 'array' ? `list of ${typeOf(schema.items ?? {})}` : String(schema.type ?? 'any');
+}
+
+/** A value of a schema. Fields that the example of the request has too get its values. */
+function sample(schema = {}, known = {}) {
+  const [first] = schema.anyOf ?? schema.oneOf ?? [];
+  if (first !== undefined) return sample(first, known);
+  if (schema.type === 'array') return [sample(schema.items)];
+  if (schema.type === 'object') {
+    const fields = Object.entries(schema.properties ?? {});
+    return Object.fromEntries(fields.map(([name, one]) => [name, known[name] ?? sample(one)]));
+  }
+  return schema.const ?? schema.enum?.[0] ?? { integer: 1, number: 1.5, boolean: false }[schema.type] ?? '…';
+}
+
+function fields({ parameters = [], requestBody }) {
+  const { properties = {}, required = [] } = requestBody?.content['application/json']?.schema ?? {};
+  const inBody = Object.entries(properties).map(([name, schema]) => {
+    return { name, in: 'body', required: required.includes(name), schema, description: schema.description };
+  });
+  return [...parameters, ...inBody].map((one) => {
+    return [`\`${one.name}\``, `${one.in}${one.required ? ', required' : ''}`, typeOf(one.schema), one.description];
+  });
+}
+
+function answerText([type, media], known) {
+  if (type === 'application/json') return JSON.stringify(sample(media.schema, known), undefined, 2);
+  const events = media['x-oai-itemSchema']?.oneOf.map(({ properties: { event, data } }) => {
+    return `event: ${event.const}\ndata: ${JSON.stringify(sample(data.contentSchema))}`;
+  });
+  return events?.join('\n\n') ?? type;
+}
+
+function errors({ parameters = [], requestBody }) {
+  const hasEtag = parameters.some(({ name }) => name === 'If-Match');
+  return [
+    ['401, 403', 'The token is not valid, or lacks the permission.'],
+    parameters.some((one) => one.in === 'path') && ['404', 'There is no such record.'],
+    hasEtag && ['412, 428', 'The record has changed since it was read, or `If-Match` is missing.'],
+    requestBody && ['409', 'The request conflicts with what is stored.'],
+    (requestBody || parameters.length > 0) && ['400, 422', 'The input is refused. `field` says where.'],
+    ['429, 503', 'Try again after `Retry-After` seconds.'],
+  ].filter(Boolean);
 }
 
 function quoted(text) {
@@ -33,9 +79,12 @@ function curl(method, path, { parameters: list = [], requestBody }) {
   let url = path;
   const query = new URLSearchParams();
   const lines = [`curl -X ${method.toUpperCase()} -H "Authorization: Bearer $TOKEN"`];
+  const has = (header) => list.some(({ name }) => name === header);
+  if (method === 'put' && has('If-None-Match')) lines.push("-H 'If-None-Match: *'");
+  else if (has('If-Match')) lines.push('-H "If-Match: $ETAG"');
+  const [type = 'application/json'] = Object.keys(requestBody?.content ?? {});
+  if (type !== 'application/json') lines.push(`-H 'Content-Type: ${type}' --data-binary @FILE`);
   for (const { name, in: place, example } of list) {
-    if (place === 'header' && name === 'If-Match') lines.push('-H "If-Match: $ETAG"');
-    if (place === 'header' && name === 'If-None-Match') lines.push("-H 'If-None-Match: *'");
     if (example === undefined) continue;
     if (place === 'path') url = url.replace(`{${name}}`, encodeURIComponent(example));
     if (place === 'query') query.set(name, example);
@@ -50,25 +99,30 @@ function curl(method, path, { parameters: list = [], requestBody }) {
 }
 
 function operation(method, path, it) {
-  const parts = [element('p', it.description ?? '')];
-  if (it.parameters !== undefined) parts.push(...parameters(it.parameters));
-  parts.push(element('h4', 'Example'), element('pre', curl(method, path, it)));
-  const request = it.requestBody?.content['application/json'];
-  if (request !== undefined) parts.push(...block('Request', request.schema));
-  for (const [status, answer] of Object.entries(it.responses)) {
-    if (status === 'default') continue;
-    const [content] = Object.values(answer.content ?? {});
-    parts.push(...(content === undefined ? [element('h4', `Answer ${status}`)] : block(`Answer ${status}`, content.schema)));
-  }
-  const title = element('summary', element('code', `${method.toUpperCase()} ${path}`), ` — ${it.summary}`);
-  const made = element('details', title, ...parts);
-  made.dataset.text = `${method} ${path} ${it.summary}`.toLowerCase();
-  return made;
+  const known = it.requestBody?.content['application/json']?.example;
+  const answers = Object.entries(it.responses)
+    .filter(([status]) => status !== 'default')
+    .flatMap(([status, { content = {} }]) => [
+      element('h3', `Answer ${status}`),
+      ...Object.entries(content).map((one) => element('pre', answerText(one, known))),
+    ]);
+  const verb = Object.assign(element('code', `${method.toUpperCase()} `), { className: method });
+  const made = element(
+    'details',
+    element('summary', verb, element('code', path), element('span', ...prose(it.summary))),
+    element('p', ...prose(it.description), ' ', link(it.operationId, 'Link to this operation')),
+    ...table('Input', fields(it)),
+    element('h3', 'Example'),
+    element('pre', curl(method, path, it)),
+    ...answers,
+    ...table('Common errors', errors(it)),
+  );
+  return Object.assign(made, { id: it.operationId });
 }
 
 const answer = await fetch('/openapi.json');
 const api = await answer.json();
-document.querySelector('#about').textContent = api.info.description;
+document.querySelector('#about').append(...prose(api.info.description));
 const groups = Map.groupBy(
   Object.entries(api.paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, it]) => ({ method, path, it })),
@@ -76,13 +130,30 @@ const groups = Map.groupBy(
   ({ it }) => it.tags[0],
 );
 const main = document.querySelector('#operations');
-main.replaceChildren(
-  ...[...groups].map(([tag, list]) =>
-    element('section', element('h2', tag), ...list.map(({ method, path, it }) => operation(method, path, it))),
-  ),
-);
-document.querySelector('#filter').addEventListener('input', ({ target }) => {
-  const wanted = target.value.trim().toLowerCase();
-  for (const one of main.querySelectorAll('details')) one.hidden = !one.dataset.text.includes(wanted);
-  for (const one of main.querySelectorAll('section')) one.hidden = !one.querySelector('details:not([hidden])');
+const sections = [...groups].map(([tag, list]) => {
+  const operations = list.map(({ method, path, it }) => operation(method, path, it));
+  return Object.assign(element('section', element('h2', tag), ...operations), { id: tag });
 });
+main.replaceChildren(...sections);
+
+function filter(text) {
+  const words = text.toLowerCase().split(/\s+/u);
+  for (const one of main.querySelectorAll('details')) {
+    one.hidden = !words.every((word) => one.textContent.toLowerCase().includes(word));
+  }
+  for (const one of sections) one.hidden = !one.querySelector('details:not([hidden])');
+  const shown = sections.filter(({ hidden }) => !hidden).map(({ id }) => id);
+  document.querySelector('#contents').replaceChildren(...shown.sort().map((id) => link(id, id)));
+  document.querySelector('#count').textContent = `Operations: ${main.querySelectorAll('details:not([hidden])').length}`;
+}
+
+function openLinked() {
+  const linked = document.getElementById(location.hash.slice(1));
+  if (linked instanceof HTMLDetailsElement) linked.open = true;
+  linked?.scrollIntoView();
+}
+
+document.querySelector('#filter').addEventListener('input', ({ target }) => filter(target.value));
+addEventListener('hashchange', openLinked);
+filter('');
+openLinked();

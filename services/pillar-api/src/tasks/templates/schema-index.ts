@@ -136,7 +136,7 @@ function decodeFragment(text: string): string | undefined {
 }
 
 /** Schemas that are applied to the very instance the one at this location is applied to. */
-function sameInstance(index: SchemaIndex, location: string): string[] {
+export function sameInstance(index: SchemaIndex, location: string): string[] {
   const schema = index.at(location);
   if (!isObject(schema)) return [];
   const ref = index.refOf(location);
@@ -179,7 +179,8 @@ function checkNoLoop(index: SchemaIndex): void {
 /** Characters of a place that are repeated: keys of a schema may be long. */
 const SHOWN = 200;
 
-function refuse(location: string, why: string): ColonnadeError {
+/** The error for a fault at a place of a schema. */
+export function refuse(location: string, why: string): ColonnadeError {
   const where = location === '' ? 'schema' : `schema at ${location.slice(0, SHOWN)}`;
   return new ColonnadeError('unprocessable', `${where}: ${why}`, { field: 'schema' });
 }

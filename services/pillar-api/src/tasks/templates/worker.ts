@@ -3,6 +3,7 @@ import { toColonnadeError } from '@colonnade/contracts';
 import { orderedText, parseValue, type Value } from '@colonnade/value';
 import type { PatternNote } from './pattern-watch.ts';
 import type { SchemaAnswer, SchemaJob, SchemaReply } from './schema-thread.ts';
+import { refuseUnreliable } from './unreliable.ts';
 import { openSchema } from './validator.ts';
 import { putDefaults } from './with-defaults.ts';
 
@@ -23,7 +24,10 @@ function reply(job: SchemaJob): SchemaReply {
 
 function run(job: SchemaJob): SchemaAnswer {
   const validator = openSchema(read(job.schema), workerData as PatternNote);
-  if (job.kind === 'check') return { faults: [] };
+  if (job.kind === 'check') {
+    refuseUnreliable(validator.index);
+    return { faults: [] };
+  }
   if (job.kind === 'faults') return { faults: validator.faultsOf(read(job.instance)) };
   const saved = new Map(job.saved.map(([name, text]) => [name, read(text)]));
   const { schema, ...rest } = putDefaults(validator, saved);

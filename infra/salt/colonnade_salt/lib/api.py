@@ -1,0 +1,82 @@
+"""pillar-api over HTTP, with the standard library."""
+
+import http.client
+import json
+import ssl
+import urllib.error
+import urllib.parse
+import urllib.request
+
+MAX_ANSWER_BYTES = 64 * 1024 * 1024
+
+
+class ApiError(Exception):
+    """A call failed. The text holds no token. ``problem`` is pillar-api's error document, or empty."""
+
+    def __init__(self, text, status=None, problem=None):
+        super().__init__(text)
+        self.status = status
+        self.problem = problem or {}
+        self.code = self.problem.get("code")
+
+
+class _NoRedirect(urllib.request.HTTPRedirectHandler):
+    """A redirect would carry the token to wherever it points."""
+
+    def redirect_request(self, *args, **kwargs):
+        return None
+
+
+def call_api(options, token, method, route, body=None, *, query=None, headers=None, timeout_s=10):
+    """
+    Call pillar-api at the option ``api_url`` and return its JSON answer, or None for an empty answer.
+
+    ``body`` is sent as JSON, unless it is bytes. Raises :class:`ApiError`.
+    """
+    opener = _opener(options)
+    request = urllib.request.Request(
+        options["api_url"].rstrip("/") + route + (f"?{urllib.parse.urlencode(query)}" if query else ""),
+        data=body if body is None or isinstance(body, bytes) else json.dumps(body).encode(),
+        method=method,
+        headers={
+            "Authorization": f"Bearer {token}",
+            "Accept": "application/json",
+            **({} if body is None else {"Content-Type": "application/json"}),
+            **(headers or {}),
+        },
+    )
+    try:
+        with opener.open(request, timeout=timeout_s) as response:
+            return json.loads(response.read(MAX_ANSWER_BYTES) or "null")
+    except urllib.error.HTTPError as error:
+        problem = _problem_of(error)
+        code = f" ({problem['code']})" if problem else ""
+        raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
+    except (OSError, ValueError, http.client.HTTPException) as error:
+        cause = type(getattr(error, "reason", error)).__name__
+        raise ApiError(f"pillar-api did not answer, or not with JSON: {cause}") from None
+
+
+def _opener(options):
+    if not isinstance(options.get("api_url"), str):
+        raise ApiError("COLONNADE_MISCONFIGURED: option api_url is missing")
+    base = urllib.parse.urlsplit(options["api_url"])
+    local = base.hostname in ("127.0.0.1", "::1", "localhost")
+    if base.scheme != "https" and not (base.scheme == "http" and (local or options.get("api_insecure_http") is True)):
+        raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https, to keep the token secret")
+    handlers = [urllib.request.ProxyHandler({}), _NoRedirect()]
+    if base.scheme == "https":
+        try:
+            context = ssl.create_default_context(cafile=options.get("api_ca"))
+        except OSError:
+            raise ApiError("COLONNADE_MISCONFIGURED: the file of option api_ca gives no certificate") from None
+        handlers.append(urllib.request.HTTPSHandler(context=context))
+    return urllib.request.build_opener(*handlers)
+
+
+def _problem_of(error):
+    try:
+        problem = json.loads(error.read(MAX_ANSWER_BYTES))
+        return problem if isinstance(problem["code"], str) else {}
+    except (OSError, ValueError, KeyError, TypeError, http.client.HTTPException):
+        return {}

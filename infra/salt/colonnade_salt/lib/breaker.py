@@ -1,0 +1,104 @@
+"""The circuit breaker that all of a master's workers share."""
+
+import fcntl
+import hashlib
+import json
+import os
+import time
+
+# The counts of this process, where the file cannot be used.
+_in_memory = {}
+os.register_at_fork(after_in_child=_in_memory.clear)
+
+
+class Breaker:
+    """
+    After some failures in a row the bridge is asked again only once per cool-down, until it answers.
+
+    Salt's workers are processes, so the count is in a small file of the master's cachedir: what one worker learnt
+    spares the others their two seconds. Where the file cannot be used, each process counts for itself.
+    """
+
+    def __init__(self, opts, conf):
+        where = conf.get("sentinel", {}).get("hosts") or conf.get("unix_socket") or [conf["host"], conf["port"]]
+        self._name = hashlib.sha256(repr((conf["master"], where)).encode()).hexdigest()[:16]
+        self._dir = os.path.join(opts["cachedir"], "colonnade") if opts.get("cachedir") else None
+        self._limit = conf["breaker"]["failures"]
+        self._cooldown = conf["breaker"]["cooldown_ms"] / 1000
+
+    def allows(self):
+        """Whether the bridge may be asked now. In a cool-down's end the first caller may, as a probe."""
+        return self._change(self._admit)
+
+    def record(self, answered):
+        """Tells whether the bridge answered at all; what it answered does not matter."""
+        self._change(self._succeed if answered else self._fail)
+
+    # Times are of CLOCK_MONOTONIC, one for all processes of a host; one from before a reboot lies in the future.
+    def _admit(self, seen):
+        now = time.monotonic()
+        if seen["failures"] < self._limit:
+            return True
+        if 0 <= now - seen["at"] < self._cooldown:
+            return False
+        seen["at"] = now
+        return True
+
+    def _succeed(self, seen):
+        seen["failures"] = 0
+
+    def _fail(self, seen):
+        seen.update(failures=seen["failures"] + 1, at=time.monotonic())
+
+    def _change(self, step):
+        try:
+            return self._change_file(step)
+        except OSError:
+            return step(_in_memory.setdefault(self._name, {"failures": 0, "at": 0.0}))
+
+    def _change_file(self, step):
+        if self._dir is None:
+            raise OSError("no cachedir")
+        with os.fdopen(self._open(), "r+", encoding="ascii") as file:
+            _lock(file)
+            before = _parse_breaker(file.read(256))
+            after = dict(before)
+            result = step(after)
+            if after != before:
+                file.seek(0)
+                file.write(json.dumps(after))
+                file.truncate()
+            return result
+
+    def _open(self):
+        path = os.path.join(self._dir, f"breaker-{self._name}.json")
+        flags = os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC
+        try:
+            return os.open(path, flags)
+        except FileNotFoundError:
+            os.makedirs(self._dir, mode=0o700, exist_ok=True)
+            fd = os.open(path, flags | os.O_CREAT, 0o600)
+            if os.geteuid() == 0:
+                # A runner started by root must not shut out workers that run as the cachedir's owner.
+                owner = os.stat(os.path.dirname(self._dir))
+                os.chown(self._dir, owner.st_uid, owner.st_gid)
+                os.fchown(fd, owner.st_uid, owner.st_gid)
+            return fd
+
+
+def _lock(file):
+    """Lock the file, but never wait long for a worker that was stopped while holding the lock."""
+    for _ in range(20):
+        try:
+            return fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            time.sleep(0.001)
+    raise OSError("the breaker's file is locked")
+
+
+def _parse_breaker(text):
+    try:
+        seen = json.loads(text)
+        return {"failures": int(seen["failures"]), "at": float(seen["at"])}
+    except (ValueError, TypeError, KeyError):
+        return {"failures": 0, "at": 0.0}

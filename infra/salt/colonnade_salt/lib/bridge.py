@@ -1,0 +1,126 @@
+"""One request for a pillar over Redis, and its reply."""
+
+import json
+import logging
+import sys
+import time
+
+from .connection import connected
+from .errors import ColonnadeError
+from .options import is_text
+from .redis_client import translate
+
+log = logging.getLogger(__name__)
+
+MAX_REQUEST_BYTES = 16 * 1024
+# The bridge accepts no shorter time to live, so with less than this left nothing is asked any more.
+MIN_TTL_MS = 100
+RETRY_PAUSE_S = 0.15
+
+# What a merger may answer. Anything else is a reply we do not understand.
+MERGER_CODES = frozenset(
+    [
+        *("bad_request", "unauthorized", "forbidden", "unknown_master", "unknown_minion", "overloaded"),
+        *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
+    ]
+)
+# Worth one more try with a new id: nothing was decided about this minion, and another try may meet another merger.
+_AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
+
+
+def ask(redis, conf, minion_id, pillarenv, deadline):
+    """The checked reply. One retry, with a new id, while the budget lasts."""
+    try:
+        return _exchange(redis, conf, minion_id, pillarenv, deadline)
+    except ColonnadeError as error:
+        pause = min(RETRY_PAUSE_S, (deadline - time.monotonic()) / 4)
+        if error.code not in _AGAIN or pause <= 0:
+            raise
+        log.info("Colonnade: asking again for minion %r after %s: %s", minion_id, error, error.detail)
+    time.sleep(pause)
+    return _exchange(redis, conf, minion_id, pillarenv, deadline)
+
+
+def _exchange(redis, conf, minion_id, pillarenv, deadline):
+    ttl_ms = int((deadline - time.monotonic()) * 1000)
+    if ttl_ms < MIN_TTL_MS:
+        raise ColonnadeError("timeout", "too little of budget_ms was left to ask")
+    request = _encode_request(conf, minion_id, pillarenv, ttl_ms)
+    master = conf["master"]
+    try:
+        with connected(redis, conf, deadline) as call:
+            # The alive key is no key of the call: Redis would ask for the right to write it.
+            stream = f"colonnade:bridge:req:{master}"
+            entry = call("FCALL", "colonnade_bridge_request", 1, stream, conf["max_queue"], request).decode("ascii")
+            # A timeout of 0 would wait for ever.
+            wait_s = max(0.01, deadline - time.monotonic())
+            popped = call("BLPOP", f"colonnade:bridge:rep:{master}:{entry}", f"{wait_s:.3f}")
+    except Exception as error:
+        raise translate(redis, error) from None
+    if popped is None:
+        raise ColonnadeError("timeout", f"no merger answered request {entry}")
+    return _check_reply(popped[1], entry)
+
+
+def _trace_of_salt() -> dict:
+    """The `traceparent` of Salt's current span. Empty unless Salt traces, which it can since 3008."""
+    tracing = sys.modules.get("salt.utils.tracing")
+    carrier = {}
+    if tracing is not None:
+        tracing.inject(carrier)
+    return {"traceparent": carrier["traceparent"]} if "traceparent" in carrier else {}
+
+
+def _encode_request(conf, minion_id, pillarenv, ttl_ms):
+    if not is_text(minion_id) or not is_text(pillarenv):
+        raise ColonnadeError("bad_request", "minion id and pillarenv must be text")
+    request = {
+        "event": "master_get_pillar_data",
+        "master": conf["master"],
+        "minion_id": minion_id,
+        "pillarenv": pillarenv,
+        "token": conf["token"],
+        "ttl_ms": ttl_ms,
+        "v": 1,
+        **_trace_of_salt(),
+    }
+    if conf.get("register") is False:
+        # Left out otherwise: mergers from before this field refuse it.
+        request["register"] = False
+    try:
+        data = json.dumps(request, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
+    except UnicodeEncodeError:
+        raise ColonnadeError("bad_request", "minion id or pillarenv is not valid Unicode") from None
+    if len(data) > MAX_REQUEST_BYTES:
+        raise ColonnadeError("bad_request", f"the request is longer than {MAX_REQUEST_BYTES} bytes")
+    return data
+
+
+def _check_reply(data, entry):
+    """The reply, if it is one of ours to this very request; a merger's refusal is raised as an error."""
+    try:
+        reply = json.loads(data.decode("utf-8"), parse_constant=_refuse_constant)
+    except (ValueError, RecursionError):
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} is not JSON") from None
+    if not isinstance(reply, dict) or reply.get("id") != entry or reply.get("v") != 1:
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} is not a reply to it")
+    if reply.get("ok") is False:
+        raise _refusal(reply.get("error"), entry)
+    pillar, clock = reply.get("pillar"), reply.get("clock")
+    if reply.get("ok") is not True or not isinstance(pillar, dict) or type(clock) is not int or clock < 0:
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks ok, pillar or clock")
+    if "_errors" in pillar:
+        raise ColonnadeError("bad_reply", "a pillar must not be named _errors")
+    return reply
+
+
+def _refusal(error, entry):
+    error = error if isinstance(error, dict) else {}
+    code, message = error.get("code"), error.get("message")
+    if code not in MERGER_CODES:
+        return ColonnadeError("bad_reply", f"request {entry} was refused with an unknown code")
+    return ColonnadeError(code, f"request {entry}: {str(message)[:300]!r}")
+
+
+def _refuse_constant(name):
+    raise ValueError(f"{name} is not JSON")

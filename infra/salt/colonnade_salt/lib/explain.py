@@ -1,0 +1,149 @@
+"""
+Shows where each key of a minion's effective pillar came from, as Salt compiles it.
+
+It compiles the pillar once, exactly as the master does for the minion, and keeps what each part contributed: the
+SLS files, Colonnade, any other external pillar. From pillar-api it asks which scope won each of Colonnade's keys.
+"""
+
+import salt.pillar
+import salt.utils.minions
+
+from .api import ApiError, call_api
+from .options import MARKER, read_secret, required_options
+from .pillar import environments
+
+MASK = "*******"
+
+
+def explain_pillar(opts, minion, pillarenv, saltenv, key):
+    """The result of ``colonnade.explain``. Raises ``ApiError`` and ``misconfigured``."""
+    options = required_options(opts, "master", "api_url", "api_token_file")
+    parts = _compile(opts, minion, pillarenv, saltenv)
+    envs = environments(pillarenv or opts.get("pillarenv"), options.get("pillarenv", "auto"))
+    answer = _ask_api(options, minion, envs)
+    marker = parts["effective"].get(MARKER)
+    keys = _explain_keys(parts, {entry["name"]: entry for entry in answer["keys"]})
+    if key is not None:
+        # Salt reads an argument as YAML, so that a name may come as a number.
+        keys = {name: found for name, found in keys.items() if str(name) == str(key)}
+    result = {
+        "minion": minion,
+        "master": options["master"],
+        "pillarenv": answer.get("pillarenv"),
+        "clock": answer.get("clock"),
+        "keys": keys,
+        # Salt looks here for how to show it: the module `output/colonnade.py`.
+        "outputter": "colonnade",
+    }
+    if parts["errors"]:
+        result["errors"] = parts["errors"]
+        result["retcode"] = 1
+    elif isinstance(marker, dict) and marker.get("clock") != answer.get("clock"):
+        result["note"] = "the estate changed between the compile and the explanation; run it again"
+    return result
+
+
+def _ask_api(options, minion, envs):
+    query = {"master": options["master"], "minion_id": minion, "pillarenv": envs}
+    try:
+        answer = call_api(options, read_secret(options, "api_token"), "GET", "/explain", query=query)
+    except ApiError as error:
+        if error.code == "unknown_minion":
+            raise ApiError(f"Colonnade has no minion {minion!r} of this master: check the id") from None
+        raise
+    if not isinstance(answer, dict) or not isinstance(answer.get("keys"), list):
+        raise ApiError("pillar-api's answer is not an explanation")
+    return answer
+
+
+# --- The compile -------------------------------------------------------------------------------------------------
+
+
+class _RecordingPillar(salt.pillar.Pillar):
+    """Salt's own compiler, keeping a copy of what each part contributed."""
+
+    def __init__(self, *args, **kwargs):
+        self.sls = {}
+        self.external = {}
+        super().__init__(*args, **kwargs)
+
+    def render_pillar(self, *args, **kwargs):
+        pillar, errors = super().render_pillar(*args, **kwargs)
+        self.sls = _copy(pillar)
+        return pillar, errors
+
+    def _external_pillar_data(self, pillar, val, key):
+        data = super()._external_pillar_data(pillar, val, key)
+        if isinstance(data, dict):
+            self.external.setdefault(key, {}).update(_copy(data))
+        return data
+
+
+def _copy(value):
+    if isinstance(value, dict):
+        return {key: _copy(item) for key, item in value.items()}
+    return [_copy(item) for item in value] if isinstance(value, list) else value
+
+
+def _compile(opts, minion, pillarenv, saltenv):
+    """The effective pillar and its parts. Never the cached one: the cache may be older than the explanation."""
+    found, grains, _ = salt.utils.minions.get_minion_data(minion, opts)
+    # Without the master's data cache a minion's grains are unknown here; its id always is.
+    grains = {**(grains or {"fqdn": minion}), "id": minion}
+    compiler = _RecordingPillar(opts, grains, found or minion, saltenv, pillarenv=pillarenv)
+    effective = compiler.compile_pillar()
+    return {
+        "effective": effective,
+        "sls": compiler.sls,
+        "colonnade": compiler.external.get("colonnade", {}),
+        "others": {name: data for name, data in compiler.external.items() if name != "colonnade"},
+        "errors": [str(error) for error in effective.get("_errors", [])],
+    }
+
+
+# --- The explanation ----------------------------------------------------------------------------------------------
+
+
+def _explain_keys(parts, scopes):
+    names = [name for name in parts["effective"] if name not in ("_errors", MARKER)]
+    return {name: _explain_key(name, parts, scopes.get(name)) for name in sorted(names, key=str)}
+
+
+def _explain_key(name, parts, scope):
+    value = parts["effective"][name]
+    sources = [source for source in ("sls", "colonnade") if name in parts[source]]
+    sources += [f"ext_pillar {other}" for other in sorted(parts["others"]) if name in parts["others"][other]]
+    # A key of Colonnade that pillar-api did not explain may be a secret made a moment ago.
+    secret = "colonnade" in sources and (scope is None or scope.get("is_secret") is not False)
+    entry = {"value": MASK if secret else value, "from": sources or ["unknown"]}
+    if len(sources) > 1:
+        entry["merged"] = _explain_merge(name, value, parts, sources)
+    if scope is not None and "colonnade" in sources:
+        entry["winner"] = scope.get("winner")
+        entry["overrode"] = scope.get("overrode", [])
+        entry.update({field: scope[field] for field in ("merge", "paths") if field in scope})
+    return entry
+
+
+def _explain_merge(name, value, parts, sources):
+    """Where more than one source gave a key: which of its inner paths came from which, by comparing values."""
+    by_source = {source: _leaves(_part(parts, source)[name], str(name)) for source in sources}
+    merged = {source: [] for source in sources}
+    for path, leaf in _leaves(value, str(name)).items():
+        for source in reversed(sources):
+            if path in by_source[source] and by_source[source][path] == leaf:
+                merged[source].append(path)
+                break
+        else:
+            merged.setdefault("mixed", []).append(path)
+    return {source: paths for source, paths in merged.items() if paths}
+
+
+def _part(parts, source):
+    return parts[source] if source in ("sls", "colonnade") else parts["others"][source.removeprefix("ext_pillar ")]
+
+
+def _leaves(value, path):
+    if isinstance(value, dict) and value:
+        return {inner: leaf for key, item in value.items() for inner, leaf in _leaves(item, f"{path}:{key}").items()}
+    return {path: value}

@@ -1,0 +1,1 @@
+"""``colonnade.export``: render every minion, plan collections, import them, and compare."""

@@ -1,0 +1,245 @@
+"""The steps of ``colonnade.export`` and ``colonnade.compare``, and their reports. No report holds a value."""
+
+import dataclasses
+import os
+import time
+
+from ..api import ApiError, call_api
+from ..bridge import ask
+from ..errors import ColonnadeError, misconfigured
+from ..fleet import counted, say
+from ..inventory import facts_of, sent_grains
+from ..options import given_options, read_options, read_secret, required_options
+from ..pillar import environments
+from ..redis_client import import_redis
+from .plan import MERGE_OPTIONS, Plan
+from .render import find_minions, render_estate
+from .rules import grains_in
+from .values import find_secrets, matches_any, text_of
+
+IMPORT_LIMIT_S = 1800
+COMPARE_LIMIT_MS = 10_000
+MOST_NAMED = 10
+
+
+@dataclasses.dataclass
+class Choices:
+    """The runner's arguments. Raises ``misconfigured``."""
+
+    keep: list
+    skip: list
+    cached: bool
+    workers: int
+    secrets: list = None
+    plain: list = None
+    apply: bool = False
+    replace_secrets: bool = False
+
+    def __post_init__(self):
+        for field in dataclasses.fields(self):
+            value = getattr(self, field.name)
+            if field.type is bool and not isinstance(value, bool):
+                raise misconfigured(f"{field.name} must be True or False")
+            if field.type is list:
+                globs = value if isinstance(value, list) else [] if value is None else str(value).split(",")
+                setattr(self, field.name, [str(glob).strip() for glob in globs])
+        self.workers = len(os.sched_getaffinity(0)) if self.workers is None else self.workers
+        if type(self.workers) is not int or not 1 <= self.workers <= 256:
+            raise misconfigured("workers must be a number from 1 to 256")
+
+
+def export_estate(opts, token_file, **arguments):
+    """Preview the import, and with ``apply`` make it and compare. Raises ``ApiError`` and ``ColonnadeError``."""
+    choices = Choices(**arguments)
+    options = required_options(opts, "master", "api_url")
+    token = read_secret({"token_file": str(token_file)}, "token")
+    # A wrong option or token shows before minutes of rendering.
+    bridge = _bridge(opts)
+    call_api(options, token, "GET", f"/masters/{options['master']}")
+    estate = _render(opts, choices)
+    if problems := _listed(estate.errors) or _find_unsteady(opts, estate, choices):
+        return _failed("Nothing was imported.", problems)
+    plan = Plan(estate, options["master"], opts.get("nodegroups") or {}, _strategy_of(opts))
+    grains = {grain for one in plan.collections.values() for grain in grains_in(one.rule)}
+    records = list(_records(estate, plan, options, bool(grains)))
+    secrets = _mark_secrets(records, estate, choices)
+    send = _importer(options, token, records, choices.replace_secrets)
+    say(f"checking {len(records)} records")
+    preview = send(dry_run="true")
+    report = {**_report(plan, preview), "secrets": secrets, "warnings": list(_warnings(estate, plan, records, options))}
+    problems = [f"{_describe(records[one['line'] - 1])}: {one['detail']}" for one in preview["problems"]]
+    if missing := sorted(grains - set(sent_grains(options))):
+        problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
+    if problems:
+        return {**report, **_failed("Nothing was imported.", problems)}
+    if not choices.apply:
+        return {**report, "summary": "This is a preview. To import, run it again with apply=True."}
+    say("importing")
+    send(confirm=preview["confirm"])
+    compared = _compare(estate, bridge, choices.keep)
+    return {**report, **compared, "summary": f"Imported. {compared['summary']}"}
+
+
+def compare_estate(opts, **arguments):
+    """Compare each minion's pillar from the files with its pillar from Colonnade. Raises ``ColonnadeError``."""
+    choices, bridge = Choices(**arguments), _bridge(opts)
+    estate = _render(opts, choices)
+    if estate.errors:
+        return _failed("Nothing was compared.", _listed(estate.errors))
+    return _compare(estate, bridge, choices.keep)
+
+
+def _render(opts, choices):
+    minions = find_minions(opts, choices.skip, choices.cached)
+    if not minions:
+        raise misconfigured("no minion is accepted, or skip names them all: see salt-key --list accepted")
+    return render_estate(opts, minions, choices.keep, choices.workers)
+
+
+def _find_unsteady(opts, estate, choices):
+    """A random number or the time would be frozen. A second rendering of one member of each target shows them."""
+    some = {min(members): estate.minions[min(members)] for members in estate.targets.values() if members}
+    say("looking for values that change with each rendering")
+    again = render_estate(opts, some, choices.keep, choices.workers, watch=False)
+    names = {name for minion, pillar in again.pillars.items() for name, _ in _differing(estate.pillars[minion], pillar)}
+    advice = "{0} changes with each rendering: leave it in its file with keep={0}"
+    return _listed(again.errors) + [advice.format(name) for name in sorted(names)]
+
+
+def _strategy_of(opts):
+    if opts.get("pillar_source_merging_strategy") == "overwrite":
+        return "whole"
+    return "deep_unique" if opts.get("pillar_merge_lists") else "deep"
+
+
+def _records(estate, plan, options, with_inventories):
+    def pillars(values, **target):
+        return ({"kind": "pillar", **target, "name": name, "value": value} for name, value in values.items())
+
+    master = options["master"]
+    for one in plan.collections.values():
+        yield {"kind": "collection", "id": one.id, "name": one.name, "rule": one.rule}
+        yield from pillars(one.pillars, tgt_type="collection", collection_id=one.id)
+    for minion, own in plan.own.items():
+        yield {"kind": "minion", "master": master, "id": minion}
+        if with_inventories:
+            facts = facts_of(estate.minions[minion]["grains"], options)
+            yield {"kind": "inventory", "master": master, "minion_id": minion, "facts": facts}
+        yield from pillars(own, tgt_type="minion", master=master, minion_id=minion)
+
+
+def _mark_secrets(records, estate, choices):
+    """Set ``is_secret``, and return the reasons by name."""
+    found = {}
+    for record in records:
+        if record["kind"] != "pillar" or (name := record["name"]) == MERGE_OPTIONS:
+            continue
+        if matches_any(name, choices.secrets):
+            reasons = {"you named it"}
+        elif matches_any(name, choices.plain):
+            reasons = set()
+        elif name in estate.encrypted:
+            reasons = {"its file is encrypted"}
+        else:
+            reasons = {f"{':'.join(path)} looks like a secret" for path in find_secrets(record["value"], (name,))}
+        if reasons:
+            record["is_secret"] = True
+            found.setdefault(name, set()).update(reasons)
+    return {name: _some(reasons) for name, reasons in found.items()}
+
+
+def _importer(options, token, records, replace_secrets):
+    body = "".join(f"{text_of(record)}\n" for record in records).encode()
+    how = {"headers": {"Content-Type": "application/x-ndjson"}, "timeout_s": IMPORT_LIMIT_S}
+
+    def send(**query):
+        query["replace_secrets"] = text_of(replace_secrets)
+        try:
+            return call_api(options, token, "POST", "/import", body, query=query, **how)
+        except ApiError as error:
+            advice = error.problem.get("detail", "salt-run colonnade.compare shows what Colonnade has now")
+            raise ApiError(f"{error}: {advice}") from None
+
+    return send
+
+
+def _report(plan, preview):
+    def line(one):
+        return f"minions: {len(one.members)}; pillars: {', '.join(one.pillars)}"
+
+    counts = {kind: one for kind, one in preview["counts"].items() if any(one.values())}
+    return {
+        "collections": {one.id: line(one) for one in plan.collections.values()},
+        "records": {kind: ", ".join(f"{n} {what}" for what, n in one.items()) for kind, one in counts.items()},
+    }
+
+
+def _warnings(estate, plan, records, options):
+    by_grains = {one.id for one in plan.collections.values() if grains_in(one.rule)}
+    with_secrets = {record.get("collection_id") for record in records if record.get("is_secret")}
+    found = {
+        "no minion matches these targets, so they are not exported": [
+            text for (_, text, _), members in estate.targets.items() if not members
+        ],
+        "no rule says what Salt matches, so these collections list their members": [
+            one.id for one in plan.collections.values() if one.is_fixed
+        ],
+        "a new minion needs its own value for": [":".join(path) for path in plan.gaps],
+        "as in Salt, a minion that forges its grains gets the secrets of": by_grains & with_secrets,
+        "without the option inventory_token_file, no new minion joins": (
+            [] if "inventory_token_file" in options else by_grains
+        ),
+    }
+    return (f"{text}: {', '.join(sorted(names))}" for text, names in found.items() if names)
+
+
+def _bridge(opts):
+    """A function that asks for a minion's pillar as the external pillar does, but registers nobody."""
+    conf = {**read_options(opts, (), given_options(opts)), "budget_ms": COMPARE_LIMIT_MS, "register": False}
+    redis = import_redis()
+
+    def pillar_of(minion):
+        envs = environments(minion["pillarenv"] or opts.get("pillarenv"), conf["pillarenv"])
+        return ask(redis, conf, minion["id"], envs, time.monotonic() + COMPARE_LIMIT_MS / 1000)["pillar"]
+
+    return pillar_of
+
+
+def _compare(estate, bridge, keep):
+    found = {}
+    for minion, wanted in counted("compared", estate.pillars.items(), len(estate.pillars)):
+        try:
+            pillar = bridge(estate.minions[minion])
+        except ColonnadeError as error:
+            summary = "The comparison stopped. Mend the cause, then run colonnade.compare."
+            return _failed(summary, [f"{minion}: {error}: {error.detail}"])
+        given = {name: text_of(value) for name, value in pillar.items() if not matches_any(name, keep)}
+        for name, how in _differing(wanted, given):
+            found.setdefault(f"{name} {how}", []).append(minion)
+    if found:
+        return _failed("Pillars differ. Do not switch yet: colonnade explain shows their sources.", _listed(found))
+    return {"summary": f"All {len(estate.pillars)} minions get the same pillar from Colonnade as from the files."}
+
+
+def _differing(wanted, given):
+    for name in {**wanted, **given}:
+        if wanted.get(name) != given.get(name):
+            yield name, "is missing" if name not in given else "differs" if name in wanted else "is only in Colonnade"
+
+
+def _describe(record):
+    fields = ("kind", "id", "collection_id", "minion_id", "name")
+    return " ".join(record[field] for field in fields if field in record)
+
+
+def _failed(summary, problems):
+    return {"problems": problems, "summary": summary, "retcode": 1}
+
+
+def _listed(minions_by_reason):
+    return [f"{_some(minions)}: {reason}" for reason, minions in minions_by_reason.items()]
+
+
+def _some(names):
+    more = len(names) - MOST_NAMED
+    return ", ".join(sorted(names)[:MOST_NAMED]) + (f" and {more} more" if more > 0 else "")

@@ -1,0 +1,196 @@
+"""Targets of the top file as membership rules."""
+
+import fnmatch
+import re
+
+from ..inventory import as_list
+from .values import text_of
+
+GRAINS = "properties.grains."
+# Colonnade's limits of a rule.
+MAX_DEPTH, MAX_CONDITIONS = 4, 64
+_MATCHERS = {"G": "grain", "P": "grain_pcre", "E": "pcre", "L": "list", "N": "nodegroup"}
+
+
+class NoRule(Exception):
+    """No rule can say what the target says."""
+
+
+def rule_of(matcher, text, nodegroups, all_grains):
+    """The rule for a target. ``all_grains``: the grains of each minion. Raises :class:`NoRule`."""
+    if matcher == "glob":
+        return _id_globs(_expand_classes(text))
+    if matcher == "pcre":
+        return _id_globs(_globs_of_regex(text))
+    if matcher == "list":
+        return one_of("minion_id", text.split(","))
+    if matcher in ("grain", "grain_pcre"):
+        return _grain_rule(text, matcher == "grain_pcre", all_grains)
+    if matcher == "nodegroup" and text in nodegroups:
+        group = nodegroups[text]
+        words = group.split() if isinstance(group, str) else list(map(str, group))
+        is_list = not {"and", "or", "not"} & set(" ".join(words).split())
+        others = {name: one for name, one in nodegroups.items() if name != text}
+        return rule_of("compound", (" or " if is_list else " ").join(words), others, all_grains)
+    if matcher == "compound":
+        return _compound(text.split(), lambda *term: rule_of(*term, nodegroups, all_grains))
+    raise NoRule
+
+
+def joined(kind, rules):
+    """``all`` or ``any`` of the rules, as flat as possible."""
+    parts = [part for rule in rules for part in rule.get(kind, [rule])]
+    return parts[0] if len(parts) == 1 else {kind: parts}
+
+
+def one_of(field, values):
+    """The rule that the field has one of the values."""
+    chunks = [values[at : at + MAX_CONDITIONS] for at in range(0, len(values), MAX_CONDITIONS)]
+    return joined("any", [{"field": field, "op": "in", "values": chunk} for chunk in chunks])
+
+
+def negated(rule):
+    """The opposite. Raises :class:`NoRule` for a glob."""
+    if "field" not in rule:
+        return joined("any" if "all" in rule else "all", map(negated, _parts(rule)))
+    if rule["op"] != "in":
+        raise NoRule
+    differs = joined("all", [{"field": rule["field"], "op": "ne", "value": value} for value in rule["values"]])
+    absent = [] if rule["field"] == "minion_id" else [{"field": rule["field"], "op": "absent"}]
+    return joined("any", [*absent, differs])
+
+
+def holds(rule, minion, grains):
+    """Whether Colonnade would make the minion a member."""
+    if "field" not in rule:
+        return (all if "all" in rule else any)(holds(part, minion, grains) for part in _parts(rule))
+    field, op = rule["field"], rule["op"]
+    items = [minion] if field == "minion_id" else as_list(grain_at(grains, field.split(".")[2:]))
+    if op == "glob":
+        return any(isinstance(item, str) and fnmatch.fnmatchcase(item, rule["pattern"]) for item in items)
+    if op == "absent" or not items:
+        return op == "absent" and not items
+    wanted = rule["values"] if op == "in" else [rule["value"]]
+    return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op == "in")
+
+
+def fits(rule):
+    """Whether the rule is within Colonnade's limits."""
+    return len(_conditions(rule)) <= MAX_CONDITIONS and _depth(rule) <= MAX_DEPTH
+
+
+def grains_in(rule):
+    """The names of the grains that the rule reads."""
+    return {one["field"].split(".")[2] for one in _conditions(rule) if one["field"].startswith(GRAINS)}
+
+
+def grain_at(grains, path):
+    """A nested grain, or None."""
+    for key in path:
+        grains = grains.get(key) if isinstance(grains, dict) else None
+    return grains
+
+
+def _parts(rule):
+    return rule.get("all") or rule["any"]
+
+
+def _conditions(rule):
+    return [rule] if "field" in rule else [one for part in _parts(rule) for one in _conditions(part)]
+
+
+def _depth(rule):
+    return 1 if "field" in rule else 1 + max(map(_depth, _parts(rule)))
+
+
+def _compound(words, rule_of_term):
+    def take(word):
+        return words[:1] == [word] and words.pop(0)
+
+    def chain(kind, word, part):
+        parts = [part()]
+        while take(word):
+            parts.append(part())
+        return joined(kind, parts)
+
+    def either():
+        return chain("any", "or", lambda: chain("all", "and", term))
+
+    def term():
+        if take("not"):
+            return negated(term())
+        if take("("):
+            inner = either()
+            take(")")
+            return inner
+        if not words:
+            raise NoRule
+        word = words.pop(0)
+        return rule_of_term(_MATCHERS.get(word[0]), word[2:]) if word[1:2] == "@" else rule_of_term("glob", word)
+
+    rule = either()
+    if words:
+        raise NoRule
+    return rule
+
+
+def _grain_rule(text, is_regex, all_grains):
+    """Salt compares grains as text in any letter case, so the rule also names the values that minions have."""
+    *path, pattern = text.split(":")
+    if not path or not all(key and "." not in key for key in path):
+        raise NoRule
+    field = GRAINS + ".".join(path)
+    regex = re.compile(pattern if is_regex else fnmatch.translate(pattern), re.I)
+    items = (item for grains in all_grains for item in as_list(grain_at(grains, path)))
+    seen = {text_of(item): item for item in items if isinstance(item, (str, int, float)) and regex.match(str(item))}
+    globs = _globs_of_regex(pattern) if is_regex else _expand_classes(pattern)
+    return _any_glob(field, globs, [item for _, item in sorted(seen.items()) if item not in globs])
+
+
+def _id_globs(globs):
+    return _any_glob("minion_id", globs, [])
+
+
+def _any_glob(field, globs, values):
+    values = [glob for glob in globs if not re.search(r"[*?]", glob)] + values
+    rules = [{"field": field, "op": "glob", "pattern": glob} for glob in globs if glob not in values]
+    return joined("any", rules + ([one_of(field, values)] if values else []))
+
+
+def _expand_classes(glob):
+    """``web[12]`` as ``web1`` and ``web2``."""
+    return _combinations(_choices(part) if part[1:] else [part] for part in re.findall(r"\[.+?\]|.", glob))
+
+
+def _globs_of_regex(regex):
+    """Globs that match exactly what a simple expression matches. A wider rule could give away secrets."""
+    options = []
+    body = regex.removeprefix("^")
+    body = body[:-1] if body.endswith("$") else body.removesuffix(".*") + ".*"
+    # Before anything at all, one repetition matches whatever several match.
+    body = re.sub(r"(\\d|\])\+\.\*$", r"\1.*", body)
+    for part in re.findall(r"\.[*+]?|\\.|\[.+?\]|\([\w|-]+\)|.", body):
+        if part in (".", ".*", ".+"):
+            options.append([{".": "?", ".*": "*", ".+": "?*"}[part]])
+        elif re.fullmatch(r"[\w-]|\\[.-]", part):
+            options.append([part[-1]])
+        elif re.fullmatch(r"\(.+\)", part):
+            options.append(part[1:-1].split("|"))
+        else:
+            options.append(_choices("[0-9]" if part == r"\d" else part))
+    return _combinations(options)
+
+
+def _choices(char_class):
+    if not re.fullmatch(r"\[(\w(-\w)?)+\]", char_class, re.ASCII):
+        raise NoRule
+    return [char for char in map(chr, range(128)) if fnmatch.fnmatchcase(char, char_class)]
+
+
+def _combinations(options):
+    texts = [""]
+    for endings in options:
+        texts = [text + ending for text in texts for ending in endings]
+        if not 0 < len(texts) <= MAX_CONDITIONS**2:
+            raise NoRule
+    return texts

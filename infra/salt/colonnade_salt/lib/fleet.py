@@ -1,0 +1,63 @@
+"""What the runners need of all minions: their grains, their inventories, and a display of progress."""
+
+import sys
+import time
+
+import salt.client
+import salt.exceptions
+import salt.utils.minions
+
+from .api import ApiError
+from .inventory import facts_of, send_inventory
+from .options import required_options
+
+
+def accepted_minions(opts, glob="*"):
+    """The ids of the minions whose keys the master has accepted, sorted."""
+    return sorted(salt.utils.minions.CkMinions(opts).check_minions(str(glob), "glob")["minions"])
+
+
+def ask_minions(opts, minions, function, *args):
+    """The answers by minion. A minion that fails or does not answer is left out."""
+    if not minions:
+        return {}
+    say(f"asking {len(minions)} minions: {' '.join([function, *args])}")
+    try:
+        with salt.client.get_local_client(c_path=opts["conf_file"]) as client:
+            answers = client.cmd(list(minions), function, args, tgt_type="list", full_return=True)
+    except salt.exceptions.SaltClientError:
+        say("salt-master does not answer")
+        return {}
+    answers = {minion: one for minion, one in answers.items() if isinstance(one, dict)}
+    return {minion: one["ret"] for minion, one in answers.items() if "ret" in one and not one.get("retcode")}
+
+
+def send_inventories(opts, glob):
+    """The result of ``colonnade.inventory``. Raises ``misconfigured``, and ``ApiError`` if no minion is at fault."""
+    options = required_options(opts, "master", "api_url", "inventory_token_file")
+    minions = accepted_minions(opts, glob)
+    grains = ask_minions(opts, minions, "grains.items")
+    failed = {minion: "it does not answer" for minion in minions if minion not in grains}
+    for minion in counted("sent", grains, len(grains)):
+        try:
+            send_inventory(options, minion, facts_of(grains[minion], options))
+        except ApiError as error:
+            if error.status not in (400, 413, 422):
+                raise
+            failed[minion] = error.problem.get("detail", str(error))
+    return {"sent": len(minions) - len(failed), **({"failed": failed, "retcode": 1} if failed else {})}
+
+
+def say(text):
+    """Show progress on standard error."""
+    print(f"colonnade: {text}", file=sys.stderr, flush=True)
+
+
+def counted(what, items, total):
+    """Yield one item for each minion, and show the count every few seconds and at the end."""
+    shown = time.monotonic()
+    for done, item in enumerate(items, 1):
+        yield item
+        if done == total or time.monotonic() - shown > 3:
+            say(f"{what} {done} of {total} minions")
+            shown = time.monotonic()

@@ -1,0 +1,219 @@
+"""The options in the master's configuration, and the files that they name."""
+
+import json
+import logging
+import os
+import re
+import stat
+import time
+
+from .errors import misconfigured
+
+log = logging.getLogger(__name__)
+
+MARKER = "colonnade"
+_MASTER = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}\Z")
+_TOKEN = re.compile(r"[A-Za-z0-9._~+/=-]{1,8192}\Z")
+
+
+def is_text(value):
+    return isinstance(value, str) and value != ""
+
+
+def _integer(low, high):
+    return lambda value: type(value) is int and low <= value <= high
+
+
+def _flag(value):
+    return isinstance(value, bool)
+
+
+_TLS_OPTIONS = {"ca": is_text, "cert": is_text, "key": is_text, "server_name": is_text}
+_BREAKER_OPTIONS = {"failures": _integer(1, 1000), "cooldown_ms": _integer(100, 600_000)}
+_SENTINEL_OPTIONS = {
+    "hosts": lambda value: isinstance(value, list) and value and all(parse_address(host) for host in value),
+    "service": is_text,
+    "username": is_text,
+    "password": is_text,
+    "password_file": is_text,
+    "tls": _flag,
+}
+_OPTIONS = {
+    "master": lambda value: isinstance(value, str) and _MASTER.match(value),
+    "host": is_text,
+    "port": _integer(1, 65535),
+    "unix_socket": is_text,
+    "username": is_text,
+    "password": is_text,
+    "password_file": is_text,
+    "token": is_text,
+    "token_file": is_text,
+    "identity_file": is_text,
+    # Read by the engine alone.
+    "enrol_token_file": is_text,
+    "pillarenv": is_text,
+    "budget_ms": _integer(200, 10_000),
+    "max_queue": _integer(1, 1_000_000),
+    "allow_pillar_cache": _flag,
+    "tls": lambda value: _flag(value) or isinstance(value, dict),
+    "sentinel": lambda value: isinstance(value, dict),
+    "breaker": lambda value: isinstance(value, dict),
+    # For pillar-api.
+    "api_url": is_text,
+    "api_token_file": is_text,
+    "inventory_token_file": is_text,
+    "inventory_grains": lambda value: isinstance(value, list) and all(map(is_text, value)),
+    "api_ca": is_text,
+    "api_insecure_http": _flag,
+}
+_DEFAULTS = {"host": "127.0.0.1", "port": 6379, "pillarenv": "auto", "budget_ms": 2000, "max_queue": 1000}
+
+
+def given_options(opts):
+    """The options as the master's configuration has them, unchecked: the ext_pillar entry over ``colonnade``."""
+    options = dict(opts.get("colonnade") or {})
+    for entry in opts.get("ext_pillar") or []:
+        if isinstance(entry, dict) and isinstance(entry.get("colonnade"), dict):
+            options.update(entry["colonnade"])
+    return options
+
+
+def required_options(opts, *names):
+    """The same. Raises ``misconfigured`` if an option is wrong, or one of the named options is missing."""
+    options = given_options(opts)
+    _check(options, _OPTIONS)
+    for name in names:
+        if not is_text(options.get(name)):
+            raise misconfigured(f"option {name} is missing")
+    return options
+
+
+def master_token(options):
+    """The master's identity while it is valid, otherwise its token. Raises ``misconfigured`` without either."""
+    token = _identity(options) or read_secret(options, "token")
+    if not token or not _TOKEN.match(token):
+        what = "token_file (or token)" if "identity_file" not in options else "identity_file, or token_file beside it,"
+        raise misconfigured(f"option {what} must give the master's token")
+    return token
+
+
+def parse_address(text):
+    """``host:port`` (an IPv6 address in brackets) as a pair, or None."""
+    host, _, port = text.rpartition(":") if isinstance(text, str) else ("", "", "")
+    if not host or not port.isdigit() or not 0 < int(port) < 65536:
+        return None
+    return host.strip("[]"), int(port)
+
+
+def _check(options, known, prefix=""):
+    for name, value in options.items():
+        if name not in known:
+            raise misconfigured(f"unknown option {prefix}{name}")
+        if not known[name](value):
+            raise misconfigured(f"option {prefix}{name} has a value that is not allowed")
+
+
+def read_options(opts, args, kwargs):
+    """The validated options of this entry over the master's ``colonnade`` option, secrets read from their files."""
+    if any(arg is not None for arg in args):
+        raise misconfigured("ext_pillar's colonnade entry must be a mapping of options")
+    shared = opts.get("colonnade") or {}
+    if not isinstance(shared, dict):
+        raise misconfigured("the master's option colonnade must be a mapping")
+    given = {**shared, **kwargs}
+    _check(given, _OPTIONS)
+    _refuse_exposure(opts, given)
+    conf = {**_DEFAULTS, **given}
+    if "master" not in conf:
+        raise misconfigured("option master (the logical master's id) is missing")
+    conf["password"] = read_secret(given, "password")
+    conf["token"] = master_token(given)
+    conf["tls"] = _tls_options(given.get("tls"))
+    conf["breaker"] = {"failures": 5, "cooldown_ms": 3000, **given.get("breaker", {})}
+    _check(conf["breaker"], _BREAKER_OPTIONS, "breaker.")
+    if "sentinel" in given:
+        conf["sentinel"] = _sentinel_options(given["sentinel"])
+    return conf
+
+
+def _refuse_exposure(opts, given):
+    """Settings of the master under which secrets would lie on a disk, or go to every minion."""
+    if opts.get("pillar_cache") and not given.get("allow_pillar_cache"):
+        raise misconfigured(
+            "pillar_cache: True writes decrypted pillars to the disk; set allow_pillar_cache to accept that"
+        )
+    if MARKER in (opts.get("on_demand_ext_pillar") or ()):
+        raise misconfigured("on_demand_ext_pillar must not name colonnade: minions would choose its options")
+    if opts.get("pillar_opts") and ("password" in given or "token" in given):
+        raise misconfigured("pillar_opts: True shows minions the master's options; use password_file and token_file")
+
+
+def _tls_options(tls):
+    if not tls:
+        return None
+    tls = {} if tls is True else tls
+    _check(tls, _TLS_OPTIONS, "tls.")
+    for name in ("ca", "cert", "key"):
+        if name in tls and not os.access(tls[name], os.R_OK):
+            raise misconfigured(f"the file of option tls.{name} cannot be read")
+    if "key" in tls and "cert" not in tls:
+        raise misconfigured("option tls.key needs tls.cert")
+    return tls
+
+
+def _sentinel_options(sentinel):
+    _check(sentinel, _SENTINEL_OPTIONS, "sentinel.")
+    for name in ("hosts", "service"):
+        if name not in sentinel:
+            raise misconfigured(f"option sentinel.{name} is missing")
+    return {**sentinel, "password": read_secret(sentinel, "password", "sentinel.")}
+
+
+def _identity(options):
+    """The token the engine ``colonnade_identity`` keeps, or None when there is none that is good now."""
+    path = options.get("identity_file")
+    if path is None:
+        return None
+    if not os.path.exists(path):
+        log.warning("Colonnade: there is no identity in the file of option identity_file")
+        return None
+    try:
+        found = json.loads(read_secret(options, "identity"))
+        if _identity_lives(found):
+            return found["token"]
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise misconfigured("the file of option identity_file is not one of the engine's") from None
+    log.warning("Colonnade: the identity in the file of option identity_file has expired")
+    return None
+
+
+def _identity_lives(found):
+    """By the clock since boot, as the engine has received it; by the wall clock where the host was started anew since."""
+    try:
+        with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
+            boot_id = file.read().strip()
+    except OSError:
+        boot_id = None
+    if boot_id is not None and found.get("boot_id") == boot_id:
+        return time.clock_gettime(time.CLOCK_BOOTTIME) - found["received_boot"] < found["life"]
+    return found["expires_at"] > time.time()
+
+
+def read_secret(options, name, prefix=""):
+    """The option itself, or the first line of its ``_file``, which nobody else on the machine may read."""
+    file_name = f"{name}_file"
+    if file_name not in options:
+        return options.get(name)
+    if name in options:
+        raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} exclude each other")
+    try:
+        with open(options[file_name], encoding="utf-8") as file:
+            mode = os.fstat(file.fileno()).st_mode
+            text = file.readline(16_384).strip()
+    except (OSError, UnicodeDecodeError):
+        raise misconfigured(f"the file of option {prefix}{file_name} cannot be read") from None
+    if stat.S_IMODE(mode) & 0o077:
+        raise misconfigured(f"the file of option {prefix}{file_name} is open to others; chmod it to 0600")
+    if not text:
+        raise misconfigured(f"the file of option {prefix}{file_name} is empty")
+    return text

@@ -1,0 +1,159 @@
+"""The package ``redis``, set up from the options: address, TLS, Sentinel and user."""
+
+import os
+
+from .errors import ColonnadeError, misconfigured
+from .options import parse_address
+
+MAX_SERVERS = 8
+_CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
+
+_pools = {}
+os.register_at_fork(after_in_child=_pools.clear)
+
+
+def import_redis():
+    """The package. Raises ``misconfigured`` if it is not installed."""
+    try:
+        import redis
+        import redis.backoff
+        import redis.retry
+        import redis.sentinel
+    except ImportError:
+        raise misconfigured("the Python package redis is not installed for the Python that runs Salt") from None
+    return redis
+
+
+def server_key(conf):
+    """Equal for options that can share a connection. It holds the password."""
+    return repr([conf.get(name) for name in _CONNECTION_OPTIONS])
+
+
+def pool_for(redis, conf):
+    """This process's connection pool for these options. A changed password or host gets a new pool."""
+    key = server_key(conf)
+    if key not in _pools:
+        if len(_pools) >= MAX_SERVERS:
+            _pools.clear()
+        _pools[key] = _make_pool(redis, conf)
+    return _pools[key]
+
+
+def _make_pool(redis, conf):
+    budget = conf["budget_ms"] / 1000
+    common = {
+        # Retrying is decided by us: the library would repeat a request that may have been taken.
+        "retry": redis.retry.Retry(redis.backoff.NoBackoff(), 0),
+        "socket_connect_timeout": budget,
+        # Only frees an abandoned connection: the caller's deadline is kept in connection.py.
+        "socket_timeout": budget + 1,
+    }
+    if int(redis.__version__.split(".")[0]) >= 5:
+        common["protocol"] = 2
+    tls = _tls_arguments(conf["tls"])
+    server = {
+        **common,
+        **tls,
+        "username": conf.get("username"),
+        "password": conf["password"],
+        "client_name": f"colonnade-{conf['master']}",
+    }
+    if "sentinel" in conf:
+        return _make_sentinel_pool(redis, conf, common, server)
+    if "unix_socket" in conf:
+        # Connecting to one never waits, and old versions of the library know no limit for it.
+        del server["socket_connect_timeout"]
+        return redis.ConnectionPool(
+            connection_class=redis.UnixDomainSocketConnection, path=conf["unix_socket"], **server
+        )
+    plain, secure = redis.Connection, redis.SSLConnection
+    return redis.ConnectionPool(
+        connection_class=_named_tls(redis, secure, conf["tls"]) if tls else plain,
+        host=conf["host"],
+        port=conf["port"],
+        **server,
+    )
+
+
+def _make_sentinel_pool(redis, conf, common, server):
+    options = conf["sentinel"]
+    ask = {**common, "username": options.get("username"), "password": options["password"]}
+    # One dead sentinel must leave time for the others.
+    ask["socket_connect_timeout"] = ask["socket_timeout"] = conf["budget_ms"] / 4000
+    if conf["tls"] is not None and options.get("tls", True):
+        ask.update(ssl=True, **_tls_arguments(conf["tls"]))
+    sentinel = redis.sentinel.Sentinel([parse_address(host) for host in options["hosts"]], sentinel_kwargs=ask)
+    managed = redis.sentinel.SentinelManagedConnection
+    secure = redis.sentinel.SentinelManagedSSLConnection
+    return redis.sentinel.SentinelConnectionPool(
+        options["service"],
+        sentinel,
+        connection_class=_named_tls(redis, secure, conf["tls"]) if conf["tls"] is not None else managed,
+        **server,
+    )
+
+
+def _tls_arguments(tls):
+    if tls is None:
+        return {}
+    return {
+        "ssl_cert_reqs": "required",
+        # Not the default in every version of the library.
+        "ssl_check_hostname": True,
+        "ssl_ca_certs": tls.get("ca"),
+        "ssl_certfile": tls.get("cert"),
+        "ssl_keyfile": tls.get("key"),
+    }
+
+
+def _named_tls(redis, secure, tls):
+    """The library checks a certificate against the address it dialled; this lets ``tls.server_name`` stand in."""
+    name = tls.get("server_name")
+    if name is None:
+        return secure
+
+    class Dialled(redis.Connection):
+        def _connect(self):
+            sock = super()._connect()
+            self.host = name
+            return sock
+
+    class NamedTlsConnection(secure, Dialled):
+        def _connect(self):
+            address = self.host
+            try:
+                return super()._connect()
+            finally:
+                self.host = address
+
+    return NamedTlsConnection
+
+
+def translate(redis, error):
+    """A failure of the client library as ours. Its texts may quote a command's arguments, so few are repeated."""
+    if isinstance(error, ColonnadeError):
+        return error
+    kinds = redis.exceptions
+    text = str(error)
+    first = text.removeprefix("ERR ").split(" ", 1)[0]
+    if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
+        return misconfigured("Redis refused username and password")
+    if isinstance(error, kinds.TimeoutError):
+        return ColonnadeError("redis_unavailable", "Redis does not answer in time")
+    if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):
+        return ColonnadeError("redis_unavailable", text[:300])
+    if not isinstance(error, kinds.ResponseError):
+        return error
+    if first in ("NO_MERGER", "OVERLOADED"):
+        return ColonnadeError(first.lower(), text[:300])
+    if "Function not found" in text:
+        return ColonnadeError(
+            "no_merger", "the bridge's functions are not loaded: no merger has come to this Redis yet"
+        )
+    if "unknown command" in text:
+        return misconfigured("this Redis has no functions: it must be 7.0 or later")
+    if isinstance(error, kinds.NoPermissionError) or "NOPERM" in text or "permissions" in text:
+        return misconfigured(
+            f"Redis's ACL does not let the user of option username use the bridge of this master: {text[:200]}"
+        )
+    return ColonnadeError("redis_unavailable", f"Redis answered an error of kind {first[:40]}")

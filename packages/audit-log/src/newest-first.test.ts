@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { tempDir } from '../../../test/support/temp.ts';
+import { namesOf } from './files.ts';
+import { CHAIN_START, formatHeader, formatRecord, JOURNAL_FORMAT, nextHead } from './journal.ts';
+import { findNewest } from './newest-first.ts';
+import type { ParsedEvent } from './read-message.ts';
+
+const pick = ({ auditID }: ParsedEvent) => Number(auditID);
+
+/** Writes the events with these numbers, and returns the head of the chain. */
+async function writeLog(file: string, from: number, to: number, start = CHAIN_START): Promise<string> {
+  let head = start;
+  let log = '';
+  let journal = formatHeader({
+    format: JOURNAL_FORMAT,
+    stream: '',
+    seq: from,
+    stored_at_ns: '0',
+    head,
+    inode: '',
+    previous: '',
+  });
+  for (let seq = from; seq < to; seq += 1) {
+    const line = `{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","stage":"Panic","auditID":"${seq}"}`;
+    const record = { kind: 'e', seq, storedAtNs: 1n } as const;
+    head = nextHead(head, record, Buffer.from(line));
+    log += `${line}\n`;
+    journal += formatRecord({ ...record, head, end: log.length });
+  }
+  await writeFile(file, log);
+  await writeFile(`${file}.chain`, journal);
+  return head;
+}
+
+test('pages have every event once, over blocks, short budgets, and a rotation with compression between them', async () => {
+  await using dir = await tempDir('newest');
+  const log = path.join(dir.path, 'audit.log');
+  const { rotatedAt } = namesOf(log);
+  const head = await writeLog(log, 4000, 6000, await writeLog(rotatedAt('2026-01-01T00-00-00.000'), 0, 4000));
+  let page = await findNewest(log, { pick, limit: 7, budgetMs: 0 });
+  const found = [...page.items];
+  const rotated = rotatedAt('2026-01-02T00-00-00.000');
+  await writeFile(`${rotated}.gz`, gzipSync(await readFile(log)));
+  await rename(`${log}.chain`, `${rotated}.chain`);
+  await rm(log);
+  await writeLog(log, 6000, 6010, head);
+  while (page.next !== undefined) {
+    page = await findNewest(log, { pick, limit: 1900, budgetMs: 0, after: page.next });
+    found.push(...page.items);
+  }
+  assert.deepEqual(
+    found,
+    Array.from({ length: 6000 }, (_, i) => 5999 - i),
+  );
+});
+
+test('a changed line is left out and counted', async () => {
+  await using dir = await tempDir('newest');
+  const log = path.join(dir.path, 'audit.log');
+  await writeLog(log, 1, 4);
+  await writeFile(log, (await readFile(log, 'utf8')).replace('"2"', '"9"'));
+  assert.deepEqual(await findNewest(log, { pick, limit: 9, budgetMs: 60_000 }), {
+    items: [3, 1],
+    unverified: 1,
+  });
+});

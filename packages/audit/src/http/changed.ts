@@ -1,0 +1,36 @@
+import { AUDIT_PART_OF, type ObjectRef } from '@colonnade/contracts';
+import type { AuditRecorder } from '../event/auditor.ts';
+import type { Backlog } from '../event/backlog.ts';
+import type { AuditRequest } from '../event/request.ts';
+
+/** One of the many objects that a request has changed. */
+export type Changed = { verb: string; objectRef: ObjectRef };
+
+const AT_ONCE = 500;
+const DONE = { code: 200 };
+
+/**
+ * Stores a record for each change of a request. Each has an audit id of its own, because receivers drop repeated ids.
+ * If the stream takes no more, the rest goes to the backlog.
+ */
+export async function recordChanged(
+  auditor: AuditRecorder,
+  backlog: Backlog,
+  { auditID, ...request }: AuditRequest & { auditID: string },
+  changed: readonly Changed[],
+): Promise<void> {
+  const annotations = { [AUDIT_PART_OF]: auditID };
+  let isTaken = true;
+  const store = async (one: Changed) => {
+    const span = auditor.begin({ ...request, ...one, annotations });
+    try {
+      if (isTaken) return await span.completeBatched(DONE);
+    } catch {
+      isTaken = false;
+    }
+    const event = span.encode('ResponseComplete', DONE);
+    if (event !== undefined) backlog.add(event);
+  };
+  for (let at = 0; at < changed.length; at += AT_ONCE)
+    await Promise.all(changed.slice(at, at + AT_ONCE).map(store));
+}

@@ -1,0 +1,129 @@
+import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import type { Msg, NatsConnection } from '@nats-io/transport-node';
+import { CONNECTIONS_SUBJECT, LOGIN_SUBJECT, OUTSIDE, subjectsOfService } from './config.ts';
+import { issuerOf } from './keys.ts';
+
+/** One host of an outside service. */
+export type ExchangeClient = { service: string; enrolment: string };
+
+/** An event that a client has sent. The client waits for one of the two answers. */
+export type Publication = {
+  from: ExchangeClient;
+  payload: Uint8Array;
+  accept(stored: { seq: number; duplicate: boolean }): void;
+  /** @param status as in HTTP */
+  refuse(status: number, why: string): void;
+};
+
+/** Says who has this user name and password. Undefined refuses the login. It must not throw. */
+export type Admit = (user: string, password: string) => Promise<ExchangeClient | undefined>;
+
+type Login = { user_nkey: string; server_id: { id: string }; connect_opts: { user?: string; pass?: string } };
+type Connections = {
+  server: { id: string };
+  data?: { connections?: { cid: number; authorized_user?: string }[] };
+};
+
+const QUEUE = 'pillar-api';
+/** After this time a client must show its key again: the token of a platform may have expired. */
+const LOGIN_LIFETIME_S = 3600;
+const SUBSCRIPTIONS_PER_CLIENT = 64;
+
+/** Answers the server's question about each login (auth callout), until the connection closes. */
+export function serveLogins(auth: NatsConnection, key: string, admit: Admit): void {
+  const { signJwt } = issuerOf(key);
+  const answer = async (message: Msg) => {
+    const claims = Buffer.from(message.string().split('.')[1] ?? '', 'base64url').toString();
+    const { user_nkey: sub, server_id: server, connect_opts: given } = JSON.parse(claims).nats as Login;
+    const client = await admit(given.user ?? '', given.pass ?? '');
+    const verdict =
+      client === undefined ? { error: 'the key is refused' } : { jwt: signJwt({ sub, ...claimsOf(client) }) };
+    if (auth.isClosed()) return;
+    message.respond(
+      signJwt({ sub, aud: server.id, nats: { type: 'authorization_response', version: 2, ...verdict } }),
+    );
+  };
+  auth.subscribe(LOGIN_SUBJECT, {
+    queue: QUEUE,
+    callback: (error, message) => void (error ?? answer(message)),
+  });
+}
+
+function claimsOf({ service, enrolment }: ExchangeClient) {
+  return {
+    aud: OUTSIDE,
+    name: `${service}/${enrolment}`,
+    exp: Math.floor(Date.now() / 1000) + LOGIN_LIFETIME_S,
+    nats: {
+      ...{
+        type: 'user',
+        version: 2,
+        subs: SUBSCRIPTIONS_PER_CLIENT,
+        data: -1,
+        payload: LIMITS.httpBodyBytes,
+      },
+      pub: { allow: Object.values(subjectsOfService(service)) },
+      sub: { allow: [`_INBOX.${service}.>`] },
+    },
+  };
+}
+
+function clientNamed(name: string): ExchangeClient {
+  const [service = '', enrolment = ''] = name.split('/');
+  return { service, enrolment };
+}
+
+/** Hands over what clients publish. Answers have JetStream's form, so every client's own `publish` understands them. */
+export function servePublications(
+  connection: NatsConnection,
+  take: (publication: Publication) => void,
+): void {
+  connection.subscribe(subjectsOfService('*').publish, {
+    queue: QUEUE,
+    callback(error, message) {
+      const from = error === null ? senderOf(message) : undefined;
+      if (from === undefined) return;
+      const answer = (body: object) => void (connection.isClosed() || message.respond(JSON.stringify(body)));
+      take({
+        from,
+        payload: message.data,
+        accept: (stored) => answer({ stream: SERVICE_EVENTS_STREAM, ...stored }),
+        refuse: (code, description) => answer({ error: { code, err_code: code, description } }),
+      });
+    },
+  });
+}
+
+/** The subject alone proves nothing, for a client can have replies sent to it. The server writes this header. */
+function senderOf({ headers, subject }: Msg): ExchangeClient | undefined {
+  try {
+    const { acc, user } = JSON.parse(headers?.last('Nats-Request-Info') ?? '');
+    const from = clientNamed(user);
+    return acc === OUTSIDE && subject === subjectsOfService(from.service).publish ? from : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Ends the connections of revoked clients, on every server of the exchange. @throws Error of NATS */
+export async function disconnectClients(
+  system: NatsConnection,
+  isRevoked: (client: ExchangeClient) => Promise<boolean>,
+): Promise<void> {
+  const request = JSON.stringify({ auth: true, limit: 65_536 });
+  for await (const answer of await system.requestMany(CONNECTIONS_SUBJECT, request, {
+    strategy: 'stall',
+    maxWait: 2000,
+    stall: 200,
+  })) {
+    const { server, data } = answer.json<Connections>();
+    for (const [name, connections] of Map.groupBy(
+      data?.connections ?? [],
+      (one) => one.authorized_user ?? '',
+    )) {
+      if (!name.includes('/') || !(await isRevoked(clientNamed(name)))) continue;
+      for (const { cid } of connections)
+        await system.request(`$SYS.REQ.SERVER.${server.id}.KICK`, JSON.stringify({ cid }));
+    }
+  }
+}

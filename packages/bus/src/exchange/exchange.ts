@@ -1,0 +1,64 @@
+import { jetstreamManager } from '@nats-io/jetstream';
+import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
+import {
+  type Admit,
+  disconnectClients,
+  type ExchangeClient,
+  type Publication,
+  serveLogins,
+  servePublications,
+} from './clients.ts';
+import { INBOX_PREFIX } from './config.ts';
+import { type InboxSettings, inboxReader, inboxWriter, placeOfInbox, prepareInbox } from './inbox.ts';
+import { inboxLetters } from './inbox-letters.ts';
+import { type OwnAccount, userOf } from './keys.ts';
+
+type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'logger'> &
+  InboxSettings & { key: string; admit: Admit; take: (publication: Publication) => void };
+
+/** The second nats-server, to which outside services connect. Its methods throw the errors of the NATS client. */
+export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
+export type Inbox = ReturnType<Exchange['inboxOf']>;
+
+const LIMIT_MS = 5000;
+
+/** Connects pillar-api to the exchange, and answers logins and publications until disposed. @throws ColonnadeError `bus_unavailable` */
+export async function connectExchange(options: ExchangeOptions) {
+  await using opening = new AsyncDisposableStack();
+  const open = async (account: OwnAccount) => {
+    const nkeySeed = Buffer.from(userOf(options.key, account).getSeed()).toString();
+    const own = { user: 'pillar-api', name: 'pillar-api', nkeySeed, limitMs: LIMIT_MS } as const;
+    return opening.adopt(await openConnection({ ...options, ...own }), (one) => one.close());
+  };
+  const connection = await open('EXCHANGE');
+  const watch = watchConnection(connection, options);
+  opening.defer(watch.expectEnd);
+  const system = await open('SYS');
+  const auth = await open('AUTH');
+  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
+  servePublications(connection, options.take);
+  serveLogins(auth, options.key, options.admit);
+  await Promise.all([connection.flush(), auth.flush()]);
+  const opened = opening.move();
+  return {
+    isConnected: watch.isConnected,
+    inboxOf(service: string) {
+      const place = placeOfInbox(connection, manager, service);
+      return {
+        ...{ ...inboxWriter(place), ...inboxReader(place), ...inboxLetters(place) },
+        prepare: (subscription: string) => prepareInbox(place, subscription, options),
+        delete: () => manager.streams.delete(place.stream),
+      };
+    },
+    /** The services that have an inbox. */
+    async listInboxes(): Promise<string[]> {
+      const streams = await Array.fromAsync(manager.streams.names());
+      return streams
+        .filter((name) => name.startsWith(INBOX_PREFIX))
+        .map((name) => name.slice(INBOX_PREFIX.length));
+    },
+    disconnect: (isRevoked: (client: ExchangeClient) => Promise<boolean>) =>
+      disconnectClients(system, isRevoked),
+    [Symbol.asyncDispose]: () => opened.disposeAsync(),
+  };
+}

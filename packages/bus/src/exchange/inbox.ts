@@ -1,0 +1,142 @@
+import { LIMITS } from '@colonnade/contracts';
+import { AckPolicy, type JetStreamManager, RetentionPolicy } from '@nats-io/jetstream';
+import { headers, type NatsConnection, nanos } from '@nats-io/transport-node';
+import { undefinedIfNotFound } from '../not-found.ts';
+import { INBOX_PREFIX, subjectsOfService } from './config.ts';
+
+export type InboxSettings = {
+  /** Copies of each inbox. */
+  replicas: number;
+  /** For each attempt, the seconds that a subscriber has to acknowledge. */
+  attemptsS: readonly number[];
+};
+
+export type InboxEvent = { receipt: string; attempt: number; payload: Uint8Array };
+
+/** The server, and the names that one service's inbox has there. */
+export type InboxPlace = ReturnType<typeof placeOfInbox>;
+
+const ANSWER_MS = 3000;
+/** The server's code when somebody else has just created the stream. */
+const NAME_IN_USE = 10058;
+
+/** An inbox is one stream: it holds the events, the dead letters, and how far the inbox was filled. */
+export function placeOfInbox(connection: NatsConnection, manager: JetStreamManager, service: string) {
+  const stream = `${INBOX_PREFIX}${service}`;
+  const subjects = {
+    event: `colonnade.inbox.v1.${service}.event`,
+    dead: `colonnade.inbox.v1.${service}.dead`,
+    position: `colonnade.inbox.v1.${service}.position`,
+    /** The server's own notice that the last attempt is over. */
+    exhausted: `$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.${stream}.${service}`,
+  };
+  return { connection, manager, client: manager.jetstream(), service, stream, subjects };
+}
+
+/** Creates an inbox, or gives it these settings. The inbox of an earlier subscription is deleted first. */
+export async function prepareInbox(
+  { manager, service, stream, subjects }: InboxPlace,
+  subscription: string,
+  { replicas, attemptsS }: InboxSettings,
+): Promise<void> {
+  const found = await manager.streams.info(stream).catch(undefinedIfNotFound);
+  if (found?.config.description !== subscription) {
+    if (found !== undefined) await manager.streams.delete(stream);
+    await manager.streams
+      .add({
+        ...{
+          name: stream,
+          description: subscription,
+          subjects: Object.values(subjects),
+          num_replicas: replicas,
+        },
+        ...{ retention: RetentionPolicy.Workqueue, allow_direct: true, allow_rollup_hdrs: true },
+        metadata: { incarnation: crypto.randomUUID() },
+      })
+      .catch((thrown) => {
+        if (thrown.code !== NAME_IN_USE) throw thrown;
+      });
+  } else if (found.config.num_replicas < replicas)
+    await manager.streams.update(stream, { num_replicas: replicas });
+  const backoff = attemptsS.map((seconds) => nanos(seconds * 1000));
+  const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: LIMITS.unacknowledgedEvents };
+  if (await manager.consumers.info(stream, service).catch(undefinedIfNotFound)) {
+    await manager.consumers.update(stream, service, attempts);
+    return;
+  }
+  await manager.consumers.add(stream, {
+    durable_name: service,
+    filter_subject: subjects.event,
+    ack_policy: AckPolicy.Explicit,
+    ...attempts,
+  });
+}
+
+/** The side of an inbox that pillar-api fills. */
+export function inboxWriter({ manager, client, stream, service, subjects }: InboxPlace) {
+  return {
+    /** Events and dead letters in the inbox, and the subscription that it was made for. An inbox that is created anew has another `incarnation`. */
+    async readFill() {
+      const { state, config } = await manager.streams.info(stream, { subjects_filter: '>' });
+      const [events = 0, dead = 0] = [state.subjects?.[subjects.event], state.subjects?.[subjects.dead]];
+      return {
+        events,
+        dead,
+        bytes: state.bytes,
+        subscription: config.description,
+        incarnation: config.metadata?.incarnation,
+      };
+    },
+    countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
+    /** Stores events in their order. An id that came within two minutes is stored once. */
+    async put(events: readonly { id: string; payload: string | Uint8Array }[]) {
+      await Promise.all(
+        events.map(({ id, payload }) => client.publish(subjects.event, payload, { msgID: id })),
+      );
+    },
+    readPosition: async () =>
+      (await manager.streams.getMessage(stream, { last_by_subj: subjects.position }))?.string(),
+    async writePosition(position: string) {
+      const replacing = headers();
+      replacing.set('Nats-Rollup', 'sub');
+      await client.publish(subjects.position, position, { headers: replacing });
+    },
+  };
+}
+
+/** The subscriber's side of an inbox, for those who receive over HTTP. */
+export function inboxReader({ connection, service }: InboxPlace) {
+  const { next, ack } = subjectsOfService(service);
+  const fetch = async (batch: number, waitMs: number): Promise<InboxEvent[]> => {
+    const request = JSON.stringify(
+      waitMs === 0 ? { batch, no_wait: true } : { batch, expires: nanos(waitMs) },
+    );
+    const reply = `_INBOX.pillar-api.${crypto.randomUUID()}`;
+    const answers = connection.subscribe(reply, { max: batch });
+    const late = setTimeout(() => answers.unsubscribe(), waitMs + ANSWER_MS).unref();
+    connection.publish(next, request, { reply });
+    const events: InboxEvent[] = [];
+    for await (const message of answers) {
+      if (message.headers?.code === 503) throw new Error('the inbox is missing');
+      if (!message.reply) break;
+      const numbers = message.reply.split('.').slice(-5);
+      events.push({ receipt: numbers.join('.'), attempt: Number(numbers[0]), payload: message.data });
+    }
+    clearTimeout(late);
+    return events;
+  };
+  return {
+    /** Takes the events that are due. If there is none, waits up to `waitMs` for one. */
+    async take(limit: number, waitMs: number) {
+      const due = await fetch(limit, 0);
+      return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs);
+    },
+    async acknowledge(receipts: readonly string[]) {
+      await Promise.all(
+        receipts.map((receipt) =>
+          connection.request(ack.replace('>', receipt), '+ACK', { timeout: ANSWER_MS }),
+        ),
+      );
+    },
+  };
+}

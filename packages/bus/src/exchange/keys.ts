@@ -1,0 +1,45 @@
+import { createHmac, createPrivateKey, randomUUID, sign } from 'node:crypto';
+import { ColonnadeError } from '@colonnade/contracts';
+import { fromSeed, Prefix } from '@nats-io/nkeys';
+import { Codec } from '@nats-io/nkeys/lib/codec.js';
+
+/** The accounts in which pillar-api has a user: for inboxes, for logins, and for ending connections. */
+export type OwnAccount = 'EXCHANGE' | 'AUTH' | 'SYS';
+
+const MIN_KEY_CHARACTERS = 32;
+const ED25519_PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+/** 32 bytes for one purpose, so that operators keep a single secret. @throws ColonnadeError `misconfigured` */
+export function deriveExchangeSecret(key: string, purpose: string): Buffer {
+  if (key.length >= MIN_KEY_CHARACTERS) return createHmac('sha256', key).update(purpose).digest();
+  throw new ColonnadeError(
+    'misconfigured',
+    `the key of the exchange needs ${MIN_KEY_CHARACTERS} characters or more; "colonnade bus exchange" creates one`,
+  );
+}
+
+/** The nkey of pillar-api's user in an account. */
+export function userOf(key: string, account: OwnAccount) {
+  return fromSeed(Codec.encodeSeed(Prefix.User, deriveExchangeSecret(key, account)));
+}
+
+/** Signs the JWTs that admit a client. Node.js signs them, because the nkeys package takes many milliseconds. */
+export function issuerOf(key: string) {
+  const raw = deriveExchangeSecret(key, 'issuer');
+  const publicKey = fromSeed(Codec.encodeSeed(Prefix.Account, raw)).getPublicKey();
+  const privateKey = createPrivateKey({
+    key: Buffer.concat([ED25519_PKCS8_PREFIX, raw]),
+    format: 'der',
+    type: 'pkcs8',
+  });
+  return {
+    publicKey,
+    signJwt(claims: object): string {
+      const payload = { ...claims, jti: randomUUID(), iat: Math.floor(Date.now() / 1000), iss: publicKey };
+      const text = [{ typ: 'JWT', alg: 'ed25519-nkey' }, payload]
+        .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+        .join('.');
+      return `${text}.${sign(null, Buffer.from(text), privateKey).toString('base64url')}`;
+    },
+  };
+}

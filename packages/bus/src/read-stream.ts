@@ -1,0 +1,62 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { jetstreamManager } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
+import { fromNatsError } from './wire-error.ts';
+
+export type StoredMessage = { subject: string; seq: number; storedAtMs: number; payload: Uint8Array };
+
+/** Where to begin: after a sequence number, or at a time (RFC 3339). */
+export type StreamRange = { from: { afterSeq: number } | { time: string }; limit: number; subject?: string };
+
+/** `firstSeq` is above `lastSeq` when all messages have expired. */
+export type StreamEnds = { firstSeq: number; lastSeq: number; createdMs: number };
+
+const PAGE_BYTES = 1024 * 1024;
+const WAIT_MS = 3000;
+const END_OF_PAGE = 204;
+const NO_MESSAGE = 404;
+
+/** Reads up to `limit` messages and about 1 MiB, without a consumer. @throws ColonnadeError `unavailable`, `bus_unavailable` */
+export async function readStream(
+  connection: NatsConnection,
+  stream: string,
+  { from, limit, subject = '>' }: StreamRange,
+): Promise<StoredMessage[]> {
+  const start = 'time' in from ? { start_time: from.time } : { seq: from.afterSeq + 1 };
+  const request = JSON.stringify({ ...start, batch: limit, max_bytes: PAGE_BYTES, next_by_subj: subject });
+  const page: StoredMessage[] = [];
+  try {
+    const answers = await connection.requestMany(`$JS.API.DIRECT.GET.${stream}`, request, {
+      strategy: 'sentinel',
+      maxWait: WAIT_MS,
+    });
+    for await (const { headers, data: payload } of answers) {
+      if (headers?.code === END_OF_PAGE || headers?.code === NO_MESSAGE) return page;
+      if (headers === undefined || headers.code !== 0) break;
+      page.push({
+        subject: headers.last('Nats-Subject'),
+        seq: Number(headers.last('Nats-Sequence')),
+        storedAtMs: Date.parse(headers.last('Nats-Time-Stamp')),
+        payload,
+      });
+    }
+  } catch (thrown) {
+    throw fromNatsError(thrown, stream);
+  }
+  if (page.length > 0) return page;
+  throw new ColonnadeError(
+    'bus_unavailable',
+    `${stream} cannot be read: NATS is away, or its configuration and streams are out of date`,
+  );
+}
+
+/** Which messages a stream holds now. @throws ColonnadeError `unavailable`, `bus_unavailable` */
+export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamEnds> {
+  try {
+    const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
+    const { state, created } = await manager.streams.info(stream);
+    return { firstSeq: state.first_seq, lastSeq: state.last_seq, createdMs: Date.parse(created) };
+  } catch (thrown) {
+    throw fromNatsError(thrown, stream);
+  }
+}

@@ -1,0 +1,54 @@
+import { ColonnadeError, SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '@colonnade/contracts';
+import { JetStreamApiCodes, jetstream, jetstreamManager } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
+
+/**
+ * The stream of shared files, with one message for each key. Its leader answers, so a read sees every write before it.
+ * Each function throws ColonnadeError `conflict` (the stream is missing or full) or `bus_unavailable`.
+ */
+export type SharedFilesStream = {
+  get(key: string): Promise<{ seq: number; data: Uint8Array } | undefined>;
+  /** @param lastSeq only while this is the key's message; 0: while it has none. @returns false if it is not */
+  put(key: string, data: Uint8Array, expiresAtMs: number, lastSeq?: number): Promise<boolean>;
+  /** The keys that are one word longer than this one, by that word. */
+  list(key: string): Promise<string[]>;
+};
+
+const STORE_FAILED = 10077;
+/** The second is a cluster's answer while another write to the subject is under way. */
+const RACED: readonly unknown[] = [JetStreamApiCodes.StreamWrongLastSequence, 10164];
+
+export function openSharedFiles(connection: NatsConnection): SharedFilesStream {
+  const streams = async () => (await jetstreamManager(connection, { checkAPI: false })).streams;
+  const subjectOf = (key: string) => `${SHARED_FILES_PREFIX}.${key}`;
+  return {
+    async get(key) {
+      const query = { last_by_subj: subjectOf(key) };
+      return (await (await streams()).getMessage(SHARED_FILES_STREAM, query).catch(refuse)) ?? undefined;
+    },
+    put(key, data, expiresAtMs, lastSeq) {
+      const ttl = `${Math.max(1, Math.ceil((expiresAtMs - Date.now()) / 1000))}s`;
+      const expect = lastSeq === undefined ? {} : { lastSubjectSequence: lastSeq };
+      return jetstream(connection)
+        .publish(subjectOf(key), data, { ttl, expect })
+        .then(
+          () => true,
+          (thrown) => (RACED.includes(thrown.code) ? false : refuse(thrown)),
+        );
+    },
+    async list(key) {
+      const filter = { subjects_filter: subjectOf(`${key}.*`) };
+      const { state } = await (await streams()).info(SHARED_FILES_STREAM, filter).catch(refuse);
+      return Object.keys(state.subjects ?? {}).map((subject) => subject.slice(subject.lastIndexOf('.') + 1));
+    },
+  };
+}
+
+function refuse(cause: { code?: unknown }): never {
+  if (cause.code !== JetStreamApiCodes.StreamNotFound && cause.code !== STORE_FAILED)
+    throw new ColonnadeError('bus_unavailable', `the stream ${SHARED_FILES_STREAM} does not answer`, {
+      cause,
+    });
+  const why = 'there is no space for shared files: provision the streams with (more) SHARED_FILES_MAX_MIB';
+  throw new ColonnadeError('conflict', why, { cause });
+}

@@ -1,0 +1,94 @@
+import type { ParsedEvent } from '@colonnade/audit-log';
+import { AUDIT_DRY_RUN, AUDIT_PART_OF } from '@colonnade/contracts';
+import type { Column } from '../terminal/table.ts';
+
+const WRITES: readonly unknown[] = ['create', 'update', 'patch', 'delete', 'deletecollection'];
+/** Subresources that take a POST and change nothing. */
+const QUESTIONS: readonly unknown[] = ['reveal', 'explain'];
+/** Requests whose end is waited for. Beyond that, the oldest is shown without its end. */
+const MAX_OPEN = 10_000;
+
+const fieldsOf = (part: unknown) => (part ?? {}) as Readonly<Record<string, unknown>>;
+const userOf = ({ user, impersonatedUser }: ParsedEvent) =>
+  [fieldsOf(user).username ?? '-', fieldsOf(impersonatedUser).username].filter(Boolean).join(' as ');
+const isEnd = ({ stage }: ParsedEvent) => stage === 'ResponseComplete' || stage === 'Panic';
+
+function objectOf({ objectRef, requestURI }: ParsedEvent): string {
+  const { resource, namespace, name, subresource } = fieldsOf(objectRef);
+  return [resource, namespace, name, subresource].filter(Boolean).join('/') || String(requestURI);
+}
+
+/** Records of an earlier release show the dry run of an import only in their URI. */
+function isDryRun({ annotations, requestURI }: ParsedEvent): boolean {
+  return (
+    fieldsOf(annotations)[AUDIT_DRY_RUN] === 'true' ||
+    /^\/import\?(?:[^#]*&)?dry_run=true(?:&|$)/u.test(String(requestURI))
+  );
+}
+
+function resultOf(event: ParsedEvent): string {
+  const { code, reason } = fieldsOf(event.responseStatus);
+  const notes = fieldsOf(event.annotations);
+  if (AUDIT_PART_OF in notes) return `${code} by ${String(event.requestURI).split('?')[0]}`;
+  if ('colonnade/aborted' in notes) return 'aborted';
+  return [code ?? 'no end', reason, isDryRun(event) && 'dry run'].filter(Boolean).join(' ');
+}
+
+/** Whether a request changed something, or may have: no read, no dry run and no refusal. */
+export function isWrite(event: ParsedEvent): boolean {
+  const code = Number(fieldsOf(event.responseStatus).code);
+  const isRefused = code >= 400 && code < 500;
+  return (
+    WRITES.includes(event.verb) &&
+    !QUESTIONS.includes(fieldsOf(event.objectRef).subresource) &&
+    !isRefused &&
+    !isDryRun(event)
+  );
+}
+
+export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
+  { title: 'TIME', of: ({ stageTimestamp }) => String(stageTimestamp).replace(/\.\d+/u, '') },
+  { title: 'USER', of: userOf },
+  { title: 'VERB', of: ({ verb }) => String(verb) },
+  { title: 'OBJECT', of: objectOf },
+  { title: 'RESULT', of: resultOf },
+  {
+    title: 'AUDIT ID',
+    of: ({ annotations, auditID }) => String(fieldsOf(annotations)[AUDIT_PART_OF] ?? auditID),
+  },
+];
+
+/** The record of one stage, in one line. */
+export function stageLine(event: ParsedEvent): string {
+  const { stageTimestamp, stage, verb, responseStatus, auditID } = event;
+  const words = [
+    stageTimestamp,
+    stage,
+    userOf(event),
+    verb,
+    objectOf(event),
+    fieldsOf(responseStatus).code ?? '-',
+    auditID,
+  ];
+  return [...words, ...(isDryRun(event) ? ['dry run'] : [])].join('  ');
+}
+
+/** The last record of each request. Requests without an end come after all others. */
+export async function* lastStages<T extends { event: ParsedEvent }>(
+  records: AsyncIterable<T>,
+): AsyncGenerator<T> {
+  const open = new Map<string, T>();
+  for await (const record of records) {
+    const { auditID, requestURI, requestReceivedTimestamp } = record.event;
+    const key = [auditID, requestURI, requestReceivedTimestamp].join(' ');
+    open.delete(key);
+    if (isEnd(record.event)) yield record;
+    else open.set(key, record);
+    for (const [oldest, waiting] of open) {
+      if (open.size <= MAX_OPEN) break;
+      open.delete(oldest);
+      yield waiting;
+    }
+  }
+  yield* open.values();
+}

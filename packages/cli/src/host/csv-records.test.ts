@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { csvLine } from '../terminal/csv.ts';
+import { recordsFromCsv } from './csv-records.ts';
+
+const valuesOf = (text: string) => recordsFromCsv(text).records.map(({ record }) => record.value);
+
+test('separators, line ends, title rows, empty rows and the case of titles do not matter', () => {
+  for (const text of [
+    'target,name,value\nroot,a,80\nroot,b,"x,y"',
+    'Our pillars\r\n\r\n Name ;TARGET;Value;\r\na;root;80;\r\n;;;\r\nb;Root;x,y;\r\n',
+    'target\tname\tvalue\tcomment\rroot\ta\t80\tthe port\rroot\tb\tx,y',
+  ])
+    assert.deepEqual(valuesOf(text), [80n, 'x,y'], text);
+});
+
+test('a formula leaves with an apostrophe and comes back as the same text', () => {
+  const texts = ['=1+1', '@SUM(A1)', '+49 30', '-x', "'=quoted", "'plain", 'two\n"lines"'];
+  assert.equal(csvLine(['=1+1', '-5', '-']), "'=1+1,-5,");
+  const rows = texts.map((text) => csvLine(['root', 'a', text]));
+  assert.deepEqual(valuesOf(['target,name,value', ...rows].join('\n')), texts);
+});
+
+test('a value with two readings is refused with its line, unless its type is given', () => {
+  for (const cell of ['1.10', '1,5', 'TRUE', '', '#REF!', ' x', '[1', '1E+11']) {
+    const { problems } = recordsFromCsv(`target;name;value\n\nroot;a;${cell}`);
+    assert.deepEqual(
+      problems.map(({ line }) => line),
+      [3],
+      cell,
+    );
+    assert.deepEqual(valuesOf(`target;name;value;type\nroot;a;${cell};text`), [cell]);
+  }
+});
+
+test('a secret is text, a masked one is skipped, and a slip cannot make it plain', () => {
+  assert.deepEqual(valuesOf('target,name,value,secret\nroot,a,1234,Yes\nroot,b,*******,yes'), ['1234']);
+  assert.throws(() => valuesOf('target,name,value,secrte\nroot,a,b,yes'), /did you mean "secret"/u);
+  assert.equal(recordsFromCsv('target,name,value,secret\nroot,a,b,ja\nroot,a,b,,yes').problems.length, 2);
+});

@@ -1,0 +1,175 @@
+import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
+import { orderedText, parseValue, type Value, ValueError, type ValueObject } from '@colonnade/value';
+import { closest } from '../terminal/closest.ts';
+import { isPlainText } from '../terminal/input.ts';
+import { given } from '../terminal/option-values.ts';
+import { readCsvTable } from './csv-table.ts';
+
+type Cells = Readonly<Record<string, string | undefined>>;
+type Remark = { line: number; reason: string };
+/** `recordOf` gives undefined for a row that is left out. */
+type Kind = {
+  needs: readonly string[];
+  takes: readonly string[];
+  recordOf(cells: Cells): ValueObject | undefined;
+};
+
+/** The columns are those of `pillar list`, `minion list` and `collection list`. */
+const KINDS: readonly Kind[] = [
+  { needs: ['target', 'name', 'value'], takes: ['secret', 'type'], recordOf: pillarOf },
+  {
+    needs: ['master', 'id'],
+    takes: ['collections'],
+    recordOf: ({ master, id, collections }) =>
+      given({
+        kind: 'minion',
+        master,
+        id,
+        collections: collections
+          ?.split(/[,;\n]/u)
+          .map((one) => one.trim())
+          .filter(Boolean),
+      }),
+  },
+  {
+    needs: ['id', 'name', 'parent'],
+    takes: ['owner'],
+    recordOf: ({ id, name, parent, owner }) =>
+      given({
+        kind: 'collection',
+        id,
+        name,
+        parent_id: parent === '' ? null : parent,
+        owner: owner || undefined,
+      }),
+  },
+];
+/** What lists show and nobody can set, and people's own remarks. */
+const IGNORED = [
+  'pid',
+  'pillarenv',
+  'by',
+  'changed',
+  'registered_by',
+  'comment',
+  'note',
+  'notes',
+  'remarks',
+  'description',
+];
+
+/** Turns a table of pillars, minions or collections into the records of an import. @throws ColonnadeError `value_invalid` for a wrong header */
+export function recordsFromCsv(text: string) {
+  const kindOf = (titles: readonly string[]) =>
+    KINDS.find(({ needs }) => needs.every((one) => titles.includes(one)));
+  const table = readCsvTable(text, (titles) => kindOf(titles) !== undefined);
+  const kind = kindOf(table?.head.cells ?? []);
+  if (table === undefined || kind === undefined)
+    throw invalid(
+      'the CSV has no header row with target, name, value (pillars), or master, id (minions), or id, name, parent (collections)',
+    );
+  const titles = table.head.cells;
+  checkTitles(titles, [...kind.needs, ...kind.takes]);
+  const records: { line: number; record: ValueObject }[] = [];
+  const problems: Remark[] = [];
+  const notes: Remark[] = table.above.map(({ line }) => ({
+    line,
+    reason: 'skipped: it is above the header',
+  }));
+  for (const { line, cells } of table.rows) {
+    try {
+      const record = kind.recordOf(byTitle(titles, cells));
+      if (record === undefined) notes.push({ line, reason: 'skipped: the secret is masked' });
+      else records.push({ line, record });
+    } catch (thrown) {
+      if (!(thrown instanceof ColonnadeError)) throw thrown;
+      problems.push({ line, reason: thrown.message });
+    }
+  }
+  return { records, problems, notes };
+}
+
+const invalid = (why: string) => new ColonnadeError('value_invalid', why);
+
+/** An unknown column is refused: with a slip in "secret", secrets would be stored readable. */
+function checkTitles(titles: readonly string[], known: readonly string[]): void {
+  for (const [at, title] of titles.entries()) {
+    if (title === '' || IGNORED.includes(title)) continue;
+    if (titles.indexOf(title) < at) throw invalid(`the CSV has the column "${title}" twice`);
+    if (known.includes(title)) continue;
+    const near = closest(title, known);
+    const hint =
+      near === undefined ? `the columns are ${known.join(', ')} and comment` : `did you mean "${near}"?`;
+    throw invalid(`the CSV has an unknown column "${title}"; ${hint}`);
+  }
+}
+
+function byTitle(titles: readonly string[], cells: readonly string[]): Cells {
+  const stray = cells.findIndex((cell, at) => !titles[at] && cell.trim() !== '');
+  if (stray >= 0)
+    throw invalid(`column ${stray + 1} has no title; put a cell that holds the separator in quotes`);
+  return Object.fromEntries(
+    titles.map((title, at) => [title, (title === 'value' ? cells[at] : cells[at]?.trim()) ?? '']),
+  );
+}
+
+function pillarOf({
+  target = '',
+  name = '',
+  value = '',
+  secret = '',
+  type = '',
+}: Cells): ValueObject | undefined {
+  const isSecret = /^(?:yes|y|true|1|x)$/iu.test(secret);
+  if (!isSecret && !/^(?:no|n|false|0|)$/iu.test(secret)) throw invalid('secret: write yes or no');
+  if (value.trim() === SECRET_MASK) return undefined;
+  return {
+    kind: 'pillar',
+    ...targetOf(target),
+    name,
+    value: cellValue(value, type.toLowerCase(), isSecret),
+    is_secret: isSecret,
+  };
+}
+
+function targetOf(text: string): ValueObject {
+  if (text.toLowerCase() === 'root') return { tgt_type: 'root' };
+  if (/^env:/iu.test(text)) return { tgt_type: 'root', env: text.slice('env:'.length).trim() };
+  const [, minion_id, master] = /^minion(?:_id)?:\s*([^;]+);\s*master:\s*(.+)$/iu.exec(text) ?? [];
+  if (minion_id !== undefined) return given({ tgt_type: 'minion', minion_id, master });
+  const [, type, tgt_id] = /^(collection|task):\s*(.+)$/iu.exec(text) ?? [];
+  if (type !== undefined) return given({ tgt_type: type.toLowerCase(), tgt_id });
+  throw invalid('target: write root, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
+}
+
+/** Cells that a spreadsheet may have made of a number or a boolean, and slips of the hand. */
+const DOUBTS: readonly (readonly [RegExp, string])[] = [
+  [/^(?:TRUE|FALSE|True|False)$/u, 'is a boolean only in lower case'],
+  [
+    /^-?\d[\d.]*(?:[,'’\s]\d+)+(?:\.\d+)?$/u,
+    'is a number only with a decimal point and without groups of digits',
+  ],
+  [/^#(?:N\/A|[A-Z/0]+[!?])$/u, 'is an error of the spreadsheet'],
+];
+
+/** As `--value`: JSON, or text if it is none. A secret is text. What could be meant in two ways needs its type. */
+function cellValue(cell: string, type: string, isSecret: boolean): Value {
+  if (!['', 'text', 'json'].includes(type)) throw invalid('type: write text or json, or leave it empty');
+  if (type === 'text') return cell;
+  const doubt = (why: string) => invalid(`value: ${why}; to keep it as it is, write text in a column "type"`);
+  if (cell === '') throw doubt('is empty');
+  if (type === '' && (isSecret || isPlainText(cell))) {
+    if (/^[^\S\n]|[^\S\n]$/u.test(cell)) throw doubt('begins or ends with a blank');
+    const [, why] = DOUBTS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
+    if (why !== undefined) throw doubt(why);
+    return cell;
+  }
+  try {
+    const value = parseValue(cell);
+    if (type === '' && typeof value === 'number' && orderedText(value) !== cell.trim())
+      throw doubt('would be spelled differently as a number, as 1.10 becomes 1.1');
+    return value;
+  } catch (thrown) {
+    throw thrown instanceof ValueError ? doubt(`is no valid JSON: ${thrown.message}`) : thrown;
+  }
+}

@@ -1,0 +1,69 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { CsvError, parse } from 'csv-parse/sync';
+import { unguard } from '../terminal/csv.ts';
+
+type Row = { line: number; cells: string[] };
+/** Titles are in lower case, with underscores for blanks. */
+export type CsvTable = { head: Row; rows: Row[]; above: Row[] };
+
+const DELIMITERS = [',', ';', '\t', '|'];
+/** The header is looked for in so many rows. */
+const TOP_ROWS = 20;
+
+/**
+ * Reads CSV as spreadsheets save it: any usual separator, title rows above the header, empty rows.
+ * @returns undefined if no row is a header
+ * @throws ColonnadeError `value_invalid` for a quote that is not closed
+ */
+export function readCsvTable(
+  text: string,
+  isHeader: (titles: readonly string[]) => boolean,
+): CsvTable | undefined {
+  const titlesOf = ({ cells }: Row) =>
+    cells.map((cell) =>
+      cell
+        .trim()
+        .toLowerCase()
+        .replace(/[\s-]+/gu, '_'),
+    );
+  for (const delimiter of DELIMITERS) {
+    const top = readRows(text, {
+      delimiter,
+      to: TOP_ROWS,
+      relax_quotes: true,
+      skip_records_with_error: true,
+    });
+    if (!top.some((row) => isHeader(titlesOf(row)))) continue;
+    const rows = readRows(text, { delimiter });
+    const at = rows.findIndex((row) => isHeader(titlesOf(row)));
+    const head = rows[at];
+    if (head !== undefined)
+      return { head: { ...head, cells: titlesOf(head) }, rows: rows.slice(at + 1), above: rows.slice(0, at) };
+  }
+  return undefined;
+}
+
+function readRows(
+  text: string,
+  options: { delimiter: string; to?: number; relax_quotes?: true; skip_records_with_error?: true },
+): Row[] {
+  const rows: Row[] = [];
+  let line = 1;
+  try {
+    parse(text.replace(/\r\n?/gu, '\n'), {
+      ...options,
+      relax_column_count: true,
+      on_record(cells, { lines }) {
+        if (cells.some((cell) => cell.trim() !== '')) rows.push({ line, cells: cells.map(unguard) });
+        line = lines + 1;
+        return cells;
+      },
+    });
+    return rows;
+  } catch (thrown) {
+    if (!(thrown instanceof CsvError)) throw thrown;
+    // The library's message repeats the cell, which may be a secret.
+    const how = 'put the whole cell in quotes, without blanks around them, and double each quote inside it';
+    throw new ColonnadeError('value_invalid', `line ${line} of the CSV has a stray quote: ${how}`);
+  }
+}

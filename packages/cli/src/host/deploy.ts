@@ -1,0 +1,151 @@
+import type { Finding } from '@colonnade/deploy';
+import { fromPlain } from '@colonnade/value';
+import manifest from '../../../../package.json' with { type: 'json' };
+import { defineCommand } from '../command.ts';
+import { EXIT } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+
+const FILE = {
+  file: { value: 'FILE', help: 'description of the installation (default: colonnade.yaml)' },
+} as const;
+
+/** What works on a whole installation, from its description. */
+export const DEPLOY = [
+  defineCommand({
+    path: 'deploy apply',
+    summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
+    details:
+      'Works over SSH, as root or with sudo. Creates missing secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. You can run it again at any point.',
+    options: FILE,
+    examples: [['deploy apply', 'with colonnade.yaml of this folder']],
+    async run(session, { options }) {
+      const { deploy, site } = await open(session, options.file, { createSecrets: true });
+      await deploy.apply(site);
+      await report(session, { url: site.url, secrets: site.secrets.path('') });
+      session.out.note(
+        `Keep a copy of the secrets in a safe place. To use this installation: . ${site.dir}/cli.env`,
+      );
+    },
+  }),
+  defineCommand({
+    path: 'deploy files',
+    summary: 'write the Kubernetes manifests, or the files of each host, and install nothing',
+    details: 'The files hold secrets. Delete them after use.',
+    args: { dir: { help: 'a new folder, or one that this command wrote' } },
+    options: FILE,
+    examples: [['deploy files out', 'then: kubectl apply -k out']],
+    async run(session, { args, options }) {
+      const { deploy, site } = await open(session, options.file, { createSecrets: true });
+      await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir) });
+    },
+  }),
+  defineCommand({
+    path: 'deploy master',
+    summary: 'register a Salt master, add its user to every Redis, and write its files',
+    args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
+    options: FILE,
+    examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
+    async run(session, { args, options }) {
+      const { deploy, site } = await open(session, options.file);
+      await report(session, { folder: await deploy.addMaster(site, args.id) });
+      session.out.note(
+        'Copy the folder to /etc/salt/colonnade on the master, and its colonnade.conf to /etc/salt/master.d.',
+      );
+    },
+  }),
+  defineCommand({
+    path: 'deploy provision',
+    summary: 'set up the replica set, its users and the streams, on servers that run',
+    details: '"deploy apply" and the Job in Kubernetes do this themselves, without --shrink.',
+    options: {
+      ...FILE,
+      shrink: { help: 'allow smaller streams, and removing the reader of the audit webhook' },
+    },
+    examples: [['deploy provision', 'after your own tools installed the files of "deploy files"']],
+    async run(session, { options }) {
+      const { deploy, site } = await open(session, options.file);
+      await deploy.provision(site, options.shrink);
+      await report(session, { provisioned: site.url });
+    },
+  }),
+  defineCommand({
+    path: 'doctor',
+    summary: 'check the installation of colonnade.yaml',
+    details:
+      'Checks every process, majorities, copies of streams, users of Redis, clocks, disks, file rights, certificates, tokens and the age of the last backup. Changes nothing. Exit code 8 if a check fails.',
+    options: FILE,
+    examples: [['doctor', 'one line for each check, faults last']],
+    async run(session, { options }) {
+      const { deploy, site } = await open(session, options.file);
+      const findings = await deploy.examine(site);
+      const faults = findings.filter(({ ok }) => !ok);
+      const row = ({ ok, check, detail }: Finding) => [`${ok ? 'ok   ' : 'FAULT'} ${check}`, detail] as const;
+      if (session.json) await session.out.json(fromPlain({ findings }));
+      else await session.out.fields([...findings.filter(({ ok }) => ok), ...faults].map(row));
+      session.out.note(`${faults.length} of ${findings.length} checks failed`);
+      return faults.length === 0 ? EXIT.ok : EXIT.differs;
+    },
+  }),
+  defineCommand({
+    path: 'backup create',
+    summary: 'back up the estate, keys, streams, audit log and hooks at one moment',
+    details:
+      'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup does not have the root key: keep the folder "secrets" apart from it.',
+    args: { dir: { help: 'a new folder' } },
+    options: FILE,
+    examples: [['backup create backups/monday', 'of the installation of colonnade.yaml']],
+    async run(session, { args, options }) {
+      const { deploy, site } = await open(session, options.file);
+      const { created_at } = await deploy.createBackup(site, args.dir);
+      await report(session, { folder: args.dir, created_at });
+    },
+  }),
+  defineCommand({
+    path: 'backup restore',
+    summary: 'install colonnade.yaml with the data of a backup',
+    details:
+      'The hosts may be others than those of the backup, one or several. It needs the root key in the folder "secrets". It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace.',
+    args: { dir: { help: 'folder of "backup create"' } },
+    options: {
+      ...FILE,
+      replace: { help: 'stop what runs on the hosts, and move its data aside' },
+      ...YES_OPTION,
+    },
+    examples: [
+      ['backup restore backups/monday', 'onto empty hosts'],
+      ['backup restore backups/monday --replace', 'set an installation back'],
+    ],
+    async run(session, { args, options }) {
+      const { deploy, site } = await open(session, options.file, { createSecrets: true });
+      if (options.replace) await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
+      const { created_at } = await deploy.restoreBackup(site, args.dir, options.replace);
+      await report(session, { url: site.url, restored: created_at });
+    },
+  }),
+  defineCommand({
+    path: 'backup verify',
+    summary: 'compare every file of a backup with its checksum',
+    args: { dir: { help: 'folder of "backup create"' } },
+    examples: [['backup verify backups/monday', 'needs no host and no secret']],
+    async run(session, { args }) {
+      const { verifyBackup } = await import('@colonnade/deploy');
+      const { created_at, version, files } = await verifyBackup(args.dir);
+      await report(session, { created_at, version, intact_files: Object.keys(files).length });
+    },
+  }),
+];
+
+async function open({ signal, out }: Session, file = 'colonnade.yaml', { createSecrets = false } = {}) {
+  // It brings the clients of all servers, which other commands do not need.
+  const deploy = await import('@colonnade/deploy');
+  return {
+    deploy,
+    site: deploy.openInstallation(file, { version: manifest.version, signal, say: out.note, createSecrets }),
+  };
+}
+
+async function report({ json, out }: Session, result: Record<string, string | number>): Promise<void> {
+  if (json) await out.json(fromPlain(result));
+  else await out.fields(Object.entries(result).map(([name, value]) => [name, String(value)]));
+}

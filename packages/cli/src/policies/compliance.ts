@@ -1,0 +1,84 @@
+import { readFile } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+import { ColonnadeError, decodeTree, zMinionPolicies } from '@colonnade/contracts';
+import { checkCompliance, type StateReturn } from '@colonnade/policies';
+import type { Value } from '@colonnade/value';
+import { defineCommand } from '../command.ts';
+import { EXIT, refuseFile } from '../errors.ts';
+import { asObject, columnsOf } from '../terminal/answers.ts';
+import { generationLines } from './explain.ts';
+
+export const compliance = defineCommand({
+  path: 'minion compliance',
+  summary: 'compare a run of Salt with the directives that should have run',
+  details:
+    'Each directive of the minion’s last accepted generation is applied, failed, missing or discarded. The returns are what state.apply or jobs.lookup_jid prints with --out=json; for several minions, give salt --static too. They stay on this host. Exit code 8 if a directive failed or is missing.',
+  args: { master: { help: 'logical master' }, id: { help: 'minion' } },
+  options: {
+    returns: { value: 'FILE', required: true, help: 'Salt’s returns as JSON; "-": standard input' },
+  },
+  examples: [
+    [
+      'salt web-1 state.apply --out=json | colonnade minion compliance salt-east web-1 --returns -',
+      'run, and compare',
+    ],
+  ],
+  async run(session, { args: { master, id }, options: { returns } }) {
+    const { out } = session;
+    const returned = returnOf(await readJson(returns), id);
+    const states = statesOf(returned);
+    const url = `/masters/${encodeURIComponent(master)}/minions/${encodeURIComponent(id)}/policies`;
+    const answer = asObject((await session.api().call('GET', url)).value);
+    const items = checkCompliance(decodeTree(zMinionPolicies, answer).expected, states);
+    for (const line of generationLines(answer)) out.note(line);
+    if (states.length === 0) out.note(`the returns hold no states of ${id}${whyNoStates(returned)}`);
+    if (items.length === 0) out.note('no accepted generation has a rule for this minion');
+    if (session.json) await out.json({ generation: answer.generation ?? null, items });
+    else
+      await out.table(columnsOf({ 'RULE/DIRECTIVE': 'id', STATUS: 'status', DETAIL: 'detail' })).add(items);
+    return items.some(({ status }) => status === 'failed' || status === 'missing') ? EXIT.differs : EXIT.ok;
+  },
+});
+
+async function readJson(file: string): Promise<Value> {
+  const bytes = await (file === '-' ? buffer(process.stdin) : readFile(file).catch(refuseFile(file)));
+  try {
+    // PowerShell redirects output as UTF-16.
+    return JSON.parse(new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes));
+  } catch {
+    throw new ColonnadeError(
+      'value_invalid',
+      '--returns is not one JSON document: run salt with --static --out=json',
+    );
+  }
+}
+
+/** salt names the minion, salt-call says `local`, and a runner wraps all minions in `data`. */
+function returnOf(document: Value, minion: string): Value | undefined {
+  const top = asObject(document);
+  return asObject(top.data)[minion] ?? top[minion] ?? top.local;
+}
+
+/** Salt answers with text if a minion is silent, and with a list of texts if its states do not render. */
+function whyNoStates(returned: Value | undefined): string {
+  const [first] = [returned].flat();
+  return typeof first === 'string' ? `: ${first.split('\n')[0]}` : '';
+}
+
+function statesOf(returned: Value | undefined): StateReturn[] {
+  return Object.entries(asObject(returned))
+    .filter(([key]) => key.includes('_|-'))
+    .sort(([, a], [, b]) => Number(asObject(a).__run_num__) - Number(asObject(b).__run_num__))
+    .map(([key, state]) => {
+      // A state whose requisite failed may have its ID only in the key.
+      const [, id = '', name = ''] = key.split('_|-');
+      const { __sls__: sls, result, comment } = asObject(state);
+      return {
+        id,
+        name,
+        sls: String(sls),
+        result: result === null ? null : result === true,
+        comment: String(comment),
+      };
+    });
+}

@@ -1,0 +1,78 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Session } from '../session.ts';
+
+/** A change to one technique. `folder` is its path inside the repository; `source` holds its new files. */
+type Edit = { action: 'create' | 'modify' | 'delete'; repository: string; folder: string; source?: string };
+
+const DISABLED = /(?:\.(?:ex|example|disabled?|rpmsave|rpmnew)|~)$/u;
+
+const COMMIT = `#!/bin/sh
+# Commits one technique, and nothing else. Arguments: REPOSITORY TECHNIQUE
+set -eu
+cd "$1"
+files=\${COLONNADE_TECHNIQUE_PATH:-"techniques/*/$2/*"}
+[ -n "$(git status --porcelain -- "$files")" ] || exit 0
+git add --all -- "$files"
+git commit --quiet --message "Change the technique $2" -- "$files"
+`;
+const RELOAD = `#!/bin/sh
+# Loads the committed techniques into Colonnade. Arguments: REPOSITORY TECHNIQUE
+exec colonnade technique reload --repository "$1" --yes
+`;
+
+/** Creates the folders of hooks, with hooks that commit and reload. Keeps existing files. @returns the new files */
+export function installHooks(repository: string): string[] {
+  for (const when of ['pre', 'post']) mkdirSync(hooksFolder(repository, when), { recursive: true });
+  return ['write', 'delete'].flatMap((action) =>
+    Object.entries({ commit: COMMIT, reload: RELOAD }).flatMap(([name, text]) => {
+      const file = path.join(hooksFolder(repository, 'post'), `post.${action}_technique.${name}.sh`);
+      if (existsSync(file)) return [];
+      writeFileSync(file, text, { mode: 0o755 });
+      return [file];
+    }),
+  );
+}
+
+/** Runs the pre-hooks, the change, then the post-hooks. @throws ColonnadeError `unprocessable` for the first hook that fails */
+export function editWithHooks(session: Session, edit: Edit, change: () => void): void {
+  runHooks(session, 'pre', edit, 'nothing was changed');
+  change();
+  runHooks(session, 'post', edit, `${edit.folder} was changed, and later hooks did not run`);
+}
+
+function runHooks({ out, env, chosen }: Session, when: string, edit: Edit, ifFailed: string): void {
+  const folder = hooksFolder(edit.repository, when);
+  const actions = edit.action === 'delete' ? ['delete'] : ['write', edit.action];
+  const variables = {
+    ...env,
+    // A hook that calls colonnade must reach the same installation.
+    COLONNADE_PROFILE: chosen.profile ?? env.COLONNADE_PROFILE,
+    COLONNADE_URL: chosen.url ?? env.COLONNADE_URL,
+    COLONNADE_TECHNIQUE_PATH: edit.folder,
+    COLONNADE_TECHNIQUE_SOURCE: edit.source,
+  };
+  for (const name of existsSync(folder) ? readdirSync(folder).sort() : []) {
+    if (DISABLED.test(name) || !actions.some((action) => name.startsWith(`${when}.${action}_technique.`)))
+      continue;
+    const file = path.join(folder, name);
+    if (((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o111) === 0) {
+      out.note(`warning: the hook ${name} is not executable, and does not run`);
+      continue;
+    }
+    const args = [edit.repository, path.basename(path.dirname(edit.folder))];
+    // Standard output is for the command's own result.
+    const { status, signal, error } = spawnSync(file, args, { env: variables, stdio: ['ignore', 2, 2] });
+    if (status === 0) continue;
+    const how = error
+      ? 'cannot start: check its first line and its line ends'
+      : `ended with ${signal ?? `exit code ${status}`}`;
+    throw new ColonnadeError('unprocessable', `the hook ${name} ${how}; ${ifFailed}`);
+  }
+}
+
+function hooksFolder(repository: string, when: string): string {
+  return path.join(repository, 'ncf', `${when}-hooks.d`);
+}

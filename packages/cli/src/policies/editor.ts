@@ -1,0 +1,107 @@
+import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { readLibrary } from '@colonnade/policies';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { allFields, show } from '../terminal/answers.ts';
+import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { editWithHooks, installHooks } from './editor-hooks.ts';
+import { git, readFolder, readWorkTree } from './repository.ts';
+import { REPOSITORY_OPTION } from './techniques.ts';
+
+const HOOKS =
+  'Hooks are executables in ncf/pre-hooks.d and ncf/post-hooks.d of the repository, named like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run by name, with the repository and the technique’s id as arguments. COLONNADE_TECHNIQUE_PATH is its folder in the repository, COLONNADE_TECHNIQUE_SOURCE the folder with its new files. A pre-hook that fails prevents the change. A name that ends in .disabled or .example does not run.';
+
+/** Commands that change a repository of techniques on this host. */
+export const TECHNIQUE_EDITOR = [
+  defineCommand({
+    path: 'technique init',
+    summary: 'prepare a git repository for techniques, with hooks that commit and reload',
+    details: 'It creates the repository if the folder is in none. Existing files stay.',
+    options: REPOSITORY_OPTION,
+    examples: [['technique init --repository /srv/policies', 'a new repository']],
+    async run(session, { options: { repository = '.' } }) {
+      mkdirSync(path.join(repository, 'techniques'), { recursive: true });
+      try {
+        git(repository, ['rev-parse']);
+      } catch {
+        git(repository, ['init', '--quiet']);
+      }
+      const hooks = installHooks(repository).map((file) => path.basename(file));
+      await show(session, { repository, new_hooks: hooks }, allFields);
+    },
+  }),
+  defineCommand({
+    path: 'technique write',
+    summary: 'check a technique, copy it into the repository, and run the hooks',
+    details: `The folder replaces all files of this version. ${HOOKS}`,
+    args: {
+      technique: { help: 'CATEGORY/ID/VERSION' },
+      folder: { help: 'holds technique.yaml, init.sls, and perhaps resource/' },
+    },
+    options: REPOSITORY_OPTION,
+    examples: [['technique write system/motd/1.0 ./motd --repository /srv/policies', 'create or replace it']],
+    async run(session, { args, options }) {
+      if (!/^\w[\w.-]*(?:\/\w[\w.-]*){2,}$/u.test(args.technique))
+        throw usageError(`"${args.technique}" must be CATEGORY/ID/VERSION, such as system/motd/1.0`);
+      const [repository, source] = [path.resolve(options.repository ?? '.'), path.resolve(args.folder)];
+      const folder = `techniques/${args.technique}`;
+      const files = readChecked(repository, folder, source);
+      const target = path.join(repository, folder);
+      const action = existsSync(target) ? 'modify' : 'create';
+      editWithHooks(session, { action, repository, folder, source }, () => {
+        if (source === target) return;
+        rmSync(target, { recursive: true, force: true });
+        for (const { name, content, mode } of files) {
+          mkdirSync(path.dirname(path.join(target, name)), { recursive: true });
+          writeFileSync(path.join(target, name), content, { mode });
+        }
+      });
+      await show(session, { action, path: folder }, allFields);
+    },
+  }),
+  defineCommand({
+    path: 'technique delete',
+    summary: 'delete a technique from the repository, and run the hooks',
+    details: `It stays loaded until you delete its pillar. ${HOOKS}`,
+    args: { technique: { help: 'ID/VERSION' } },
+    options: { ...REPOSITORY_OPTION, ...YES_OPTION },
+    examples: [['technique delete motd/1.0 --repository /srv/policies', 'one version']],
+    async run(session, { args: { technique }, options }) {
+      const repository = path.resolve(options.repository ?? '.');
+      const [folder, twin] = readLibrary(readWorkTree(repository))
+        .filter((entry) => entry.id === technique || entry.path === `techniques/${technique}`)
+        .map((entry) => entry.path);
+      if (folder === undefined)
+        throw new ColonnadeError('not_found', `${repository} has no technique ${technique}`);
+      if (twin !== undefined) throw usageError(`${folder} and ${twin} both match: give CATEGORY/ID/VERSION`);
+      await confirm(`delete ${folder}`, options.yes);
+      editWithHooks(session, { action: 'delete', repository, folder }, () =>
+        rmSync(path.join(repository, folder), { recursive: true }),
+      );
+      await show(session, { action: 'delete', path: folder }, allFields);
+    },
+  }),
+];
+
+/** The files of `source`, checked as if they lay in `folder`. @throws ColonnadeError `unprocessable` with the faults */
+function readChecked(repository: string, folder: string, source: string) {
+  const present = readWorkTree(repository);
+  const nested = readLibrary(present).find(
+    (one) => one.path.startsWith(`${folder}/`) || folder.startsWith(`${one.path}/`),
+  );
+  if (nested !== undefined)
+    throw usageError(`${folder} overlaps the technique ${nested.path}: choose another place`);
+  const own = [...readFolder(source)];
+  const after = new Map([
+    ...[...present].filter(([file]) => !file.startsWith(`${folder}/`)),
+    ...own.map(([name, content]) => [`${folder}/${name}`, content] as const),
+  ]);
+  const faults = readLibrary(after).find((one) => one.path === folder)?.faults ?? [
+    `${source} has no technique.yaml`,
+  ];
+  if (faults.length > 0)
+    throw new ColonnadeError('unprocessable', `${faults.join('; ')}; nothing was changed`);
+  return own.map(([name, content]) => ({ name, content, mode: statSync(path.join(source, name)).mode }));
+}

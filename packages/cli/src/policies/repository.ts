@@ -1,0 +1,84 @@
+import { spawnSync } from 'node:child_process';
+import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import type { RepositoryFiles } from '@colonnade/policies';
+import { usageError } from '../errors.ts';
+
+/** All files below techniques/ are read into memory. */
+const MAX_MIB = 1024;
+
+/** The files below techniques/ in the last commit. @throws ColonnadeError `misconfigured` */
+export function readCommit(repository: string): RepositoryFiles {
+  if (git(repository, ['rev-list', '--all', '-n1']).length === 0)
+    throw usageError(`${repository} has no commit yet: commit your techniques first`);
+  const files = new Map<string, Buffer | 'link'>();
+  const blobs: { file: string; id: string }[] = [];
+  for (const line of list(repository, ['ls-tree', '-rz', 'HEAD', '--', 'techniques'])) {
+    const [, mode = '', id = '', file = ''] = /^(\d+) \w+ (\w+)\t(.*)$/su.exec(line) ?? [];
+    if (mode.startsWith('100')) blobs.push({ file, id });
+    else files.set(file, 'link');
+  }
+  const ids = blobs.map(({ id }) => `${id}\n`).join('');
+  const batch = git(repository, ['cat-file', '--batch=%(objectsize)'], ids);
+  let at = 0;
+  for (const { file } of blobs) {
+    const start = batch.indexOf('\n', at) + 1;
+    const end = start + Number(batch.toString('latin1', at, start));
+    files.set(file, batch.subarray(start, end));
+    at = end + 1;
+  }
+  return files;
+}
+
+/** The files below techniques/ as they are on disk, without those that git ignores. @throws ColonnadeError `misconfigured` */
+export function readWorkTree(repository: string): RepositoryFiles {
+  return readFiles(
+    repository,
+    list(repository, ['ls-files', '-zco', '--exclude-standard', '--', 'techniques']),
+  );
+}
+
+/** The files of a folder, by their path inside it. @throws ColonnadeError `misconfigured` */
+export function readFolder(folder: string): RepositoryFiles {
+  if (!statSync(folder, { throwIfNoEntry: false })?.isDirectory())
+    throw usageError(`${folder} is not a folder: give the folder with technique.yaml and init.sls`);
+  const files = readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => !entry.isDirectory())
+    .map((entry) => path.relative(folder, path.join(entry.parentPath, entry.name)));
+  return readFiles(
+    folder,
+    files.filter((file) => !file.split('/').includes('.git')),
+  );
+}
+
+/** The files below techniques/ that differ from the last commit. A bare repository has none. */
+export function listUncommitted(repository: string): string[] {
+  if (git(repository, ['rev-parse', '--is-inside-work-tree']).toString().trim() !== 'true') return [];
+  return list(repository, ['status', '-z', '-uall', '--no-renames', '--', 'techniques']).map((line) =>
+    line.slice(3),
+  );
+}
+
+function readFiles(folder: string, names: readonly string[]): RepositoryFiles {
+  const files = new Map<string, Buffer | 'link'>();
+  for (const name of names) {
+    const file = path.join(folder, name);
+    const found = lstatSync(file, { throwIfNoEntry: false });
+    if (found !== undefined) files.set(name, found.isFile() ? readFileSync(file) : 'link');
+  }
+  return files;
+}
+
+function list(repository: string, args: readonly string[]): string[] {
+  return git(repository, args).toString().split('\0').slice(0, -1);
+}
+
+/** Runs git in a repository, and returns its output. @throws ColonnadeError `misconfigured` with git's own message */
+export function git(repository: string, args: readonly string[], input = ''): Buffer {
+  const ran = spawnSync('git', ['-C', repository, ...args], { input, maxBuffer: MAX_MIB * 2 ** 20 });
+  const code = (ran.error as NodeJS.ErrnoException | undefined)?.code;
+  if (code === 'ENOENT') throw usageError('this command needs git: install it');
+  if (code === 'ENOBUFS') throw usageError(`${repository}: the techniques have more than ${MAX_MIB} MiB`);
+  if (ran.status === 0) return ran.stdout;
+  throw usageError(`${repository}: git ${args[0]} failed: ${ran.stderr?.toString().trim() ?? code}`);
+}

@@ -1,0 +1,116 @@
+import type { ApiClient } from '@colonnade/api-client';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Value, ValueObject } from '@colonnade/value';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { pillarPath, requireTarget, TARGET_OPTIONS, type TargetOptions } from '../resources/target.ts';
+import type { Session } from '../session.ts';
+import { asList, asObject, columnsOf, PILLAR_COLUMNS, pillarFields, show } from '../terminal/answers.ts';
+import { readDocument } from '../terminal/input.ts';
+import { given } from '../terminal/option-values.ts';
+import { readLoaded } from './techniques.ts';
+
+export const RULES = [
+  defineCommand({
+    path: 'directive create',
+    summary: 'create a directive: a technique with parameters',
+    details:
+      'It is the pillar directive/ID: "pillar edit" changes it. It runs where a rule names it. Its default name comes from techniques/default-directive-names.conf, or else is the name of the technique.',
+    args: { id: { help: 'what rules call it' }, technique: { help: 'ID/VERSION' } },
+    options: {
+      ...TARGET_OPTIONS,
+      parameters: { value: 'FILE', help: 'its parameters, YAML or JSON; "-": standard input' },
+      name: { value: 'TEXT', help: 'orders the directives of a rule' },
+      priority: { value: 'N', help: 'from 0 (highest) to 10 (lowest) (default: 5)' },
+    },
+    examples: [
+      ['directive create welcome motd/1.0 --collection web --parameters welcome.yaml', 'in a collection'],
+    ],
+    async run(session, { args: { id, technique }, options }) {
+      const target = requireTarget(options);
+      if (options.priority !== undefined && !/^(?:\d|10)$/u.test(options.priority))
+        throw usageError('--priority must be a number from 0 (highest) to 10 (lowest)');
+      const value = given({
+        name: options.name ?? (await defaultName(session.api(), technique)),
+        technique,
+        priority: options.priority === undefined ? undefined : BigInt(options.priority),
+        parameters: options.parameters === undefined ? undefined : await readDocument(options.parameters),
+      });
+      const made = await session
+        .api()
+        .call('POST', '/pillars', { ...target, name: `directive/${id}`, value });
+      await show(session, made.value, pillarFields);
+    },
+  }),
+  defineCommand({
+    path: 'rule set',
+    summary: 'create or change a rule: directives for the minions of a target',
+    details:
+      'It is the pillar rule/ID of each target: "pillar delete" removes it. The directives given replace those it has. Targets are written one after the other.',
+    args: { id: { help: 'rule' } },
+    options: {
+      ...TARGET_OPTIONS,
+      collection: { value: 'ID', repeat: true, help: 'for the minions of this collection; several times' },
+      directive: { value: 'ID', repeat: true, orArgument: true, help: 'a directive to apply; several times' },
+      name: { value: 'TEXT', help: 'orders the rules, such as "05. Base" (default: the id)' },
+    },
+    examples: [['rule set base --collection web --collection db --directive welcome', 'for two collections']],
+    async run(session, { args: { id }, options }) {
+      const { name, directive, collection: collections } = options;
+      const fields = given({ name, directives: directive.length > 0 ? [...directive] : undefined });
+      const items: Value[] = [];
+      for (const collection of collections.length > 0 ? collections : [undefined]) {
+        items.push(await putRule(session.api(), `rule/${id}`, { ...options, collection }, fields));
+      }
+      await warnOfUnknown(session, directive);
+      await (session.json
+        ? session.out.json({ items })
+        : session.out.table(columnsOf(PILLAR_COLUMNS)).add(items));
+    },
+  }),
+];
+
+async function defaultName(api: ApiClient, technique: string): Promise<Value | undefined> {
+  const [id] = technique.split('/');
+  const versions = (await readLoaded(api)).filter((one) => one.id.startsWith(`${id}/`));
+  const found = versions.find((one) => one.id === technique)?.value;
+  if (found !== undefined) return found.default_name ?? found.name ?? id;
+  const advice =
+    versions.length > 0
+      ? `use ${versions.map((one) => one.id).join(' or ')}`
+      : 'if your role may not read it, give --name';
+  throw new ColonnadeError('not_found', `the technique ${technique} is not among the loaded ones: ${advice}`);
+}
+
+async function putRule(
+  api: ApiClient,
+  name: string,
+  options: TargetOptions,
+  fields: ValueObject,
+): Promise<Value> {
+  const target = requireTarget(options);
+  const url = await pillarPath(api, { args: { pillar: name }, options }).catch((thrown) => {
+    if (thrown instanceof ColonnadeError && thrown.code === 'not_found') return undefined;
+    throw thrown;
+  });
+  if (url === undefined) {
+    if (fields.directives === undefined) throw usageError('a new rule needs --directive');
+    return asObject((await api.call('POST', '/pillars', { ...target, name, value: fields })).value);
+  }
+  const now = await api.call('GET', url);
+  const value = { ...asObject(asObject(now.value).value), ...fields };
+  return asObject(
+    (await api.call('PUT', url, { value }, { 'if-match': now.headers.get('etag') ?? '' })).value,
+  );
+}
+
+async function warnOfUnknown(session: Session, directives: readonly string[]): Promise<void> {
+  for (const id of directives) {
+    const { value } = await session
+      .api()
+      .call('POST', '/pillars/search', { name: `directive/${id}`, limit: 1n });
+    const { items, next_cursor } = asObject(value);
+    if (asList(items).length === 0 && next_cursor === null)
+      session.out.note(`warning: found no directive ${id}; a minion without it reports a failure`);
+  }
+}

@@ -1,0 +1,132 @@
+import type { ValueObject } from '@colonnade/value';
+import { apiCommand } from '../api-command.ts';
+import { asObject, type Columns, textOf } from '../terminal/answers.ts';
+import { countOf, given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+
+const args = { service: { help: 'the subscribing service' } } as const;
+const attribute = (name: string) => (row: ValueObject) => textOf(asObject(row.event)[name]);
+
+/** The table of stored events and of dead letters. */
+export const EVENT_COLUMNS: Columns = {
+  ...{ NUMBER: { right: 'number' }, STORED: 'stored_at' },
+  ...{ SOURCE: attribute('source'), TYPE: attribute('type'), ID: attribute('id') },
+};
+
+const ONE_LETTER = {
+  number: { value: 'N', help: 'only this dead letter, as "events dead --subscriber" shows it' },
+} as const;
+const letterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
+  number: number === undefined ? undefined : BigInt(countOf('--number', number)),
+});
+
+/** Events, and the services that receive them. */
+export const EVENTS = [
+  apiCommand('events list', {
+    summary: 'list the events of the last seven days, oldest first',
+    details:
+      'With --json, each event has its data, unless a schema of its service marks a field as writeOnly.',
+    args: {
+      pattern: {
+        help: "TYPE for Colonnade's events, or SERVICE:TYPE (default: the events of all services)",
+        optional: true,
+      },
+    },
+    options: { since: TIME_OPTIONS.since },
+    examples: [
+      ['events list "shop:*"', 'what one service has published'],
+      ['events list "pillar.*" --since 1h', 'recent changes of pillars'],
+    ],
+    calls: 'GET /events',
+    query: ({ args: { pattern }, options: { since } }) => ({
+      match: pattern,
+      since: timeOf('--since', since, Date.now()),
+    }),
+    columns: EVENT_COLUMNS,
+  }),
+  apiCommand('events replay', {
+    summary: "deliver a subscriber's dead letters again",
+    args,
+    options: ONE_LETTER,
+    examples: [['events replay billing', 'all of them']],
+    calls: 'POST /services/:id/dead-letters/replay',
+    body: letterBody,
+  }),
+  apiCommand('events retry-hooks', {
+    summary: "run the failed hooks of a service's event again",
+    args: { number: { help: 'number of the event, as "events dead" or "events list" shows it' } },
+    examples: [['events retry-hooks 17', 'after you have mended the hook']],
+    calls: 'POST /events/:number/retry-hooks',
+    idField: 'number',
+  }),
+  apiCommand('events discard', {
+    summary: "delete a subscriber's dead letters",
+    args,
+    options: ONE_LETTER,
+    examples: [['events discard billing --number 17 --yes', 'one of them, without asking']],
+    asks: ({ service }) => `delete dead letters of ${service}`,
+    calls: 'POST /services/:id/dead-letters/discard',
+    body: letterBody,
+  }),
+  apiCommand('subscription set', {
+    summary: 'set which events a service receives',
+    details: 'It replaces the patterns, the scope and the webhook. Events that are in the inbox stay there.',
+    args: {
+      ...args,
+      pattern: { help: "TYPE for Colonnade's events, or SERVICE:TYPE; a type can end in *", repeat: true },
+    },
+    options: {
+      webhook: { value: 'URL', help: 'push the events there' },
+      collection: {
+        value: 'ID',
+        repeat: true,
+        help: "scope: only Colonnade's events about this collection and those below it",
+      },
+      'name-prefix': { value: 'TEXT', repeat: true, help: 'scope: only pillars whose names begin with this' },
+      'target-type': {
+        value: 'TYPE',
+        repeat: true,
+        help: 'scope: only root, collection, minion, task or task_tpl',
+      },
+    },
+    examples: [
+      ['subscription set billing "shop:order.*" generation.finished', 'events of a service and of Colonnade'],
+      [
+        'subscription set cmdb "pillar.*" --collection web --webhook https://cmdb.example/events',
+        'a part of the estate, pushed',
+      ],
+    ],
+    calls: 'PUT /services/:id/subscription',
+    body({ args: { pattern }, options }) {
+      const scope = given({
+        collections: listIfGiven(options.collection),
+        name_prefixes: listIfGiven(options['name-prefix']),
+        tgt_types: listIfGiven(options['target-type']),
+      });
+      return {
+        events: [...pattern],
+        webhook: options.webhook,
+        scope: Object.keys(scope).length === 0 ? undefined : scope,
+      };
+    },
+  }),
+  apiCommand('subscription get', {
+    summary: 'show what a service receives, and how many events wait for it',
+    args,
+    examples: [['subscription get billing', 'one subscription']],
+    calls: 'GET /services/:id/subscription',
+  }),
+  apiCommand('subscription secret', {
+    summary: "show the secret that signs the requests to a service's webhook",
+    details: 'The secret changes when the URL of the webhook changes.',
+    args,
+    examples: [['subscription secret cmdb', 'for a library of Standard Webhooks']],
+    calls: 'POST /services/:id/webhook-secret',
+  }),
+  apiCommand('subscription delete', {
+    summary: 'end a subscription, and delete its waiting events and dead letters',
+    args,
+    examples: [['subscription delete billing --yes', 'without asking']],
+    asks: ({ service }) => `delete the subscription of ${service} with its waiting events`,
+    calls: 'DELETE /services/:id/subscription',
+  }),
+];

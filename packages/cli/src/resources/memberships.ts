@@ -1,0 +1,161 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ColonnadeError } from '@colonnade/contracts';
+import { fitsGlob } from '@colonnade/estate-files';
+import type { ValueObject } from '@colonnade/value';
+import { changeAsRead } from '../api-command.ts';
+import { type Arguments, defineCommand, type Options } from '../command.ts';
+import { usageError } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { asList, columnsOf, readAll, textOf } from '../terminal/answers.ts';
+import { closest } from '../terminal/closest.ts';
+import { readTextFile } from '../terminal/input.ts';
+import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
+import { createProgress } from '../terminal/output.ts';
+
+const ARGS = {
+  master: { help: 'logical master, or a glob' },
+  id: { help: 'minions or globs; "-" reads them from standard input, one a line', repeat: true },
+} as const;
+const OPTIONS = {
+  collection: { value: 'ID', repeat: true, required: true, help: 'a collection; may be given several times' },
+  'dry-run': { help: 'only show what would change' },
+  ...LOSS_OPTION,
+} as const;
+const MANY =
+  'Nothing changes if an id or a glob matches no minion. Minions change one by one: after a fault, run the command again.';
+
+type Given = { args: Arguments<typeof ARGS>; options: Options<typeof OPTIONS> };
+type Action = 'add' | 'remove';
+type Change = { master: string; id: string; etag: string; before: string[]; after: string[] };
+
+export const MEMBERSHIPS = [
+  defineCommand({
+    path: 'minion add',
+    summary: 'add minions to collections',
+    details: `The new collections come last, and a later collection wins. "minion set" changes the order. ${MANY}`,
+    args: ARGS,
+    options: OPTIONS,
+    examples: [
+      ['minion add salt-east shop-1.example --collection shop', 'one minion'],
+      [`minion add '*' 'shop-*' --collection shop --dry-run`, 'what a glob would change at all masters'],
+      ['colonnade minion add salt-east - --collection shop < minions.txt', 'the minions in a file'],
+    ],
+    run: (session, given) => change(session, given, 'add'),
+  }),
+  defineCommand({
+    path: 'minion remove',
+    summary: 'remove minions from collections',
+    details: `A member by rule leaves only when the rule or its inventory changes. ${MANY}`,
+    args: ARGS,
+    options: OPTIONS,
+    examples: [
+      ['minion remove salt-east shop-1.example --collection shop', 'one minion'],
+      [`minion remove salt-east 'shop-*' --collection shop --yes`, 'many, without asking'],
+    ],
+    run: (session, given) => change(session, given, 'remove'),
+  }),
+];
+
+/** The collections that a minion was added to, in their order. */
+export function collectionsOf(minion: ValueObject): string[] {
+  return asList(minion.collections).map(textOf);
+}
+
+const isGlob = (text: string) => /[*?[]/u.test(text);
+const pathOf = (master: string, id: string) =>
+  `/masters/${encodeURIComponent(master)}/minions/${encodeURIComponent(id)}`;
+
+function apply(action: Action, before: readonly string[], named: readonly string[]): string[] {
+  return action === 'add'
+    ? [...new Set([...before, ...named])]
+    : before.filter((one) => !named.includes(one));
+}
+
+function change(session: Session, given: Given, action: Action): Promise<void> {
+  const { args, options } = given;
+  const [id = '', ...more] = args.id;
+  if (more.length > 0 || id === '-' || isGlob(args.master + id) || options['dry-run'])
+    return changeMany(session, given, action);
+  return changeAsRead(session, pathOf(args.master, id), undefined, async (minion) => {
+    const before = collectionsOf(minion);
+    const other = options.collection.find((one) => !before.includes(one));
+    if (action === 'remove' && other !== undefined)
+      throw new ColonnadeError('not_found', `${id} was not added to ${other}, but to: ${textOf(before)}`);
+    const collections = apply(action, before, options.collection);
+    await confirmLoss(session.out, listChange([id, 'collections'], before, collections), options.yes);
+    return { collections };
+  });
+}
+
+async function changeMany(session: Session, { args, options }: Given, action: Action): Promise<void> {
+  const { out, json } = session;
+  const { collection, 'dry-run': dryRun, yes } = options;
+  for (const id of collection) await session.api().call('GET', `/collections/${encodeURIComponent(id)}`);
+  const minions = await selectMinions(session, args);
+  const changes = minions.flatMap((one): Change[] => {
+    const before = collectionsOf(one);
+    const after = apply(action, before, collection);
+    if (after.length === before.length) return [];
+    return [{ master: textOf(one.master), id: textOf(one.id), etag: textOf(one.etag), before, after }];
+  });
+  if (!json)
+    await out.table(columnsOf({ MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' })).add(changes);
+  const count = `${changes.length} of ${minions.length} minions`;
+  if (!dryRun && changes.length > 0) {
+    if (action === 'remove')
+      await confirmLoss(out, { text: `${count} lose ${collection.join(', ')}`, isLoss: true }, yes);
+    await writeAll(session, changes);
+  }
+  if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...shown }) => shown) });
+  else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
+}
+
+/** @throws ColonnadeError `not_found` for an id or a glob that matches no minion */
+async function selectMinions(session: Session, { master, id: ids }: Given['args']): Promise<ValueObject[]> {
+  const lines = ids.includes('-')
+    ? (await readTextFile('-')).split(/[\r\n]+/u).map((line) => line.trim())
+    : [];
+  const patterns = [...ids.filter((id) => id !== '-'), ...lines.filter((line) => /^[^#]/u.test(line))];
+  if (patterns.length === 0) throw usageError('standard input names no minion');
+  const all = await readAll(session.api(), '/minions', { master: isGlob(master) ? undefined : master });
+  const byId = Map.groupBy(
+    all.filter((one) => fitsGlob(master, textOf(one.master))),
+    (one) => textOf(one.id),
+  );
+  const known = [...byId.keys()];
+  const chosen = patterns.flatMap((pattern) => {
+    const found = byId.has(pattern) ? [pattern] : known.filter((id) => fitsGlob(pattern, id));
+    if (found.length > 0) return found;
+    const near = closest(pattern, known);
+    const hint = near === undefined ? '' : `; did you mean ${near}?`;
+    throw new ColonnadeError(
+      'not_found',
+      `no minion of ${master} matches ${pattern}, so nothing was changed${hint}`,
+    );
+  });
+  return [...new Set(chosen)].flatMap((id) => byId.get(id) ?? []);
+}
+
+async function writeAll(session: Session, changes: readonly Change[]): Promise<void> {
+  using progress = createProgress();
+  for (const [done, one] of changes.entries()) {
+    progress.say(`${done} of ${changes.length} minions changed`);
+    await write(session, one).catch((thrown) => {
+      session.out.note(`stopped at ${one.id}, after ${done} of ${changes.length} minions`);
+      throw thrown;
+    });
+  }
+}
+
+/** Thousands of minions are more than a caller's rate allows at once, so this waits for its turn. */
+async function write(session: Session, one: Change): Promise<void> {
+  try {
+    await session
+      .api()
+      .call('PUT', pathOf(one.master, one.id), { collections: one.after }, { 'if-match': one.etag });
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
+    await sleep(1000, undefined, { signal: session.signal });
+    await write(session, one);
+  }
+}

@@ -1,0 +1,116 @@
+import { AUDIT_KINDS } from '@colonnade/contracts';
+import type { ValueObject } from '@colonnade/value';
+import { apiCommand } from '../api-command.ts';
+import { QUERY_OPTIONS } from '../host/audit-log.ts';
+import { asList, asObject, targetText, textOf, valueText } from '../terminal/answers.ts';
+import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { PILLAR } from './target.ts';
+
+type Row = readonly [string, string];
+
+/** Commands that sum up the estate and the installation. */
+export const OVERVIEW = [
+  apiCommand('audit list', {
+    summary: 'list finished requests of the audit log over HTTP, the newest first',
+    details: 'It needs the role admin, and no access to the log file. "audit find" shows whole records.',
+    options: {
+      ...QUERY_OPTIONS,
+      kind: {
+        value: 'KIND',
+        choices: [...AUDIT_KINDS, 'notable'],
+        help: 'the outcome; notable: all but read',
+      },
+    },
+    examples: [['audit list --kind change --since 12h', 'who changed what']],
+    calls: 'GET /audit',
+    query: ({ options }) => {
+      const { user, verb, resource, namespace, name, cluster, kind } = options;
+      return {
+        user,
+        verb,
+        resource,
+        namespace,
+        name,
+        kind,
+        cluster,
+        audit_id: options['audit-id'],
+        ...spanOf(options),
+      };
+    },
+    columns: {
+      TIME: 'at',
+      USER: 'user',
+      VERB: 'verb',
+      RESOURCE: 'resource',
+      NAMESPACE: 'namespace',
+      NAME: 'name',
+      STATUS: 'status',
+    },
+  }),
+  apiCommand('health', {
+    summary: 'show what needs attention, asked over HTTP',
+    examples: [
+      ['health', 'problems, services, readers and ends'],
+      ['colonnade health --json | jq .problems', 'for a program'],
+    ],
+    calls: 'GET /health',
+    fields: ({ problems, services, readers, ends }) => [
+      ['problems', String(asList(problems).length)],
+      ...rowsOf(problems, (one) => [textOf(one.urgency), `${one.title}. ${one.detail}`]),
+      ...rowsOf(services, (one) => [textOf(one.name), `${one.version}, since ${one.started_at}`]),
+      ...rowsOf(readers, (one) => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
+      ...rowsOf(ends, (one) => [`${one.kind} ${one.name}`, `ends ${one.at}`]),
+    ],
+  }),
+  apiCommand('minion changes', {
+    summary: 'list the changes in the scopes of a minion, the newest first',
+    args: { master: { help: 'logical master' }, id: { help: 'minion' } },
+    options: TIME_OPTIONS,
+    examples: [['minion changes salt-east shop-1.example --since 12h', 'what changed overnight']],
+    calls: 'GET /masters/:master/minions/:id/changes',
+    query: ({ options }) => spanOf(options),
+    columns: {
+      TIME: 'at',
+      BY: 'by',
+      OP: 'op',
+      TARGET: targetText,
+      NAME: 'name',
+      BEFORE: ({ previous }) => versionText(asObject(previous)),
+      AFTER: versionText,
+    },
+  }),
+  apiCommand('minion count', {
+    summary: 'count the minions of each master and collection',
+    examples: [['minion count', 'a collection counts with the collections below it']],
+    calls: 'GET /counts',
+    fields: ({ minions, masters, collections }) => [
+      ['all', textOf(minions)],
+      ...rowsOf(masters, (one) => [`master ${one.id}`, textOf(one.minions)]),
+      ...rowsOf(collections, (one) => [`collection ${one.id}`, textOf(one.minions)]),
+    ],
+  }),
+  apiCommand('pillar impact', {
+    ...PILLAR,
+    summary: 'count the minions that a pillar reaches, and those that override it',
+    examples: [['pillar impact motd --root', 'before you change it']],
+    calls: 'GET /pillars/:pid/impact',
+    fields: ({ reached, overridden, overrides }) => [
+      ['reached', textOf(reached)],
+      ['overridden', textOf(overridden)],
+      ...rowsOf(overrides, (one) => [`${one.master}/${one.minion_id}`, textOf(one.pillarenv)]),
+    ],
+  }),
+];
+
+function rowsOf(list: ValueObject[string] | undefined, toRow: (item: ValueObject) => Row): Row[] {
+  return asList(list).map(asObject).map(toRow);
+}
+
+function spanOf({ since, until }: Record<'since' | 'until', string | undefined>) {
+  return { since: timeOf('since', since, Date.now()), until: timeOf('until', until, Date.now()) };
+}
+
+function versionText(version: ValueObject): string {
+  if (version.op === undefined || version.op === 'delete') return '-';
+  return version.purged === true ? '(purged)' : valueText(version);
+}

@@ -1,0 +1,14 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createTable } from './table.ts';
+
+test('a narrow table cuts long values first, then leaves out the pid, and cuts names last', () => {
+  const row = { PID: 'p'.repeat(36), NAME: 'n'.repeat(30), VALUE: 'v'.repeat(200) };
+  const columns = Object.entries(row).map(([title, text]) => ({ title, of: () => text }));
+  const shown = (width?: number) => createTable(columns, { width, bold: String }).render([row])[1] ?? '';
+  assert.match(shown(), /^p{36} {2}n{30} {2}v{200}$/u);
+  assert.match(shown(100), /^p{36} {2}n{30} {2}v{29}…$/u);
+  assert.match(shown(80), /^n{30} {2}v{47}…$/u);
+  assert.match(shown(40), /^n{30} {2}v{7}…$/u);
+  assert.match(shown(30), /^n{19}… {2}v{7}…$/u);
+});

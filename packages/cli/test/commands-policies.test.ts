@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
+import { openShell, type Shell } from './shell.ts';
+import { POLICY_STEPS } from './steps/policies.ts';
+import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
+
+describe('commands for policies', () => {
+  const owned = new AsyncDisposableStack();
+  let cli: Cli;
+  let sh: Shell;
+  before(async () => {
+    const stack = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    cli = owned.use(await bundledCli(environmentOf(stack)));
+    await stack.addMaster('salt');
+    for (const id of ['web-1', 'db-1']) await writeEstate(stack.api).minion('salt', id, []);
+    sh = await openShell(cli);
+    await sh(`echo '{"db-1": "Minion did not return"}' > returns.json`);
+    await sh(
+      `mkdir motd; echo '{name: Message, instances: merged}' > motd/technique.yaml; touch motd/init.sls`,
+    );
+  });
+  after(() => owned.disposeAsync());
+
+  testSteps(() => cli, POLICY_STEPS);
+
+  test('a reload takes only the commit, and a broken technique keeps its loaded version', async () => {
+    await sh(`git init -q library; mkdir -p library/salt/techniques/c/{a,b}; cd library/salt
+      for one in a/1 a/2 b/1; do cp -r ~/motd techniques/c/$one; done
+      git add .; git commit -qm one; colonnade technique reload --yes
+      echo 'instances: few' > techniques/c/a/1/technique.yaml
+      echo '{instances: one, parameters: {type: 7}}' > techniques/c/a/2/technique.yaml
+      echo 'b: Site <host>' > techniques/default-directive-names.conf
+      git add .; git commit -qm two; echo 'instances: one' > techniques/c/b/1/technique.yaml`);
+    const said = await sh('colonnade technique reload --repository library/salt --yes', 7);
+    assert.match(said, /a\/1\/technique.yaml:1: instances: must be/);
+    assert.match(said, /techniques\/c\/a\/2: .*schema/);
+    assert.match(said, /not committed.*b\/1\/technique.yaml/);
+    assert.match(await sh('colonnade technique list'), /a\/1 +merged.*\na\/2 +merged.*\nb\/1 +merged/);
+    assert.match(await sh('colonnade directive create site b/1 --root'), /"name":"Site <host>"/);
+    assert.match(await sh('colonnade directive create site b --root', 3), /use b\/1/);
+  });
+
+  test('a pre-hook can refuse, and the commit holds only the technique', async () => {
+    await sh(`colonnade technique init --repository 'my repo'; cd 'my repo'; rm ncf/*/*reload.sh
+      printf '#!/bin/sh\necho "asked: $1|$2"; exit 3' > ncf/pre-hooks.d/pre.modify_technique.no.sh
+      chmod +x ncf/pre-hooks.d/*; cp ncf/pre-hooks.d/{*,pre.write_technique.no.disabled}
+      touch other; git add other; colonnade technique write c/own/1 ~/motd`);
+    const refused = await sh(
+      `cp -r motd next; touch next/more; cd 'my repo'; colonnade technique write c/own/1 ~/next`,
+      7,
+    );
+    assert.match(refused, /asked: \/.*my repo\|own\n.*exit code 3; nothing was changed/);
+    const committed = await sh(`cd 'my repo'; touch techniques/c/own/1/by-hand
+      ncf/post-hooks.d/post.write_technique.commit.sh . own; git ls-tree -r --name-only HEAD`);
+    assert.equal(committed.replaceAll('techniques/c/own/1/', ''), 'by-hand\ninit.sls\ntechnique.yaml\n');
+  });
+});

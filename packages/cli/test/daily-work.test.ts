@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import http from 'node:http';
+import { after, before, describe, test } from 'node:test';
+import { stackForTests, type TestStack } from '../../../test/support/stack.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
+
+const ESTATE = [
+  { kind: 'collection', id: 'shop', name: '=Shops' },
+  ...['east', 'west'].map((id) => ({ kind: 'master', id })),
+  ...['web-1', 'web-2', 'web-$(x)', 'db-1'].map((id) => ({ kind: 'minion', master: 'east', id })),
+  { kind: 'minion', master: 'west', id: 'web-1' },
+  { kind: 'pillar', tgt_type: 'collection', collection_id: 'shop', name: 'motd', value: { z: 'ü', a: 1 } },
+  { kind: 'pillar', tgt_type: 'minion', master: 'east', minion_id: 'db-1', name: 'port', value: '80' },
+  { kind: 'pillar', tgt_type: 'root', name: 'pin', value: 'hidden', is_secret: true },
+];
+
+describe('the work of an operator', () => {
+  const owned = new AsyncDisposableStack();
+  let stack: TestStack;
+  let cli: Cli;
+  /** @returns standard output, or standard error if the command is to fail */
+  const run = async (line: string, code = 0, stdin = '') => {
+    const ended = await cli.pipe(line.split(' '), { stdin });
+    assert.equal(ended.code, code, `${line}: ${ended.stdout}${ended.stderr}`);
+    return code === 0 ? ended.stdout : ended.stderr;
+  };
+  const logged = (pattern: RegExp) =>
+    waitFor(`a record with ${pattern}`, async () =>
+      pattern.test(await readFile(stack.stack.auditLog, 'utf8')),
+    );
+
+  before(async () => {
+    stack = owned.use(await stackForTests());
+    cli = owned.use(await bundledCli(environmentOf(stack)));
+    await privateFile(cli.dir, 'estate.json', JSON.stringify(ESTATE));
+    await run('import estate.json --yes');
+  });
+  after(() => owned.disposeAsync());
+
+  test('the audit names each pillar of an import and of a scope restore, and marks dry runs', async () => {
+    await run('scope restore base --at 0 --yes');
+    await logged(/"name":"pin".*"verb":"delete"/u);
+    const lines =
+      /^TIME .*\n.* create +pillars\/root\/pin +200 by \/import .*\n.* delete +pillars\/root\/pin +200 by \/scopes\/restore .*\n$/u;
+    await waitFor('the journal', async () =>
+      (await cli.pipe(['audit', 'find', '--verb', 'delete'])).stdout.includes('pin'),
+    );
+    const find = async (line: string) => (await cli.pipe(`audit find ${line}`.split(' '))).stdout;
+    assert.match(await find('--name pin --writes'), lines);
+    assert.match(await find('--resource pillars/import'), /^TIME .*\n.* 200 dry run .*\n.* 200 {2}.*\n$/u);
+    const writes = await find('--writes');
+    assert.match(writes, /minions\/east\/db-1/u);
+    assert.equal(writes.match(/ scopes\/restore /gu)?.length, 1, writes);
+  });
+
+  test('a deleted pillar is found and restored by its name', async () => {
+    assert.match(await run('pillar deleted'), /root +pin .* \*{7}\n$/u);
+    assert.match(await run('pillar get pin --root', 3), /bootstrap-admin deleted it at/u);
+    await run('pillar restore pin --root');
+    assert.equal(await run('pillar reveal pin --root'), 'hidden');
+    assert.match(await run('pillar restore pin --root', 2), /is not deleted/u);
+  });
+
+  test('undo reverts a creation, a deletion, a value, a rename and a move', async () => {
+    const asBefore = /name +motd\ntgt_type +collection\n[\s\S]*value +\{"z":"ü","a":1\}/u;
+    assert.match(await run('pillar undo motd --collection shop', 2), /delete motd: add --yes/u);
+    for (const [change, pillar] of [
+      ['undo motd --collection shop --yes', 'motd --collection shop'],
+      ['set motd --collection shop --value other', 'motd --collection shop'],
+      ['rename motd banner --collection shop', 'banner --collection shop'],
+      ['move motd --collection shop --to-root', 'motd --root'],
+    ]) {
+      await run(`pillar ${change}`);
+      assert.match(await run(`pillar undo ${pillar} --yes`), asBefore, change);
+    }
+    assert.match(await run('diff motd --collection shop'), /moved from root to collection:shop/u);
+  });
+
+  test('many minions join and leave a collection, or none if one is unknown', async () => {
+    assert.match(await run('minion add east db-1 wbe-2 --collection shop', 3), /did you mean web-2\?/u);
+    assert.match(await run('minion add east db-1 --collection shop --dry-run'), /east +db-1 +- +shop\n/u);
+    await run('minion add * web-? --collection shop');
+    await run('minion remove east - --collection shop', 0, '\ufeffweb-1\r\n\r\n# no member\r\nweb-$(x)\r\n');
+    assert.match(
+      await run('minion list --collection shop --csv'),
+      /^MASTER,ID,.*\neast,web-2,shop,.*\nwest,web-1,shop,.*\n$/u,
+    );
+  });
+
+  test('what a list writes as CSV is imported without a change', async () => {
+    for (const [kind, unchanged] of Object.entries({ pillar: 2, minion: 5, collection: 1 })) {
+      await privateFile(cli.dir, 'list.CSV', await run(`${kind} list --csv`));
+      const { counts } = JSON.parse(await run('import list.CSV --dry-run --json'));
+      assert.deepEqual(counts[`${kind}s`], { created: 0, updated: 0, unchanged });
+    }
+    const said = await run(
+      'import - --format csv --yes',
+      7,
+      'target;name;value\n\ncollection:none;db_password;x',
+    );
+    assert.match(said, /may hold secrets.*: db_password\.[\s\S]*line 3/u);
+  });
+
+  test('names are completed, and a slip in a name is answered with the right one', async () => {
+    assert.equal(await run('__complete minion get east we'), 'web-1\tminion\nweb-2\tminion\n');
+    assert.equal(await run('__complete pillar get --collection shop mo'), 'motd\tpillar\n');
+    assert.equal(await run('__complete pillar get motd --collection '), 'shop\tcollection\n');
+    assert.match(await run('pillar get mtod --collection shop', 3), /did you mean motd\?/u);
+    assert.match(await run('minion get eats web-1', 3), /did you mean east\?/u);
+    assert.match(await run('explain db', 3), /did you mean db-1\?/u);
+    assert.match(await run('explain web-1', 2), /add --master east or --master west/u);
+  });
+
+  test('explain finds the master, and a terminal of the C locale gets ASCII', async () => {
+    const { output } = await cli.terminal(['explain', 'web-2'], { env: { LC_ALL: 'C' } });
+    assert.match(output, /web-2 of east[\s\S]*\|- motd = \{"z":"\\u00fc"/u);
+  });
+
+  test('an import whose client has left stops, changes nothing, and lets the next one in', async () => {
+    const { api, secrets } = stack.stack;
+    const headers = {
+      authorization: `Bearer ${secrets.adminToken}`,
+      'content-type': 'application/x-ndjson',
+      'audit-id': 'left-early',
+    };
+    const request = http.request(`${api.url}/import`, { method: 'POST', headers }).on('error', () => {});
+    request.write('\n');
+    await logged(/left-early/u);
+    const lines = Array.from(
+      { length: 20_000 },
+      (_, i) => `{"kind":"pillar","tgt_type":"root","name":"n${i}","value":1}`,
+    );
+    await once(request.end(lines.join('\n')), 'finish');
+    request.destroy();
+    await logged(/colonnade\/aborted.*left-early/u);
+    await run('import list.CSV --dry-run');
+    await run('pillar get n1 --root', 3);
+  });
+});

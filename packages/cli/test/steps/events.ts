@@ -1,0 +1,46 @@
+import type { Memory, Step } from '../support.ts';
+
+const service = (m: Memory) => [m.own('billing')];
+
+/** They follow each other, on a stack with an exchange and one pillar. */
+export const EVENT_STEPS: readonly Step[] = [
+  { command: 'bus exchange', args: (m) => ['--dir', m.dir], shows: /key_file/ },
+  { command: 'service create', args: service, shows: /-billing/ },
+  {
+    command: 'service trust',
+    args: (m) => [
+      ...service(m),
+      '--issuer',
+      'https://cluster.example',
+      '--subject',
+      'web',
+      '--audience',
+      'colonnade',
+    ],
+    shows: /key_prefix +colk_/,
+  },
+  {
+    command: 'subscription set',
+    args: (m) => [...service(m), 'pillar.*', 'shop:*', '--name-prefix', 'app_'],
+    shows: /pillar\.\*, shop:\*/,
+  },
+  { command: 'subscription get', args: service, shows: /app_[\s\S]*dead_letters +0/, reads: true },
+  { command: 'subscription secret', args: service, shows: /secret +whsec_/ },
+  {
+    command: 'events list',
+    args: () => ['pillar.*', '--since', '1h'],
+    shows: /colonnade\.pillar\.cre/,
+    reads: true,
+  },
+  { command: 'events retry-hooks', args: () => ['1'], shows: /number +1/ },
+  {
+    command: 'generation run',
+    args: () => ['--wait'],
+    shows: /causes +asked for by[\s\S]*Fetch all information +\d+ ms/,
+    reads: true,
+  },
+  { command: 'generation status', args: () => [], shows: /running +-[\s\S]*last +\d/, reads: true },
+  { command: 'events replay', args: service, shows: /count +0/ },
+  { command: 'events discard', args: (m) => [...service(m), '--yes'], shows: /count +0/ },
+  { command: 'subscription delete', args: (m) => [...service(m), '--yes'], shows: /-billing/ },
+];

@@ -1,0 +1,118 @@
+import type { OPERATIONS, OperationName, Permission, Problem } from '@colonnade/contracts';
+import { orderedText, parseValue, type Value } from '@colonnade/value/json';
+import { signal } from '@preact/signals';
+import type { z } from 'zod';
+
+type ByName = { [O in (typeof OPERATIONS)[number] as O['name']]: O };
+export type Answer<N extends OperationName> = z.output<ByName[N]['answer']>;
+export type Item<N extends OperationName> = Answer<N> extends { items: (infer T)[] } ? T : never;
+type Request<N extends OperationName> = {
+  params?: z.output<ByName[N]['params']>;
+  query?: z.input<ByName[N]['query']>;
+  body?: z.input<ByName[N]['body']>;
+  headers?: Record<string, string>;
+  signal?: AbortSignal;
+};
+
+/** A request that failed. The status is 0 if no answer came. */
+export class ApiError extends Error {
+  readonly status: number;
+  readonly requestId: string | undefined;
+
+  constructor(status: number, message: string, requestId?: string) {
+    super(message);
+    this.status = status;
+    this.requestId = requestId;
+  }
+}
+
+/** The only place that holds the token. */
+let token = '';
+export const user = signal<Answer<'GET /whoami'> | undefined>(undefined);
+/** Why the user has to sign in. */
+export const signInNote = signal('');
+
+/** @throws ApiError */
+export async function signIn(given: string): Promise<void> {
+  const who = await call('GET /whoami', { headers: { authorization: `Bearer ${given}` } });
+  token = given;
+  signInNote.value = '';
+  user.value = who;
+}
+
+export function signOut(note = ''): void {
+  token = '';
+  signInNote.value = note;
+  user.value = undefined;
+}
+
+/** Whether the user has a permission anywhere. The API decides for each target. */
+export function may(permission: Permission): boolean {
+  return user.value?.permissions.includes(permission) ?? false;
+}
+
+/** Whether the user may read the whole estate. Asking without that would only leave refusals in the audit log. */
+export function seesEstate(): boolean {
+  return (user.value?.roles.length ?? 0) > 0;
+}
+
+/** Calls an operation of pillar-api. @throws ApiError */
+export async function call<N extends OperationName>(name: N, request: Request<N> = {}): Promise<Answer<N>> {
+  const [method, route = ''] = name.split(' ');
+  const params = (request.params ?? {}) as Record<string, string>;
+  const path = route.replace(/:(\w+)/gu, (_, param: string) => encodeURIComponent(params[param] ?? ''));
+  const query = String(new URLSearchParams(withoutUndefined<string>(request.query)));
+  const body = request.body === undefined ? undefined : orderedText(withoutUndefined<Value>(request.body));
+  const headers = {
+    ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+    ...request.headers,
+  };
+  const response = await send(query === '' ? path : `${path}?${query}`, {
+    method,
+    body,
+    headers,
+    signal: request.signal,
+  });
+  const text = await response.text().catch(throwNoAnswer);
+  return (text === '' ? undefined : withNumbers(parseValue(text))) as Answer<N>;
+}
+
+/** Sends a request with the token. A refused token signs the user out. @throws ApiError */
+export async function send(path: string, init: RequestInit): Promise<Response> {
+  const headers = { authorization: `Bearer ${token}`, ...init.headers };
+  const response = await fetch(`..${path}`, { ...init, headers }).catch(throwNoAnswer);
+  if (response.ok) return response;
+  if (response.status === 401 && user.peek()) signOut('Your token has ended or was revoked.');
+  const { detail, instance }: Partial<Problem> = await response.json().catch(() => ({}));
+  throw new ApiError(
+    response.status,
+    detail ?? `HTTP status ${response.status}`,
+    instance?.replace('urn:uuid:', ''),
+  );
+}
+
+/** Whether a request failed with this HTTP status. */
+export function hasStatus(thrown: unknown, status: number): boolean {
+  return thrown instanceof ApiError && thrown.status === status;
+}
+
+function throwNoAnswer(): never {
+  throw new ApiError(0, 'pillar-api does not answer');
+}
+
+function withoutUndefined<T>(fields: unknown): Record<string, T> {
+  return Object.fromEntries(Object.entries(fields ?? {}).filter(([, value]) => value !== undefined));
+}
+
+/** Fields that hold a user's value, whose integers, floats and order of keys must stay exact. */
+const EXACT = new Set(['value', 'before', 'after', 'rule', 'parameters']);
+
+/** Turns the API's own integers, such as clocks and counts, into numbers. */
+function withNumbers(tree: Value): unknown {
+  if (typeof tree === 'bigint') return Number(tree);
+  if (typeof tree !== 'object' || tree === null) return tree;
+  if (Array.isArray(tree)) return tree.map(withNumbers);
+  return Object.fromEntries(
+    Object.entries(tree).map(([key, one]) => [key, EXACT.has(key) ? one : withNumbers(one)]),
+  );
+}

@@ -1,0 +1,112 @@
+import { signal } from '@preact/signals';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ApiError } from './client.ts';
+import { isVisible } from './live.ts';
+
+export const RETRY_S = 5;
+export const PAGE_ROWS = '500';
+
+/** `isStale`: the data is that of the question before, and stays until the new answer is there. */
+export type Loaded<T> = { data?: T; error?: Error; isStale: boolean; retry: () => void };
+type Page<T> = { items: T[]; next_cursor: string | null };
+
+const revision = signal(0);
+
+/** Reads everything on the screen again. */
+export function refresh(): void {
+  revision.value += 1;
+}
+
+/** Whether the same request may succeed later. */
+export function isPassing(error: unknown): boolean {
+  return error instanceof ApiError && (error.status === 0 || error.status === 429 || error.status >= 500);
+}
+
+/** Reads when the question changes, after `refresh`, after a passing error, and every `everyMs` in a visible tab. */
+export function useLoad<T>(
+  read: (signal: AbortSignal) => Promise<T> | undefined,
+  question: readonly unknown[],
+  everyMs?: number,
+): Loaded<T> {
+  const asked = [...question, revision.value];
+  const [state, setState] = useState<{ data?: T; error?: Error; answers: unknown[] }>({ answers: [] });
+  const [attempt, setAttempt] = useState(0);
+  const retry = () => setAttempt((count) => count + 1);
+  useLayoutEffect(() => {
+    const stop = new AbortController();
+    const settle = (outcome: { data?: T; error?: Error }) => {
+      if (!stop.signal.aborted) setState({ ...outcome, answers: asked });
+    };
+    Promise.resolve(read(stop.signal)).then(
+      (data) => settle({ data }),
+      (error) => settle({ error }),
+    );
+    return () => stop.abort();
+  }, [...asked, attempt]);
+  const isStale = asked.some((one, index) => one !== state.answers[index]);
+  const pauseMs = isPassing(state.error) ? RETRY_S * 1000 : state.error ? undefined : everyMs;
+  useEffect(() => {
+    if (pauseMs === undefined || isStale || !isVisible.value) return;
+    const timer = setTimeout(retry, pauseMs);
+    return () => clearTimeout(timer);
+  }, [state, pauseMs, isStale, isVisible.value]);
+  return { data: state.data, error: state.error, isStale, retry };
+}
+
+/** As `useLoad`, for a list. `more` adds the next page, and is undefined after the last one. */
+export function usePages<T>(
+  read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
+  question: readonly unknown[],
+): Loaded<T[]> & { more?: () => void } {
+  const first = useLoad((signal) => read(undefined, signal), question);
+  const [grown, setGrown] = useState<Page<T> & { from: unknown; error?: Error }>();
+  const extending = useRef<unknown>(undefined);
+  const later = grown?.from === first.data ? grown : undefined;
+  const page = later ?? first.data;
+  const more = () => {
+    if (!page?.next_cursor || first.isStale || extending.current === page) return;
+    extending.current = page;
+    read(page.next_cursor).then(
+      (next) => setGrown({ ...next, items: [...page.items, ...next.items], from: first.data }),
+      (error) => {
+        setGrown({ ...page, error, from: first.data });
+        if (isPassing(error)) setTimeout(first.retry, RETRY_S * 1000);
+      },
+    );
+  };
+  return {
+    ...first,
+    data: page?.items,
+    error: first.error ?? later?.error,
+    more: page?.next_cursor ? more : undefined,
+  };
+}
+
+/** Reads pages until the list ends, or has at least `enough` items. @throws ApiError */
+export async function readPages<T>(
+  read: (cursor: string | undefined) => Promise<Page<T>>,
+  enough = Number.POSITIVE_INFINITY,
+): Promise<T[]> {
+  const items: T[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await read(cursor);
+    items.push(...page.items);
+    cursor = page.next_cursor ?? undefined;
+  } while (cursor !== undefined && items.length < enough);
+  return items;
+}
+
+/** Runs what a button does, once at a time, and keeps its error. */
+export function useAction() {
+  const [state, setState] = useState<{ isBusy?: boolean; error?: Error }>({});
+  const run = (act: () => Promise<unknown>) => {
+    if (state.isBusy) return;
+    setState({ isBusy: true });
+    act().then(
+      () => setState({}),
+      (error) => setState({ error }),
+    );
+  };
+  return { ...state, run };
+}

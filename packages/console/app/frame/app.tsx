@@ -1,0 +1,90 @@
+import type { HealthReport } from '@colonnade/contracts';
+import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
+import { call, seesEstate, user } from '../api/client.ts';
+import { type Loaded, useLoad } from '../api/load.ts';
+import { address, go, linkTo } from '../lib/address.ts';
+import { focusOn, useShortcuts } from '../lib/keyboard.ts';
+import { Button } from '../parts/controls.tsx';
+import { Instead } from '../parts/states.tsx';
+import { Toast } from '../parts/toast.tsx';
+import { Activity } from '../screens/activity/activity.tsx';
+import { Collections } from '../screens/collections/collections.tsx';
+import { Health } from '../screens/health/health.tsx';
+import { Minion } from '../screens/minion/minion.tsx';
+import { Minions } from '../screens/minions.tsx';
+import { Pillar } from '../screens/pillar.tsx';
+import { SCREENS } from './screens.ts';
+import { SignIn } from './sign-in.tsx';
+import { TopBar } from './top-bar.tsx';
+
+const HEALTH_SCREEN_MS = 3000;
+const HEALTH_BADGE_MS = 60_000;
+
+export function App() {
+  return user.value === undefined ? <SignIn /> : <Console />;
+}
+
+function Console() {
+  const { path } = address.value;
+  const [screen = 'minions'] = path;
+  const isHealth = screen === 'health';
+  const health = useLoad(
+    (signal) => (isHealth || seesEstate() ? call('GET /health', { signal }) : undefined),
+    [isHealth],
+    isHealth ? HEALTH_SCREEN_MS : HEALTH_BADGE_MS,
+  );
+  useScreenKeys();
+  useEffect(() => {
+    document.title = `${screen === 'pillars' ? 'pillar' : (path.at(-1) ?? screen)} · Colonnade`;
+  }, [path]);
+  return (
+    <>
+      <TopBar screen={screen} problems={health.data?.problems.length ?? 0} />
+      <main tabIndex={-1}>
+        <Screen key={screen} path={path} health={health} />
+      </main>
+      <Toast />
+    </>
+  );
+}
+
+function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport> }) {
+  const [screen = 'minions', first, second] = path;
+  const [fault, reset] = useErrorBoundary(reportError);
+  if (fault) {
+    return (
+      <Instead kind="error" title="The console could not draw this screen">
+        <p>{String(fault)}</p>
+        <Button onClick={reset}>Try again</Button>
+      </Instead>
+    );
+  }
+  if (screen === 'minions')
+    return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;
+  if (screen === 'pillars' && first) return <Pillar key={first} pid={first} />;
+  if (screen === 'collections') return <Collections id={first} />;
+  if (screen === 'activity') return <Activity />;
+  if (screen === 'health') return <Health report={health} />;
+  return (
+    <Instead title="There is no such screen">
+      <a href={linkTo(['minions'])}>Go to the minions</a>
+    </Instead>
+  );
+}
+
+function useScreenKeys(): void {
+  const lastKey = useRef('');
+  useShortcuts((event) => {
+    const { key, target } = event;
+    const wanted = lastKey.current === 'g' ? SCREENS.find(({ id }) => id[0] === key) : undefined;
+    lastKey.current = key;
+    if (wanted !== undefined) go(linkTo([wanted.id]));
+    if (key === '/') {
+      event.preventDefault();
+      focusOn('main [type=search]');
+    }
+    const isIdle = (target as Element).matches('body, main');
+    if (!event.defaultPrevented && (/^[jk]$/u.test(key) || (isIdle && /^Arrow(Up|Down)$/u.test(key))))
+      focusOn('.list.primary');
+  });
+}

@@ -1,0 +1,7 @@
+/** The screens of the top bar. `g` and the first letter of its id opens one. */
+export const SCREENS = [
+  { id: 'minions', title: 'Minions' },
+  { id: 'collections', title: 'Collections' },
+  { id: 'activity', title: 'Activity' },
+  { id: 'health', title: 'Health' },
+] as const;

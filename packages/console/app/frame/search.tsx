@@ -1,0 +1,110 @@
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLoad } from '../api/load.ts';
+import { go } from '../lib/address.ts';
+import { Button } from '../parts/controls.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { findEverything, type Hit } from './find.ts';
+
+/** The button and the dialog of Ctrl-K. */
+export function Search() {
+  const [isOpen, setOpen] = useState(false);
+  useLayoutEffect(() => {
+    const listener = (event: KeyboardEvent) => {
+      if (event.key !== 'k' || !(event.ctrlKey || event.metaKey)) return;
+      event.preventDefault();
+      setOpen(true);
+    };
+    addEventListener('keydown', listener);
+    return () => removeEventListener('keydown', listener);
+  }, []);
+  return (
+    <>
+      <Button class="find" onClick={() => setOpen(true)}>
+        <Icon name="search" />
+        <span>Search everything</span>
+        <kbd>Ctrl K</kbd>
+      </Button>
+      {isOpen && <Palette onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+function Palette({ onClose }: { onClose: () => void }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [{ text, index, isChosen }, setAsked] = useState({ text: '', index: 0, isChosen: false });
+  const {
+    data: hits = [],
+    error,
+    isStale,
+  } = useLoad((signal) => findEverything(text.trim(), signal), [text]);
+  const hit = hits[index];
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  useLayoutEffect(
+    () => void document.getElementById(`hit-${index}`)?.scrollIntoView({ block: 'nearest' }),
+    [index],
+  );
+  // Enter may come before the answer.
+  useLayoutEffect(() => {
+    if (!isChosen || isStale || hit === undefined) return;
+    go(hit.link);
+    onClose();
+  });
+  const onKeyDown = (event: KeyboardEvent) => {
+    const step = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key];
+    if (step === undefined || event.isComposing) return;
+    event.preventDefault();
+    setAsked({ text, index: Math.max(0, Math.min(hits.length - 1, index + step)), isChosen: step === 0 });
+  };
+  const hint =
+    hits.length === 0 && !isStale
+      ? 'Nothing found. Keys are found by how their name begins.'
+      : 'Begin with = to search in plain values.';
+  return (
+    <dialog ref={dialog} class="palette" aria-label="Search everything" closedby="any" onClose={onClose}>
+      <div class="ask">
+        <Icon name="search" />
+        <input
+          type="text"
+          role="combobox"
+          aria-label="Search"
+          aria-expanded={hits.length > 0}
+          aria-controls="results"
+          aria-activedescendant={hit && `hit-${index}`}
+          placeholder="A minion, a collection or a key"
+          autocomplete="off"
+          spellcheck={false}
+          value={text}
+          onKeyDown={onKeyDown}
+          onInput={({ currentTarget }) => setAsked({ text: currentTarget.value, index: 0, isChosen: false })}
+        />
+        <Button class="bare" label="Close" onClick={onClose}>
+          <Icon name="close" />
+        </Button>
+      </div>
+      <Hits hits={hits} selected={index} onOpen={onClose} />
+      <p role="status">{error === undefined ? hint : `The search failed: ${error.message}.`}</p>
+    </dialog>
+  );
+}
+
+function Hits({ hits, selected, onOpen }: { hits: Hit[]; selected: number; onOpen: () => void }) {
+  return (
+    <div id="results" role="listbox" aria-label="Results">
+      {hits.map(({ icon, kind, name, note, link }, index) => (
+        <a
+          key={link}
+          id={`hit-${index}`}
+          role="option"
+          aria-selected={index === selected}
+          href={link}
+          onClick={onOpen}
+        >
+          <Icon name={icon} />
+          <b>{name}</b>
+          <span>{note}</span>
+          <small>{kind}</small>
+        </a>
+      ))}
+    </div>
+  );
+}

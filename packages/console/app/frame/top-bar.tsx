@@ -1,0 +1,91 @@
+import { signOut, user } from '../api/client.ts';
+import { cutSince } from '../api/live.ts';
+import { linkTo } from '../lib/address.ts';
+import { formatClock } from '../lib/format.ts';
+import { focusOn } from '../lib/keyboard.ts';
+import { Button } from '../parts/controls.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { describeRoles } from '../parts/states.tsx';
+import { SCREENS } from './screens.ts';
+import { Search } from './search.tsx';
+
+const SHORTCUTS = {
+  Search: ['Ctrl K'],
+  Filter: ['/'],
+  'Next, previous row': ['j', 'k'],
+  'Back, forward in time': ['[', ']'],
+  'Screens: g, then': SCREENS.map(({ id }) => id[0]),
+};
+
+export function TopBar({ screen, problems }: { screen: string; problems: number }) {
+  const since = cutSince.value;
+  return (
+    <header class="top">
+      <Button class="skip" onClick={() => focusOn('main')}>
+        Skip to content
+      </Button>
+      <a class="brand" href={linkTo(['minions'])}>
+        <span class="mark" />
+        Colonnade
+      </a>
+      <nav id="nav" aria-label="Screens">
+        {SCREENS.map(({ id, title }) => (
+          <a key={id} href={linkTo([id])} aria-current={id === screen ? 'page' : undefined}>
+            <Icon name={id} />
+            {title} {id === 'health' && problems > 0 && <em>{problems}</em>}
+          </a>
+        ))}
+      </nav>
+      <p class={since === undefined ? 'live' : 'live cut'} role="status">
+        <i />
+        {since === undefined ? 'Live' : `Not live since ${formatClock(since)}`}
+      </p>
+      <Search />
+      <Account />
+    </header>
+  );
+}
+
+function Account() {
+  const name = user.value?.sub ?? '';
+  return (
+    <>
+      <button type="button" class="avatar" popovertarget="account" aria-label={`Account of ${name}`}>
+        {[...name][0]}
+      </button>
+      <div id="account" popover="auto">
+        <p>
+          <b>{name}</b>
+          <br />
+          <span class="faint">{describeRoles()}.</span>
+        </p>
+        <ul>
+          {Object.entries(SHORTCUTS).map(([what, keys]) => (
+            <li key={what}>
+              <span>{what}</span>
+              {keys.map((key) => (
+                <kbd key={key}>{key}</kbd>
+              ))}
+            </li>
+          ))}
+        </ul>
+        <Button onClick={switchTheme}>Switch dark and light</Button>
+        <a href="../docs" target="_blank" rel="noopener">
+          HTTP API
+        </a>
+        <a href="licences.txt" target="_blank" rel="noopener">
+          Licences
+        </a>
+        <Button onClick={signOut}>Sign out</Button>
+      </div>
+    </>
+  );
+}
+
+function switchTheme(): void {
+  const { dataset } = document.documentElement;
+  const isDark = dataset.theme
+    ? dataset.theme === 'dark'
+    : matchMedia('(prefers-color-scheme: dark)').matches;
+  dataset.theme = isDark ? 'light' : 'dark';
+}

@@ -1,0 +1,51 @@
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 24 * HOUR_MS;
+
+type Time = string | number;
+
+/** Formats in the browser's time zone. A text that is no time is shown as it is. */
+function timeFormat(options: Intl.DateTimeFormatOptions): (time: Time) => string {
+  const { format } = new Intl.DateTimeFormat('en-GB', options);
+  return (time) => (Number.isNaN(new Date(time).getTime()) ? String(time) : format(new Date(time)));
+}
+
+export const formatClock = timeFormat({ timeStyle: 'short' });
+export const formatDay = timeFormat({ day: 'numeric', month: 'short' });
+export const formatDate = timeFormat({ weekday: 'long', day: 'numeric', month: 'long' });
+export const formatExact = timeFormat({ dateStyle: 'medium', timeStyle: 'medium' });
+const formatMonth = timeFormat({ month: 'short', year: 'numeric' });
+export const formatNumber = new Intl.NumberFormat('en-GB').format;
+
+/** As short as is clear: `02:41`, `3 Mar` or `Aug 2025`. */
+export function formatWhen(time: Time): string {
+  const distanceMs = Math.abs(Date.now() - new Date(time).getTime());
+  if (distanceMs < 20 * HOUR_MS) return formatClock(time);
+  return distanceMs < 300 * DAY_MS ? formatDay(time) : formatMonth(time);
+}
+
+/** `26 min ago` */
+export function formatAgo(time: Time): string {
+  const ms = Date.now() - new Date(time).getTime();
+  if (ms < 60_000) return 'just now';
+  if (ms < HOUR_MS) return `${Math.floor(ms / 60_000)} min ago`;
+  return ms < DAY_MS
+    ? `${Math.floor(ms / HOUR_MS)} h ago`
+    : `${formatCount(Math.floor(ms / DAY_MS), 'day')} ago`;
+}
+
+/** `1 minion`, `1,200 minions` */
+export function formatCount(count: number, noun: string): string {
+  return `${formatNumber(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** A time as `<input type="datetime-local">` has it. */
+export function toLocalInput(time: Time | undefined): string {
+  const date = new Date(time ?? Number.NaN);
+  if (Number.isNaN(date.getTime())) return '';
+  return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+/** The reverse, as the API takes it. Undefined for an empty field. */
+export function fromLocalInput(text: string): string | undefined {
+  return new Date(text).toJSON() ?? undefined;
+}

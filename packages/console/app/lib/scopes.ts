@@ -1,0 +1,38 @@
+import { parseEnv } from '@colonnade/contracts/pillarenv';
+import { linkTo } from './address.ts';
+
+/** What people call a scope, and its screen if it has one. */
+export function describeScope(pillarenv: string): { name: string; short: string; link?: string } {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'collection')
+    return {
+      name: env.collectionId,
+      short: env.collectionId,
+      link: linkTo(['collections', env.collectionId]),
+    };
+  if (env.kind === 'minion')
+    return {
+      name: env.minionId,
+      short: hostOf(env.minionId),
+      link: linkTo(['minions', env.master, env.minionId]),
+    };
+  return {
+    name: pillarenv,
+    short: pillarenv,
+    link: pillarenv === 'base' ? linkTo(['collections']) : undefined,
+  };
+}
+
+/** `shop-1` of `shop-1.example`. An IP address stays whole. */
+export function hostOf(minionId: string): string {
+  return /^[^.]*[^\d.][^.]*/u.exec(minionId)?.[0] ?? minionId;
+}
+
+/** A scope as the target of a change. */
+export function targetOf(pillarenv: string) {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'collection') return { tgt_type: 'collection', collection_id: env.collectionId } as const;
+  if (env.kind === 'minion')
+    return { tgt_type: 'minion', master: env.master, minion_id: env.minionId } as const;
+  return { tgt_type: 'root' } as const;
+}

@@ -1,0 +1,82 @@
+import type { ComponentChildren } from 'preact';
+import { address, linkTo, setQuery } from '../lib/address.ts';
+import { formatExact, formatNumber, formatWhen } from '../lib/format.ts';
+import { focusOn } from '../lib/keyboard.ts';
+import { describeScope } from '../lib/scopes.ts';
+
+type ButtonProps = {
+  class?: string;
+  label?: string;
+  disabled?: boolean;
+  onClick: () => void;
+  children: ComponentChildren;
+};
+
+export function Button({ label, onClick, ...rest }: ButtonProps) {
+  return <button type="button" aria-label={label} title={label} onClick={() => onClick()} {...rest} />;
+}
+
+/** A filter whose text is `q` of the address. Enter or the down arrow goes to the list. */
+export function Filter({ label }: { label: string }) {
+  return (
+    <input
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      autocomplete="off"
+      spellcheck={false}
+      value={address.value.query.q ?? ''}
+      onInput={({ currentTarget }) => setQuery({ q: currentTarget.value })}
+      onKeyDown={(event) => {
+        if (event.key !== 'Enter' && event.key !== 'ArrowDown') return;
+        event.preventDefault();
+        focusOn('.list.primary');
+      }}
+    />
+  );
+}
+
+/** One choice of several, kept as `show` of the address. The default has no id. */
+export function Chip({ id, label, count }: { id?: string; label: string; count?: number }) {
+  return (
+    <button
+      type="button"
+      class="chip"
+      aria-pressed={address.value.query.show === id}
+      onClick={() => setQuery({ show: id })}
+    >
+      {label} {count !== undefined && <em>{formatNumber(count)}</em>}
+    </button>
+  );
+}
+
+export function Time({ at, format = formatWhen }: { at: string; format?: (time: string) => string }) {
+  return (
+    <time dateTime={at} title={formatExact(at)}>
+      {format(at)}
+    </time>
+  );
+}
+
+export function ScopeLink({ pillarenv }: { pillarenv: string }) {
+  const { name, link } = describeScope(pillarenv);
+  return link === undefined ? <span>{name}</span> : <a href={link}>{name}</a>;
+}
+
+export function CollectionLinks({ ids }: { ids: readonly string[] }) {
+  return ids.map((id, index) => (
+    <span key={id}>
+      {index > 0 && ', '}
+      <a href={linkTo(['collections', id])}>{id}</a>
+    </span>
+  ));
+}
+
+/** Offers what is new. It floats, so nothing moves under the pointer. */
+export function News({ text, onShow }: { text: string | false; onShow: () => void }) {
+  return (
+    <div class="news" role="status">
+      {text && <Button onClick={onShow}>{text}</Button>}
+    </div>
+  );
+}

@@ -1,0 +1,101 @@
+import type { ComponentChildren } from 'preact';
+import { ApiError, hasStatus, user } from '../api/client.ts';
+import { isPassing, type Loaded, RETRY_S } from '../api/load.ts';
+import { Button } from './controls.tsx';
+
+const SKELETON_WIDTHS = [62, 48, 71, 40, 55, 66, 44, 58];
+
+/** Shows loaded data, or what stands in its place: grey rows, an error, or a missing permission. */
+export function Await<T>({
+  loaded,
+  what,
+  children,
+}: {
+  loaded: Loaded<T>;
+  what: string;
+  children: (data: T) => ComponentChildren;
+}) {
+  if (loaded.error !== undefined) return <Failure error={loaded.error} what={what} retry={loaded.retry} />;
+  if (loaded.data !== undefined) return children(loaded.data);
+  return (
+    <div class="skeleton" role="status" aria-label={`Loading ${what}`}>
+      {SKELETON_WIDTHS.map((width) => (
+        <s key={width} style={{ width: `${width}%` }} />
+      ))}
+    </div>
+  );
+}
+
+/** Stands where there is nothing to show, and says why. */
+export function Instead({
+  kind = 'empty',
+  title,
+  children,
+}: {
+  kind?: 'empty' | 'error' | 'denied';
+  title: string;
+  children: ComponentChildren;
+}) {
+  return (
+    <div class="instead" role={kind === 'empty' ? 'status' : 'alert'}>
+      <div class={`shafts ${kind}`}>
+        <i />
+        <i />
+        <i />
+        <i />
+        <i />
+      </div>
+      <h2>{title}</h2>
+      {children}
+    </div>
+  );
+}
+
+function Failure({ error, what, retry }: { error: Error; what: string; retry: () => void }) {
+  if (hasStatus(error, 403)) {
+    return (
+      <Instead kind="denied" title={`You may not see ${what}`}>
+        <p>The API says: {error.message}.</p>
+        <p class="faint">{describeRoles()}. Ask an admin for a role that covers this, or the whole estate.</p>
+        <RequestId error={error} />
+      </Instead>
+    );
+  }
+  return (
+    <Instead kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
+      <p>The cause: {error.message}.</p>
+      <p class="faint">
+        Nothing was changed. {isPassing(error) && `The console tries again every ${RETRY_S} seconds.`}
+      </p>
+      <RequestId error={error} />
+      <Button onClick={retry}>Try again now</Button>
+    </Instead>
+  );
+}
+
+/** The error of a button. Without a clear refusal, nobody knows whether the request took effect. */
+export function ActionError({ error }: { error: Error | undefined }) {
+  if (error === undefined) return null;
+  return (
+    <div class="alarm" role="alert">
+      <p>
+        <b>{isPassing(error) ? 'Not confirmed' : 'Not done'}:</b> {error.message}.
+      </p>
+      <RequestId error={error} />
+    </div>
+  );
+}
+
+function RequestId({ error }: { error: Error }) {
+  return error instanceof ApiError && error.requestId ? (
+    <small class="faint">Request {error.requestId}</small>
+  ) : null;
+}
+
+/** `You are viewer; editor for web` */
+export function describeRoles(): string {
+  const scoped = user.value?.scoped_roles.map(
+    ({ role, ...scope }) => `${role} for ${Object.values(scope).flat().join(', ')}`,
+  );
+  return `You are ${[...(user.value?.roles ?? []), ...(scoped ?? [])].join('; ')}`;
+}

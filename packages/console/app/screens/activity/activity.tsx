@@ -1,0 +1,146 @@
+import { useEffect, useState } from 'preact/hooks';
+import { may } from '../../api/client.ts';
+import { latestClock } from '../../api/live.ts';
+import { refresh, useLoad, usePages } from '../../api/load.ts';
+import { address, setQuery } from '../../lib/address.ts';
+import { formatDate, fromLocalInput, toLocalInput } from '../../lib/format.ts';
+import { Button, Chip, News } from '../../parts/controls.tsx';
+import { Await } from '../../parts/states.tsx';
+import { type Entry, type EntryFilter, readEntries } from './entries.ts';
+import { EntryLine } from './entry-line.tsx';
+
+/** A record reaches the log a moment after its change. Reveals and refusals are in no stream, and are looked for. */
+const AFTER_CHANGE_MS = 400;
+const EAGER_FOR_MS = 3000;
+const IDLE_MS = 15_000;
+/** So many entries show their values unasked. Each costs a request. */
+const WITH_VALUES = 15;
+
+const AUDIT_VIEWS = {
+  change: 'Changes',
+  reveal: 'Reveals',
+  refused: 'Refused',
+  failed: 'Failed',
+  all: 'Every request',
+};
+
+/** Who did what. New entries wait behind a button. */
+export function Activity() {
+  const { show, user, name, since, until } = address.value.query;
+  const filter = { show, user, name, since, until };
+  const loaded = usePages((cursor, signal) => readEntries(filter, cursor, signal), Object.values(filter));
+  const waiting = useWaiting(filter, loaded.isStale ? undefined : loaded.data);
+  const showNews = () => {
+    refresh();
+    document.querySelector('.feed')?.scrollTo(0, 0);
+  };
+  return (
+    <div class="page">
+      <div class="title">
+        <h1>Activity</h1>
+        <div class="tools">
+          <Chip label={may('audit:read') ? 'Notable' : 'Changes'} />
+          {may('audit:read') &&
+            Object.entries(AUDIT_VIEWS).map(([id, label]) => <Chip key={id} id={id} label={label} />)}
+          <Chip id="hooks" label="Hooks" />
+          <Chip id="generations" label="Generations" />
+        </div>
+      </div>
+      <div class="stream">
+        <div class="feed">
+          {show !== 'hooks' && show !== 'generations' && <Filters {...filter} />}
+          <Await loaded={loaded} what="the activity">
+            {(entries) => <Days entries={entries} more={loaded.more} />}
+          </Await>
+        </div>
+        <News text={waiting > 0 && `Show ${waiting} new`} onShow={showNews} />
+      </div>
+    </div>
+  );
+}
+
+/** How many entries have come since the ones shown. */
+function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
+  const [settledClock, setSettledClock] = useState(latestClock.value);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettledClock(latestClock.value), EAGER_FOR_MS);
+    return () => clearTimeout(timer);
+  }, [latestClock.value]);
+  // Among every request, each look would find the look before it.
+  const isWatched = shown !== undefined && filter.show !== 'all' && filter.until === undefined;
+  const { data, isStale } = useLoad(
+    (signal) =>
+      isWatched
+        ? readEntries({ ...filter, since: shown[0]?.at ?? filter.since }, undefined, signal)
+        : undefined,
+    [shown],
+    settledClock === latestClock.value ? IDLE_MS : AFTER_CHANGE_MS,
+  );
+  const known = new Set(shown?.map(({ id }) => id));
+  return isStale ? 0 : (data?.items.filter(({ id }) => !known.has(id)).length ?? 0);
+}
+
+function Filters(filter: EntryFilter) {
+  const text = (field: 'user' | 'name', label: string) => (
+    <label>
+      {label}
+      <input
+        key={filter[field]}
+        type="search"
+        placeholder="Exact name"
+        defaultValue={filter[field]}
+        onChange={({ currentTarget }) => setQuery({ [field]: currentTarget.value.trim() })}
+      />
+    </label>
+  );
+  const time = (field: 'since' | 'until', label: string) => (
+    <label>
+      {label}
+      <input
+        type="datetime-local"
+        defaultValue={toLocalInput(filter[field])}
+        onChange={({ currentTarget }) => setQuery({ [field]: fromLocalInput(currentTarget.value) })}
+      />
+    </label>
+  );
+  return (
+    <div class="filters">
+      {text('user', 'User')}
+      {text('name', 'Key or object')}
+      {time('since', 'From')}
+      {time('until', 'Until')}
+      {!may('audit:read') && (
+        <p>
+          You see the last change of up to 500 pillars, by default of one day. The audit log needs the
+          permission <code>audit:read</code> for the whole estate.
+        </p>
+      )}
+    </div>
+  );
+}
+
+function Days({ entries, more }: { entries: Entry[]; more?: () => void }) {
+  const first = new Set(entries.slice(0, WITH_VALUES));
+  return (
+    <>
+      {[...Map.groupBy(entries, ({ at }) => formatDate(at))].map(([day, ofDay]) => (
+        <section key={day}>
+          <h2>{day}</h2>
+          <ol>
+            {ofDay.map((entry) => (
+              <EntryLine key={entry.id} entry={entry} hasValues={first.has(entry)} />
+            ))}
+          </ol>
+        </section>
+      ))}
+      {entries.length === 0 && (
+        <p class="none">Nothing {more ? 'in the part searched so far' : 'fits. Try fewer filters'}.</p>
+      )}
+      {more && (
+        <Button class="older" onClick={more}>
+          Look further back
+        </Button>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,191 @@
+import type { AuditEntry, PillarView } from '@colonnade/contracts';
+import { call, type Item, may } from '../../api/client.ts';
+import { readPages } from '../../api/load.ts';
+import { linkTo } from '../../lib/address.ts';
+import { DAY_MS, formatCount } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
+
+const PAGE = '50';
+const MAX_PILLARS = 500;
+const KINDS = ['change', 'reveal', 'refused', 'failed'] as const;
+
+/** One line of the activity: who did what to which object. */
+export type Entry = {
+  id: string;
+  at: string;
+  kind: AuditEntry['kind'] | 'run';
+  user: string;
+  deed: string;
+  object: string;
+  link?: string;
+  place?: string;
+  /** Of a changed pillar. */
+  pid?: string;
+  details: Record<string, string>;
+};
+export type EntryFilter = Partial<Record<'show' | 'user' | 'name' | 'since' | 'until', string>>;
+type Page = { items: Entry[]; next_cursor: string | null };
+
+/** The verb as in "tried to …", and in the past. */
+const DEEDS: Record<string, [string, string]> = {
+  create: ['create', 'created'],
+  update: ['change', 'changed'],
+  patch: ['change', 'changed'],
+  delete: ['delete', 'deleted'],
+  get: ['read', 'read'],
+  list: ['list', 'listed'],
+  watch: ['watch', 'watched'],
+  reveal: ['reveal', 'revealed'],
+  restore: ['put back', 'put back'],
+  replace: ['replace', 'replaced'],
+  rename: ['rename', 'renamed'],
+  move: ['move', 'moved'],
+  seal: ['seal', 'sealed'],
+  unseal: ['unseal', 'unsealed'],
+  purge: ['purge', 'purged'],
+  import: ['import', 'imported'],
+  rotate: ['rotate', 'rotated'],
+  run: ['run', 'ran'],
+};
+
+/** One page of entries, the newest first. A user without the audit log gets the last change of each pillar. @throws ApiError */
+export async function readEntries(
+  { show, ...filter }: EntryFilter,
+  cursor?: string,
+  signal?: AbortSignal,
+): Promise<Page> {
+  const query = { cursor, limit: PAGE };
+  if (show === 'hooks') return mapPage(await call('GET /hooks/runs', { query, signal }), fromRun);
+  if (show === 'generations')
+    return mapPage(await call('GET /generations', { query, signal }), fromGeneration);
+  if (show === undefined && !may('audit:read')) return await readPillars(filter, signal);
+  const kind = show === 'all' ? undefined : (KINDS.find((one) => one === show) ?? 'notable');
+  const found = await call('GET /audit', { query: { ...filter, ...query, kind }, signal });
+  const page = mapPage(found, fromAudit);
+  if (found.unverified === 0) return page;
+  const at = page.items[0]?.at ?? new Date().toISOString();
+  const deed = `left out ${formatCount(found.unverified, 'line')} not fitting the hash chain. Run`;
+  const warning: Entry = {
+    id: `unverified ${cursor}`,
+    at,
+    kind: 'failed',
+    user: 'audit-sink',
+    deed,
+    object: 'colonnade audit verify',
+    details: {},
+  };
+  return { ...page, items: [warning, ...page.items] };
+}
+
+function mapPage<T>(
+  { items, next_cursor }: { items: T[]; next_cursor: string | null },
+  toEntry: (item: T) => Entry,
+): Page {
+  return { items: items.map(toEntry), next_cursor };
+}
+
+async function readPillars({ user, name, until, since }: EntryFilter, signal?: AbortSignal): Promise<Page> {
+  const dayBefore = new Date((until ? Date.parse(until) : Date.now()) - DAY_MS).toISOString();
+  const body = { updated_by: user, name, until, since: since ?? dayBefore };
+  const pillars = await readPages(
+    (cursor) => call('POST /pillars/search', { body: { ...body, cursor }, signal }),
+    MAX_PILLARS,
+  );
+  return { items: pillars.sort((a, b) => b.clock - a.clock).map(fromPillar), next_cursor: null };
+}
+
+function fromPillar({ pid, etag, name, pillarenv, updated_at: at, updated_by: user }: PillarView): Entry {
+  const [link, place] = [linkTo(['pillars', pid]), describeScope(pillarenv).name];
+  return {
+    id: etag,
+    at,
+    kind: 'change',
+    user,
+    deed: 'set',
+    object: name,
+    link,
+    place,
+    pid,
+    details: { Scope: pillarenv },
+  };
+}
+
+function fromAudit(record: AuditEntry): Entry {
+  const { audit_id: id, at, kind, user, verb, name, namespace, uid, uri } = record;
+  const [resource = '', part = ''] = record.resource.split('/');
+  const isDeed = Object.hasOwn(DEEDS, part);
+  const word = isDeed ? part : record.status === 201 ? 'create' : verb;
+  const [attempt = word, done = word] = Object.hasOwn(DEEDS, word) ? (DEEDS[word] ?? []) : [];
+  const deed =
+    kind === 'refused' ? `was not allowed to ${attempt}` : kind === 'failed' ? `failed to ${attempt}` : done;
+  const noun = name === '' || resource === 'pillars' ? '' : resource.replace(/s$/u, '');
+  return {
+    id: `${id} ${at} ${uri}`,
+    at,
+    kind,
+    user,
+    deed: [deed, part && !isDeed && `${part} of`, noun].filter(Boolean).join(' '),
+    object: name || resource || uri,
+    link: linkOf(resource, record),
+    place: namespace
+      .replace(/^root$/u, 'base')
+      .replace(/^minion$/u, 'one minion')
+      .replace(/^collection:/u, ''),
+    pid: resource === 'pillars' && kind === 'change' ? uid : undefined,
+    details: {
+      Request: `${verb} ${uri}`,
+      Answer: `${record.status} ${record.reason}`,
+      From: record.source_ip,
+      'Audit-ID': id,
+    },
+  };
+}
+
+function linkOf(resource: string, { uid, name, namespace }: AuditEntry): string | undefined {
+  if (resource === 'pillars' && uid) return linkTo([resource, uid]);
+  if (resource === 'minions' && name && namespace) return linkTo([resource, namespace, name]);
+  return resource === 'collections' && name ? linkTo([resource, name]) : undefined;
+}
+
+function fromRun({
+  run: id,
+  event,
+  subject,
+  begun_at: at,
+  status,
+  results,
+  fault = '',
+}: Item<'GET /hooks/runs'>): Entry {
+  const hooks = results.map(({ hook, reason, duration_ms, message }) => [
+    hook,
+    `${reason}, ${duration_ms} ms\n${message}`,
+  ]);
+  const deed = `${status === null ? 'is running' : status === 'error' ? 'failed in' : 'ran'} the hooks of`;
+  const details = { Run: id, Fault: fault, ...Object.fromEntries(hooks) };
+  return {
+    id,
+    at,
+    kind: status === 'error' ? 'failed' : 'run',
+    user: 'hook-runner',
+    deed,
+    object: event,
+    place: subject,
+    details,
+  };
+}
+
+function fromGeneration({
+  id,
+  status,
+  reason = '',
+  updated_count,
+  failed_count,
+}: Item<'GET /generations'>): Entry {
+  const kind = status === 'failed' || failed_count > 0 ? 'failed' : 'run';
+  const deed =
+    status === 'failed'
+      ? 'failed to generate policies'
+      : `generated policies for ${formatCount(updated_count, 'minion')}`;
+  const details = { Generation: id, 'Left behind': formatCount(failed_count, 'minion'), Reason: reason };
+  return { id, at: id, kind, user: 'hook-runner', deed, object: '', details };
+}

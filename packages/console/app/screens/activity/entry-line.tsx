@@ -1,0 +1,71 @@
+import { useState } from 'preact/hooks';
+import { useLoad } from '../../api/load.ts';
+import { readVersions } from '../../api/pillars.ts';
+import { formatClock, formatExact } from '../../lib/format.ts';
+import { contrast, showBriefly } from '../../lib/values.ts';
+import { Time } from '../../parts/controls.tsx';
+import { Icon } from '../../parts/icon.tsx';
+import type { Entry } from './entries.ts';
+
+/** A version belongs to a record if the same user wrote it at most this long before. */
+const SAME_REQUEST_MS = 5000;
+
+/** One entry, which opens to its details. */
+export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boolean }) {
+  const { at, kind, user, deed, object, link, place, pid, details } = entry;
+  const [isOpen, setOpen] = useState(false);
+  const rows = Object.entries({ Time: formatExact(at), ...details }).filter(([, text]) => text !== '');
+  return (
+    <li class={`event ${kind}`}>
+      <Time at={at} format={formatClock} />
+      <Icon name={kind} />
+      <p>
+        <b>{user}</b> {deed}{' '}
+        {link ? (
+          <a class="mono" href={link}>
+            {object}
+          </a>
+        ) : (
+          <span class="mono">{object}</span>
+        )}
+        {place && <span class="faint"> in {place}</span>}
+      </p>
+      <span class="value mono">{pid && (hasValues || isOpen) && <Values pid={pid} entry={entry} />}</span>
+      <button
+        type="button"
+        class="bare"
+        aria-label="Details"
+        aria-expanded={isOpen}
+        onClick={() => setOpen(!isOpen)}
+      >
+        <Icon name="next" />
+      </button>
+      {isOpen && (
+        <dl>
+          {rows.map(([term, text]) => (
+            <div key={term}>
+              <dt>{term}</dt>
+              <dd class="mono">{text}</dd>
+            </div>
+          ))}
+        </dl>
+      )}
+    </li>
+  );
+}
+
+function Values({ pid, entry }: { pid: string; entry: Entry }) {
+  const versions = useLoad((signal) => readVersions(pid, undefined, signal), [pid]).data?.items ?? [];
+  const index = versions.findIndex(({ by, at }) => {
+    const earlierMs = Date.parse(entry.at) - Date.parse(at);
+    return by === entry.user && earlierMs >= 0 && earlierMs < SAME_REQUEST_MS;
+  });
+  const [version, before] = [versions[index], versions[index + 1]];
+  if (version === undefined || version.op === 'move') return null;
+  return (
+    <>
+      <span>{showBriefly(version)}</span>
+      {before && <small class="was">{contrast(version, 'was', before)}</small>}
+    </>
+  );
+}

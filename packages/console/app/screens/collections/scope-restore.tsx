@@ -1,0 +1,66 @@
+import { useState } from 'preact/hooks';
+import { call } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
+import { formatCount, fromLocalInput, toLocalInput } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { ActionError } from '../../parts/states.tsx';
+import { announce } from '../../parts/toast.tsx';
+
+const GROUPS = [
+  ['update', 'Get their old value'],
+  ['create', 'Come back'],
+  ['delete', 'Are deleted'],
+  ['conflicts', 'Cannot be put back'],
+] as const;
+
+/** Puts all keys of a scope back as they were at a time, after showing which change. */
+export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClose: () => void }) {
+  const [at, setAt] = useState<string>();
+  const { data, error, isStale } = useLoad(
+    (signal) =>
+      at ? call('POST /scopes/restore', { body: { pillarenv, at, dry_run: true }, signal }) : undefined,
+    [at],
+  );
+  const plan = isStale ? undefined : data;
+  const count = plan ? plan.create.length + plan.update.length + plan.delete.length : 0;
+  const isBlocked = plan !== undefined && (plan.conflicts.length > 0 || plan.next_cursor !== null);
+  const save =
+    plan &&
+    (async () => {
+      await call('POST /scopes/restore', {
+        body: { pillarenv, at: BigInt(plan.at) },
+        headers: { 'if-match': plan.etag },
+      });
+      onClose();
+      announce(`${formatCount(count, 'key')} put back.`);
+    });
+  return (
+    <Confirm
+      title={`Put all keys of ${describeScope(pillarenv).name} back`}
+      action={`Save ${formatCount(count, 'change')}`}
+      onConfirm={count > 0 && !isBlocked ? save : undefined}
+      onCancel={onClose}
+    >
+      <label class="check">
+        As they were at
+        <input
+          type="datetime-local"
+          max={toLocalInput(Date.now())}
+          onChange={({ currentTarget }) => setAt(fromLocalInput(currentTarget.value))}
+        />
+      </label>
+      {GROUPS.filter(([group]) => plan?.[group].length).map(([group, words]) => (
+        <p key={group}>
+          <b>{words}:</b> <span class="mono">{plan?.[group].map(({ name }) => name).join(', ')}</span>
+        </p>
+      ))}
+      {isBlocked && (
+        <p class="alarm">
+          This cannot be done in one step. Use <code>colonnade scope restore</code>.
+        </p>
+      )}
+      <ActionError error={error} />
+    </Confirm>
+  );
+}

@@ -1,0 +1,88 @@
+import { useState } from 'preact/hooks';
+import { call, hasStatus } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { ActionError } from '../../parts/states.tsx';
+import { announce } from '../../parts/toast.tsx';
+
+/** Runs all hooks of an event by hand. The history keeps no variables, so the user checks them first. */
+export function RunHooks({
+  event,
+  subject,
+  onClose,
+}: {
+  event: string;
+  subject: string;
+  onClose: () => void;
+}) {
+  const { data, error } = useLoad(() => prepareRun(event, subject), [event, subject]);
+  const [typed, setTyped] = useState<Record<string, string>>({});
+  if (data === undefined) return <ActionError error={error} />;
+  const parameters = { ...data.parameters, ...typed };
+  const run = async () => {
+    const { status, results, fault } = await call('POST /hooks/:event/run', {
+      params: { event },
+      body: { parameters },
+    });
+    const last = results.at(-1);
+    if (status === 'error')
+      throw new Error(fault ?? `${last?.hook} failed again, ${last?.reason} ${last?.message}`);
+    onClose();
+    announce(`The hooks of ${event} ran.`);
+  };
+  return (
+    <Confirm
+      title={`Run ${data.hooks.join(', ')} with these variables`}
+      action="Run"
+      onConfirm={run}
+      onCancel={onClose}
+    >
+      <div class="filters">
+        {data.variables.map(({ name, meaning }) => (
+          <label key={name} title={meaning}>
+            {name}
+            <input
+              type="text"
+              value={parameters[name] ?? ''}
+              onInput={({ currentTarget }) => setTyped({ ...typed, [name]: currentTarget.value })}
+            />
+          </label>
+        ))}
+      </div>
+    </Confirm>
+  );
+}
+
+async function prepareRun(event: string, subject: string) {
+  const { hooks = [], parameters: variables = [] } =
+    (await call('GET /hooks')).items.find((one) => one.event === event) ?? {};
+  const known = {
+    COLONNADE_EVENT_ID: 'by-hand',
+    COLONNADE_EVENT_TIME: new Date().toISOString(),
+    COLONNADE_EVENT_CLOCK: '',
+    ...(await describeMinion(subject)),
+  };
+  const fitting = Object.entries(known).filter(([name]) => variables.some((one) => one.name === name));
+  return { hooks: hooks.map(({ name }) => name), variables, parameters: Object.fromEntries(fitting) };
+}
+
+async function describeMinion(subject: string): Promise<Record<string, string>> {
+  const [, master, id] = /\/masters\/([^/]+)\/minions\/([^/]+)/u.exec(subject) ?? [];
+  if (master === undefined || id === undefined) return {};
+  const inventory = await call('GET /masters/:master/minions/:id/inventory', {
+    params: { master, id },
+  }).catch((thrown) => (hasStatus(thrown, 404) ? undefined : Promise.reject(thrown)));
+  const { hostname, agent_type, os, ips, roles } = inventory?.facts ?? {};
+  return {
+    RUDDER_NODE_ID: id,
+    RUDDER_NODE_HOSTNAME: hostname || id,
+    RUDDER_NODE_POLICY_SERVER_ID: master,
+    RUDDER_AGENT_TYPE: agent_type || 'salt',
+    RUDDER_NODE_OS_NAME: os?.name ?? '',
+    RUDDER_NODE_OS_VERSION: os?.version ?? '',
+    RUDDER_NODE_OS_SP: os?.service_pack ?? '',
+    RUDDER_NODE_OS_STRING: os?.string ?? '',
+    RUDDER_NODE_IPS: ips?.join(' ') ?? '',
+    RUDDER_NODE_ROLES: roles?.join(',') ?? '',
+  };
+}

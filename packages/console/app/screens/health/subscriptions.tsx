@@ -1,0 +1,42 @@
+import { call } from '../../api/client.ts';
+import { readPages, useLoad } from '../../api/load.ts';
+import { formatNumber } from '../../lib/format.ts';
+import { Sheet } from '../../parts/sheet.tsx';
+
+const EVERY_MS = 30_000;
+
+/** The services that receive events, and how far behind they are. Without such a service it shows nothing. */
+export function Subscriptions() {
+  const { data = [], error } = useLoad(readSubscriptions, [], EVERY_MS);
+  if (data.length === 0 && error === undefined) return null;
+  return (
+    <div class="sheets">
+      <Sheet
+        title="Subscriptions"
+        rows={data}
+        empty={`Could not load them: ${error?.message}.`}
+        columns={{
+          Service: (one) => one.id,
+          Receives: (one) => <code>{one.events.join(', ')}</code>,
+          Waiting: (one) =>
+            one.is_full ? (
+              <b class="urgent">{formatNumber(one.waiting)}, inbox full</b>
+            ) : (
+              formatNumber(one.waiting)
+            ),
+          'Dead letters': (one) =>
+            one.dead_letters > 0 ? <b class="urgent">{formatNumber(one.dead_letters)}</b> : 'none',
+        }}
+      />
+    </div>
+  );
+}
+
+async function readSubscriptions(signal: AbortSignal) {
+  const services = await readPages((cursor) => call('GET /services', { query: { cursor }, signal }));
+  const read = async ({ id }: { id: string }) => ({
+    id,
+    ...(await call('GET /services/:id/subscription', { params: { id }, signal })),
+  });
+  return await Promise.all(services.filter(({ subscription }) => subscription).map(read));
+}

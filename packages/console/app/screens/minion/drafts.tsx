@@ -1,0 +1,60 @@
+import { useState } from 'preact/hooks';
+import { ApiError, hasStatus } from '../../api/client.ts';
+import { refresh, useAction } from '../../api/load.ts';
+import { restore, saveValue } from '../../api/pillars.ts';
+import { formatCount } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
+import { Button } from '../../parts/controls.tsx';
+import { type Draft, useLeaveWarning } from '../../parts/editor.tsx';
+import { ActionError } from '../../parts/states.tsx';
+import { announce } from '../../parts/toast.tsx';
+
+export type Drafts = ReturnType<typeof useDrafts>;
+
+/** The unsaved changes of one minion's screen, at most one for each pillar. */
+export function useDrafts() {
+  const [all, setAll] = useState<readonly Draft[]>([]);
+  useLeaveWarning(all.length > 0);
+  const drop = (pid: string) => setAll((drafts) => drafts.filter(({ pillar }) => pillar.pid !== pid));
+  const put = (draft: Draft) => {
+    drop(draft.pillar.pid);
+    setAll((drafts) => [...drafts, draft]);
+  };
+  return { all, put, drop, discard: () => setAll([]) };
+}
+
+/** Lists unsaved changes, and saves them one by one. What is not saved stays. */
+export function Tray({ drafts }: { drafts: Drafts }) {
+  const { run, error } = useAction();
+  const save = async () => {
+    const undos: (() => Promise<unknown>)[] = [];
+    for (const { pillar, value } of drafts.all) {
+      const { clock } = await saveValue(pillar, value).catch((thrown) => {
+        refresh();
+        const conflict = `somebody changed ${pillar.name} meanwhile. Choose it and press Change to see both values`;
+        throw hasStatus(thrown, 412) ? new ApiError(412, conflict) : thrown;
+      });
+      undos.push(() => restore(pillar.pid, clock, pillar.clock));
+      drafts.drop(pillar.pid);
+    }
+    announce(`${formatCount(undos.length, 'change')} saved.`, () => Promise.all(undos.map((undo) => undo())));
+  };
+  return (
+    <div class="tray">
+      <i class="draft" />
+      <b>{formatCount(drafts.all.length, 'change')} not saved</b>
+      <span class="faint">
+        {drafts.all
+          .map(({ pillar }) => `${pillar.name} for ${describeScope(pillar.pillarenv).name}`)
+          .join(', ')}
+      </span>
+      <div class="row">
+        <Button class="main" onClick={() => run(save)}>
+          Save all
+        </Button>
+        <Button onClick={drafts.discard}>Discard</Button>
+      </div>
+      <ActionError error={error} />
+    </div>
+  );
+}

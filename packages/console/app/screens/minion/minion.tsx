@@ -1,0 +1,127 @@
+import { useMemo, useState } from 'preact/hooks';
+import { hasChanged } from '../../api/live.ts';
+import { refresh } from '../../api/load.ts';
+import { address, linkTo } from '../../lib/address.ts';
+import { describeScope, hostOf } from '../../lib/scopes.ts';
+import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
+import { type Drafts, Tray, useDrafts } from './drafts.tsx';
+import { Policies } from './policies.tsx';
+import { Rail } from './rail.tsx';
+import type { KeyRow, Pillars } from './rows.ts';
+import { KeyTable } from './table.tsx';
+import { useMinion } from './use-minion.ts';
+import { Why } from './why.tsx';
+
+const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
+  { label: 'All', has: () => true },
+  { id: 'overridden', label: 'Overridden', has: ({ layers }) => layers.length > 1 },
+  { id: 'secrets', label: 'Secrets', has: ({ shown }) => shown?.is_secret === true },
+  { id: 'own', label: 'Its own', has: ({ layers }) => layers[0]?.tgt_type === 'minion' },
+];
+
+/** Each key of a minion, its value, and which scope won over which. */
+export function Minion({ master, id }: { master: string; id: string }) {
+  const drafts = useDrafts();
+  const minion = useMinion(master, id, drafts.all);
+  const { rows, now, changes, span, policies } = minion;
+  const watched = [
+    `minion:${master}/${id}`,
+    'collections',
+    ...(now?.scopes ?? []).map((scope) => `scope:${scope}`),
+  ];
+  const isOutdated = now !== undefined && !rows.isStale && hasChanged(watched, now.clock);
+  return (
+    <div class="page">
+      <Title master={master} id={id} now={now} rows={rows.data} policies={policies?.order.length} />
+      <Rail changes={changes} span={span} />
+      <div class="split" aria-busy={rows.isStale}>
+        {address.value.query.show === 'policies' && policies ? (
+          <Policies {...policies} />
+        ) : (
+          <Keys minion={minion} drafts={drafts} />
+        )}
+        <News text={isOutdated && 'Something changed. Show it'} onShow={refresh} />
+      </div>
+      {drafts.all.length > 0 && <Tray drafts={drafts} />}
+    </div>
+  );
+}
+
+function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts: Drafts }) {
+  const { rows, now, span, notice } = minion;
+  const { key, q = '', show } = address.value.query;
+  /** On a narrow screen, the reasons cover the table. */
+  const [isOpen, setOpen] = useState(key !== undefined);
+  const visible = useMemo(() => {
+    const view = VIEWS.find((one) => one.id === show);
+    return (
+      rows.data?.filter(
+        (row) => view?.has(row) !== false && row.name.toLowerCase().includes(q.trim().toLowerCase()),
+      ) ?? []
+    );
+  }, [rows.data, q, show]);
+  const selected = visible.find(({ name }) => name === key) ?? visible[0];
+  const scopes = useMemo(() => foldScopes(now?.scopes ?? [], rows.data ?? []), [now, rows.data]);
+  return (
+    <>
+      <KeyTable
+        all={rows}
+        rows={visible}
+        scopes={scopes}
+        selected={selected}
+        span={span.label}
+        notice={notice}
+        onOpen={() => setOpen(true)}
+      />
+      {selected && !rows.error && (
+        <Why
+          key={selected.name}
+          row={selected}
+          scopes={scopes}
+          drafts={drafts}
+          isOpen={isOpen}
+          onClose={() => setOpen(false)}
+        />
+      )}
+    </>
+  );
+}
+
+type TitleProps = { master: string; id: string; now?: Pillars; rows?: KeyRow[]; policies?: number };
+
+function Title({ master, id, now, rows, policies }: TitleProps) {
+  const host = hostOf(id);
+  const memberships = now?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
+  return (
+    <div class="title">
+      <h1>
+        {host}
+        <small>{id.slice(host.length)}</small>
+      </h1>
+      <p class="facts">
+        <span>
+          on <a href={linkTo(['minions'], { master })}>{master}</a>
+        </span>
+        {memberships.length > 0 && (
+          <span>
+            in <CollectionLinks ids={memberships.map((env) => describeScope(env).name)} />
+          </span>
+        )}
+      </p>
+      <div class="tools">
+        <Filter label="Filter keys" />
+        {VIEWS.map((view) => (
+          <Chip key={view.label} id={view.id} label={view.label} count={rows?.filter(view.has).length} />
+        ))}
+        {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
+      </div>
+    </div>
+  );
+}
+
+/** Beyond eight scopes, the empty ones get no column. */
+function foldScopes(scopes: string[], rows: readonly KeyRow[]): string[] {
+  if (scopes.length <= 8) return scopes;
+  const used = new Set(rows.flatMap(({ layers }) => layers.map(({ pillarenv }) => pillarenv)));
+  return scopes.filter((scope) => used.has(scope));
+}

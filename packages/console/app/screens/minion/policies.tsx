@@ -1,0 +1,59 @@
+import type { ExplainedPolicies } from '@colonnade/contracts';
+import { address, linkTo } from '../../lib/address.ts';
+
+type Use = ExplainedPolicies['order'][number]['directives'][number];
+
+/** The policies of a minion in the order in which they run. Each name leads to the key that defines it. */
+export function Policies({ order, ignored }: ExplainedPolicies) {
+  return (
+    <div class="feed policies">
+      <h2>
+        Policies <small>in the order in which they run</small>
+      </h2>
+      <ol>
+        {order.map(({ id, technique, error, directives, discarded }) => (
+          <li key={id}>
+            <h3 class="mono">
+              {technique ? <KeyLink name={`technique/${technique}`} text={technique} /> : id}
+            </h3>
+            {error && <p class="alarm">Does not run: {error}</p>}
+            {directives.map((use) => (
+              <Directive key={use.directive} {...use} />
+            ))}
+            {discarded.map((use) => (
+              <Directive key={`${use.rule} ${use.directive}`} {...use} />
+            ))}
+          </li>
+        ))}
+      </ol>
+      {ignored.map(({ name, reason }) => (
+        <p key={name} class="faint">
+          <KeyLink name={name} text={name} /> is ignored: {reason}
+        </p>
+      ))}
+    </div>
+  );
+}
+
+function Directive({
+  directive,
+  directive_name,
+  rule,
+  rule_name,
+  priority,
+  reason,
+}: Use & { reason?: string }) {
+  return (
+    <p class={reason ? 'use faint' : 'use won'}>
+      <KeyLink name={`directive/${directive}`} text={directive_name} /> by the rule{' '}
+      <KeyLink name={`rule/${rule}`} text={rule_name} />
+      {priority !== undefined && `, priority ${priority}`}
+      {reason && `. Discarded: ${reason}`}
+    </p>
+  );
+}
+
+function KeyLink({ name, text }: { name: string; text: string }) {
+  const { path, query } = address.value;
+  return <a href={linkTo(path, { ...query, show: undefined, q: name, key: name })}>{text}</a>;
+}

@@ -1,0 +1,98 @@
+import { useState } from 'preact/hooks';
+import { address, setQuery } from '../../lib/address.ts';
+import { DAY_MS, formatClock, formatDay, formatExact, HOUR_MS } from '../../lib/format.ts';
+import { useShortcuts } from '../../lib/keyboard.ts';
+import { Button } from '../../parts/controls.tsx';
+import { Icon } from '../../parts/icon.tsx';
+import type { Change } from './rows.ts';
+import { SPANS } from './use-minion.ts';
+
+const SLIDER_STEPS = 720;
+
+/** The time line of a minion: a mark for each change, and a handle to move into the past. */
+export function Rail({ changes, span }: { changes: readonly Change[]; span: (typeof SPANS)[number] }) {
+  const { at } = address.value.query;
+  const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at);
+  /** The last moment before each change, the newest first. */
+  const stops = changes.map((change) => Date.parse(change.at) - 1);
+  const earlier = stops.find((stop) => stop < atMs);
+  const back = () => earlier !== undefined && showTime(earlier);
+  const forward = () => showTime(stops.findLast((stop) => stop > atMs));
+  useShortcuts(({ key }) => (key === '[' && back()) || (key === ']' && forward()));
+  return (
+    <div class={at === undefined ? 'rail' : 'rail then'}>
+      <select
+        aria-label="Length of the time line"
+        value={span.id}
+        onChange={({ currentTarget }) => setQuery({ span: currentTarget.value })}
+      >
+        {SPANS.toSorted((a, b) => a.ms - b.ms).map(({ id, label }) => (
+          <option key={id} value={id}>
+            {label}
+          </option>
+        ))}
+      </select>
+      <Button class="bare" label="Before the previous change" disabled={earlier === undefined} onClick={back}>
+        <Icon name="previous" />
+      </Button>
+      <Track stops={[...new Set(stops)]} spanMs={span.ms} atMs={atMs} />
+      <Button class="bare" label="After the next change" disabled={at === undefined} onClick={forward}>
+        <Icon name="next" />
+      </Button>
+      <div class="told">
+        <p role="status">
+          {at === undefined ? 'As it is now' : `As it was ${formatExact(at)}`}
+          {at !== undefined && <small>Memberships are those of now</small>}
+        </p>
+        {at !== undefined && <Button onClick={showTime}>Back to now</Button>}
+      </div>
+    </div>
+  );
+}
+
+function Track({ stops, spanMs, atMs }: { stops: number[]; spanMs: number; atMs: number }) {
+  const [dragged, setDragged] = useState<number>();
+  const startMs = Date.now() - spanMs;
+  const shareOf = (ms: number) => Math.max(0, Math.min(1, (ms - startMs) / spanMs));
+  const place = (ms: number) => ({ left: `${100 * shareOf(ms)}%` });
+  const timeOf = (step: number) => startMs + (spanMs * step) / SLIDER_STEPS;
+  const format = spanMs > DAY_MS ? formatDay : formatClock;
+  return (
+    <div class="track">
+      {labelTimes(startMs, spanMs).map((ms) => (
+        <time key={ms} style={place(ms)}>
+          {format(ms)}
+        </time>
+      ))}
+      {stops.map((ms) => (
+        <i key={ms} class="tick" style={place(ms)} />
+      ))}
+      {dragged !== undefined && <b style={place(timeOf(dragged))}>{format(timeOf(dragged))}</b>}
+      <input
+        type="range"
+        aria-label="Time"
+        aria-valuetext={Number.isFinite(atMs) ? formatExact(atMs) : 'now'}
+        max={SLIDER_STEPS}
+        value={dragged ?? Math.round(SLIDER_STEPS * shareOf(atMs))}
+        onInput={({ currentTarget }) => setDragged(currentTarget.valueAsNumber)}
+        onChange={({ currentTarget: { valueAsNumber: step } }) => {
+          setDragged(undefined);
+          showTime(step === SLIDER_STEPS ? undefined : timeOf(step));
+        }}
+      />
+    </div>
+  );
+}
+
+/** About six round times of the browser's zone. */
+function labelTimes(startMs: number, spanMs: number): number[] {
+  const unitMs = spanMs > DAY_MS ? DAY_MS : HOUR_MS / 6;
+  const stepMs = Math.floor(spanMs / 6 / unitMs) * unitMs;
+  const midnightMs = new Date(startMs).setHours(0, 0, 0, 0);
+  const firstMs = midnightMs + Math.ceil((startMs - midnightMs) / stepMs) * stepMs;
+  return Array.from({ length: Math.floor(spanMs / stepMs) }, (_, index) => firstMs + index * stepMs);
+}
+
+function showTime(ms?: number): void {
+  setQuery({ at: ms === undefined ? undefined : new Date(ms).toISOString() });
+}

@@ -1,0 +1,103 @@
+import type { Explained } from '@colonnade/contracts';
+import type { Item } from '../../api/client.ts';
+import { contrast, type Holder, isSame } from '../../lib/values.ts';
+
+type Key = Explained['keys'][number];
+type Layer = Key['winner'];
+export type Change = Item<'GET /masters/:master/minions/:id/changes'>;
+/** `hasValues` is false while only the names are loaded, or if the values are too large for one answer. */
+export type Pillars = Explained & { hasValues: boolean };
+
+/** One key of a minion. */
+export type KeyRow = {
+  name: string;
+  /** Undefined: the minion does not have the key at the time shown. */
+  shown: Holder | undefined;
+  /** The winner first. */
+  layers: Layer[];
+  /** The layers are merged, and `paths` says which gives each nested key. */
+  isMerged?: boolean;
+  paths?: Key['paths'];
+  /** Why the key stands on top, and what to say beside its value. */
+  tone?: 'fresh' | 'past' | 'draft';
+  note?: string;
+  /** The last change that decided its value. */
+  change?: Change;
+};
+
+/** The keys as they are. Those that a recent change decided come first, the newest on top. */
+export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
+  const rows = rowsByName(now);
+  const changed = new Map<string, KeyRow>();
+  const rankOf = (place: { pillarenv: string } | undefined) => now.scopes.indexOf(place?.pillarenv ?? '');
+  for (const change of changes.filter(({ clock }) => clock <= now.clock)) {
+    // A rename or a move also takes the key away from where it was.
+    for (const place of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
+      const row = rows.get(place.name) ?? missingRow(place.name);
+      const lowest = row.isMerged ? 0 : Math.max(0, rankOf(row.layers[0]));
+      if (changed.has(row.name) || rankOf(place) < lowest) continue;
+      changed.set(row.name, { ...row, change, tone: 'fresh', note: describeChange(row, change) });
+    }
+  }
+  return [...changed.values(), ...[...rows.values()].filter(({ name }) => !changed.has(name))];
+}
+
+/** The keys of the past or of a preview. Those that differ from now come first. */
+export function rowsBesideNow(other: Pillars, now: Pillars, tone: 'past' | 'draft'): KeyRow[] {
+  const [theirs, ours] = [rowsByName(other), rowsByName(now)];
+  const rows = [...new Set([...theirs.keys(), ...ours.keys()])].map((name): KeyRow => {
+    const [row, present] = [theirs.get(name) ?? missingRow(name), ours.get(name)];
+    if (present?.shown === undefined) return { ...row, tone, note: 'is now not set' };
+    const isPlainAndSame = !row.shown?.is_secret && isSame(row.shown?.value, present.shown.value);
+    if (isPlainAndSame || versionOf(row) === versionOf(present)) return row;
+    return { ...row, tone, note: contrast(row.shown ?? {}, 'is now', present.shown) };
+  });
+  return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
+}
+
+function describeChange({ shown, layers, isMerged }: KeyRow, change: Change): string {
+  const { op, previous } = change;
+  if (op === 'move') return previous?.name === change.name ? 'moved' : 'renamed';
+  if (previous === undefined && op !== 'create') return 'changed';
+  if (isMerged) return op === 'update' && previous ? contrast(change, 'was', previous) : 'one layer changed';
+  const before = previous === undefined || previous.op === 'delete' ? layers[1] : previous;
+  return before === undefined ? 'new' : contrast(shown ?? {}, 'was', before);
+}
+
+function rowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
+  return new Map(
+    keys.map(({ name, value, is_secret, purged, winner, overrode, merge, paths }) => [
+      name,
+      {
+        name,
+        shown: { value: hasValues ? value : undefined, is_secret, purged },
+        layers: [winner, ...overrode],
+        isMerged: merge !== undefined,
+        paths,
+      },
+    ]),
+  );
+}
+
+function missingRow(name: string): KeyRow {
+  return { name, shown: undefined, layers: [] };
+}
+
+function versionOf({ layers, isMerged }: KeyRow): string {
+  return layers
+    .slice(0, isMerged ? undefined : 1)
+    .map(({ pid, version }) => `${pid} ${version}`)
+    .join();
+}
+
+/** What a scope does for a key. `gone`: the key was deleted there lately. */
+export function roleOf(
+  { layers, change, isMerged }: KeyRow,
+  scope: string,
+): 'won' | 'merged' | 'over' | 'draft' | 'gone' | 'unset' {
+  const index = layers.findIndex(({ pillarenv }) => pillarenv === scope);
+  if (index === -1) return change?.op === 'delete' && change.pillarenv === scope ? 'gone' : 'unset';
+  if (layers[index]?.change !== undefined) return 'draft';
+  if (isMerged) return 'merged';
+  return index === 0 ? 'won' : 'over';
+}

@@ -1,0 +1,87 @@
+import { useMemo, useState } from 'preact/hooks';
+import { call, hasStatus } from '../../api/client.ts';
+import { type Loaded, useLoad } from '../../api/load.ts';
+import { address } from '../../lib/address.ts';
+import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
+import { targetOf } from '../../lib/scopes.ts';
+import type { Draft } from '../../parts/editor.tsx';
+import { type KeyRow, type Pillars, rowsBesideNow, rowsOfNow } from './rows.ts';
+
+/** With more keys than this, their names are shown before their values are there. */
+const MANY_KEYS = 1000;
+const CHANGES_SHOWN = '200';
+
+/** How far back the time line goes. */
+export const SPANS = [
+  { id: '', label: '12 hours', ms: 12 * HOUR_MS },
+  { id: '1h', label: '1 hour', ms: HOUR_MS },
+  { id: '7d', label: '7 days', ms: 7 * DAY_MS },
+  { id: '30d', label: '30 days', ms: 30 * DAY_MS },
+] as const;
+
+type Asked = { master: string; minion_id: string; at?: string };
+
+/** The keys of a minion: now, at the time of the address, or with unsaved changes. */
+export function useMinion(master: string, id: string, drafts: readonly Draft[]) {
+  const { at, span: spanId } = address.value.query;
+  const span = SPANS.find((one) => one.id === spanId) ?? SPANS[0];
+  const asked = { master, minion_id: id };
+  const [outline, setOutline] = useState<Pillars>();
+  const present = useLoad(
+    async (signal) => {
+      if (outline === undefined)
+        setOutline({
+          ...(await call('GET /explain', { query: { ...asked, values: 'omit' }, signal })),
+          hasValues: false,
+        });
+      const query = { since: new Date(Date.now() - span.ms).toISOString(), limit: CHANGES_SHOWN };
+      const [now, history] = await Promise.all([
+        explain(asked, [], signal),
+        call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
+          ({ items, next_cursor }) => ({
+            changes: items,
+            gap: next_cursor && `Only the last ${items.length} changes are marked.`,
+          }),
+          (error: Error) => ({ changes: [], gap: `Recent changes are not marked: ${error.message}.` }),
+        ),
+      ]);
+      return { now, ...history };
+    },
+    [span],
+  );
+  const isNow = at === undefined && drafts.length === 0;
+  const other = useLoad(
+    (signal) => (isNow ? undefined : explain({ ...asked, at }, at ? [] : drafts, signal)),
+    [at, drafts],
+  );
+  const { now, changes = [], gap } = present.data ?? {};
+  const data = useMemo(() => {
+    if (now === undefined)
+      return isNow && outline && outline.keys.length > MANY_KEYS ? rowsOfNow(outline, []) : undefined;
+    if (isNow) return rowsOfNow(now, changes);
+    return other.data && rowsBesideNow(other.data, now, other.data.at === undefined ? 'draft' : 'past');
+  }, [now, outline, other.data, isNow]);
+  const rows: Loaded<KeyRow[]> = { ...(isNow || present.error ? present : other), data };
+  const notice =
+    now?.hasValues === false ? 'The values are too large to list. Choose a key to see its value.' : gap;
+  return { rows, now: now ?? outline, changes, span, notice, policies: (isNow ? now : other.data)?.policies };
+}
+
+/** Falls back to names alone if the values do not fit one answer. */
+async function explain(asked: Asked, drafts: readonly Draft[], signal: AbortSignal): Promise<Pillars> {
+  const changes = drafts.map(({ pillar, value }) => ({
+    op: 'set' as const,
+    ...targetOf(pillar.pillarenv),
+    name: pillar.name,
+    value,
+  }));
+  const ask = async (values: 'show' | 'omit') => {
+    const query = { ...asked, values, layers: 'show' } as const;
+    const answer =
+      changes.length === 0
+        ? call('GET /explain', { query, signal })
+        : call('POST /explain/preview', { body: { ...query, changes }, signal });
+    return { ...(await answer), hasValues: values === 'show' };
+  };
+  return await ask('show').catch((thrown) => (hasStatus(thrown, 422) ? ask('omit') : Promise.reject(thrown)));
+}

@@ -1,0 +1,194 @@
+import { useEffect, useState } from 'preact/hooks';
+import { call, may } from '../api/client.ts';
+import { PAGE_ROWS, usePages } from '../api/load.ts';
+import { readVersions, useImpact, type Version } from '../api/pillars.ts';
+import { address, go, linkTo, setQuery } from '../lib/address.ts';
+import { formatAgo, formatCount, formatExact, formatNumber } from '../lib/format.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { showBriefly, showFully } from '../lib/values.ts';
+import { Button, ScopeLink, Time } from '../parts/controls.tsx';
+import { Difference } from '../parts/difference.tsx';
+import { Editor } from '../parts/editor.tsx';
+import { List } from '../parts/list.tsx';
+import { canRestore, PutBack } from '../parts/put-back.tsx';
+import { Secret } from '../parts/secret.tsx';
+import { Await } from '../parts/states.tsx';
+
+const DEEDS = {
+  create: 'created it',
+  update: 'changed it',
+  delete: 'deleted it',
+  move: 'moved or renamed it',
+  restore: 'put it back',
+};
+
+/** One pillar: its versions, what each changed, and whom it reaches. */
+export function Pillar({ pid }: { pid: string }) {
+  const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
+  const { data: versions = [], more } = loaded;
+  const [now] = versions;
+  const { version } = address.value.query;
+  const found = versions.findIndex(({ clock }) => String(clock) === version);
+  // A link may name a version of a later page, and the difference needs the version before.
+  useEffect(() => {
+    if (version !== undefined && (found === -1 || found === versions.length - 1)) more?.();
+  }, [loaded.data, version]);
+  const index = Math.max(0, found);
+  const shown = versions[index];
+  return (
+    <div class="page pillar">
+      <div class="title">
+        <h1 class="mono">{now?.name ?? 'Pillar'}</h1>
+        {now && (
+          <p class="facts">
+            <span>
+              {now.op === 'delete' ? 'deleted from' : 'set for'} <ScopeLink pillarenv={now.pillarenv} />
+            </span>
+            <span>{now.is_secret ? 'a secret' : 'a plain value'}</span>
+            <a href={linkTo(['activity'], { name: now.name })}>its activity</a>
+          </p>
+        )}
+      </div>
+      <Await loaded={loaded} what="this pillar">
+        {() =>
+          now &&
+          shown && (
+            <div class="trio">
+              <Versions versions={versions} shown={shown} more={more} />
+              <VersionDetail key={index} pid={pid} now={now} shown={shown} before={versions[index + 1]} />
+              {now.op !== 'delete' && <Reach pid={pid} name={now.name} />}
+            </div>
+          )
+        }
+      </Await>
+    </div>
+  );
+}
+
+function Versions({ versions, shown, more }: { versions: Version[]; shown: Version; more?: () => void }) {
+  return (
+    <section class="versions" aria-label="Versions">
+      <h2>Versions</h2>
+      {versions.map((version, index) => (
+        <button
+          key={version.clock}
+          type="button"
+          aria-current={version === shown}
+          onClick={() => setQuery({ version: index === 0 ? undefined : String(version.clock) })}
+        >
+          <b>{index === 0 ? 'Now' : `${formatCount(index, 'version')} back`}</b>
+          <span>
+            {version.by}, <Time at={version.at} />
+          </span>
+          <small class="mono">{showBriefly(version)}</small>
+        </button>
+      ))}
+      {more && (
+        <Button class="is" onClick={more}>
+          Show older versions
+        </Button>
+      )}
+    </section>
+  );
+}
+
+function VersionDetail({
+  pid,
+  now,
+  shown,
+  before,
+}: {
+  pid: string;
+  now: Version;
+  shown: Version;
+  before?: Version;
+}) {
+  const [task, setTask] = useState<'edit' | 'restore'>();
+  const isInForce = shown === now && now.op !== 'delete';
+  const wanted = shown === now ? before : shown;
+  const close = (isSaved?: boolean) => {
+    setTask(undefined);
+    if (isSaved) setQuery({ version: undefined });
+  };
+  return (
+    <section class="version">
+      <h2>
+        {shown.by} {DEEDS[shown.op]}{' '}
+        <small>
+          {formatExact(shown.at)}, {formatAgo(shown.at)}
+        </small>
+      </h2>
+      {task === 'edit' && <Editor pid={pid} onClose={close} />}
+      {task === 'restore' && <PutBack reversal={{ pid, seen: now, wanted }} onClose={close} />}
+      {task === undefined && before && <Difference before={before} after={shown} />}
+      {task === undefined && may('pillar:write') && (
+        <div class="row">
+          {isInForce && (
+            <Button class="main" onClick={() => setTask('edit')}>
+              Change
+            </Button>
+          )}
+          {wanted && canRestore(now, wanted) && (
+            <Button onClick={() => setTask('restore')}>
+              Put back {shown === now ? 'the version before' : 'this version'}
+            </Button>
+          )}
+        </div>
+      )}
+      <h3>{isInForce ? 'Value in force' : 'Value of this version'}</h3>
+      {isInForce && now.is_secret ? (
+        <Secret key={now.clock} pid={pid} />
+      ) : (
+        <p class="big mono block">{showFully(shown)}</p>
+      )}
+    </section>
+  );
+}
+
+function Reach({ pid, name }: { pid: string; name: string }) {
+  const impact = useImpact(pid).data;
+  const loaded = usePages(
+    (cursor, signal) =>
+      call('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_ROWS }, signal }),
+    [pid],
+  );
+  const linkOf = (one: { master: string; minion_id: string }) =>
+    linkTo(['minions', one.master, one.minion_id], { key: name });
+  const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
+  /** Of very many overridden minions only the first are named, so the others get no mark. */
+  const otherMark = impact?.overridden === winners.size ? 'won' : 'unknown';
+  return (
+    <section class="reach">
+      <h2>
+        Reaches <small>{impact && formatCount(impact.reached, 'minion')}</small>
+      </h2>
+      {impact && (
+        <dl class="parts">
+          <dt>
+            <i class="won" />
+            Get this value
+          </dt>
+          <dd>{formatNumber(impact.reached - impact.overridden)}</dd>
+          <dt>
+            <i />
+            Have a value over it
+          </dt>
+          <dd>{formatNumber(impact.overridden)}</dd>
+        </dl>
+      )}
+      <Await loaded={loaded} what="the minions">
+        {(minions) => (
+          <List isPrimary label="Minions" rows={minions} more={loaded.more} onOpen={(one) => go(linkOf(one))}>
+            {(one) => (
+              <div class="member">
+                <i class={winners.has(linkOf(one)) ? '' : otherMark} />
+                <span>{one.minion_id}</span>
+                <em>{winners.get(linkOf(one))}</em>
+              </div>
+            )}
+          </List>
+        )}
+      </Await>
+    </section>
+  );
+}

@@ -1,0 +1,70 @@
+import { z } from 'zod';
+import { zValue } from './codec.ts';
+import { MERGE_STRATEGIES } from './deep-merge.ts';
+import { defineEndpoint, subjectOf } from './endpoints.ts';
+import { zMasterId, zMinionId, zTgtType } from './names.ts';
+
+/** What hook-runner keeps of the last generation that the hooks of a minion accepted. */
+
+/** The stored pillars behind each secret of a compiled pillar. crypto-kms opens a secret only with its place. */
+export const zSecretSources = z.array(
+  z.strictObject({
+    name: z.string(),
+    strategy: z.enum(MERGE_STRATEGIES),
+    layers: z.array(
+      z.strictObject({ tgt_type: zTgtType, tgt_id: z.string(), pillarenv: z.string(), value: zValue }),
+    ),
+  }),
+);
+export type SecretSources = z.infer<typeof zSecretSources>;
+
+const zMinion = z.strictObject({ master: zMasterId, minion_id: zMinionId });
+
+/** The accepted pillar of a minion, secrets sealed. Errors: not_found (it has none). */
+export const hooksAccepted = defineEndpoint({
+  subject: subjectOf('policies', 'accepted'),
+  server: 'hook-runner',
+  callers: ['pillar-merger'],
+  request: zMinion,
+  response: z.strictObject({
+    generation: z.string().optional(),
+    pillar: zValue,
+    sources: zSecretSources.optional(),
+  }),
+});
+export type Accepted = z.output<typeof hooksAccepted.response>;
+
+export const zMinionGeneration = z.strictObject({
+  /** The last generation that the hooks accepted. Null: there is none, or it had no rule and was not for serving. */
+  id: z.string().nullable(),
+  /** Names of the pillars that have changed since. */
+  waiting: z.array(z.string()),
+  /** Why they wait, if a recent generation failed for the minion. */
+  reason: z.string().optional(),
+});
+
+/** A directive of a rule that should report, or that is discarded. */
+const zExpected = z.strictObject({
+  /** `RULE/DIRECTIVE` */
+  id: z.string(),
+  policy: z.string(),
+  /** Of its parameters and its technique's files. */
+  digest: z.string().optional(),
+  /** Why it does not run. */
+  discarded: z.string().optional(),
+});
+export type Expected = z.infer<typeof zExpected>;
+
+export const zMinionPolicies = z.strictObject({
+  generation: zMinionGeneration,
+  expected: z.array(zExpected),
+});
+
+/** Which generation a minion is on, what waits, and what should report. Errors: unknown_master, unknown_minion. */
+export const hooksMinionPolicies = defineEndpoint({
+  subject: subjectOf('hooks', 'minion-policies'),
+  server: 'hook-runner',
+  callers: ['pillar-api'],
+  request: zMinion,
+  response: zMinionPolicies,
+});

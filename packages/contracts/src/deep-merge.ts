@@ -1,0 +1,90 @@
+import { canonicalText, entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
+import { ColonnadeError } from './errors.ts';
+
+/** The pillar that says, by name, how other pillars are merged over the scopes. Minions do not get it. */
+export const MERGE_OPTIONS = 'colonnade_merge';
+
+/** All but `whole` merge mappings. They replace lists, append them, or append the items that are new. */
+export const MERGE_STRATEGIES = ['whole', 'deep', 'deep_append', 'deep_unique'] as const;
+export type MergeStrategy = (typeof MERGE_STRATEGIES)[number];
+
+/** Accepts any pillar with another name than MERGE_OPTIONS. @throws ColonnadeError `value_invalid` */
+export function checkMergeOptions(pillar: { name: string; value: Value; isSecret?: boolean }): void {
+  if (pillar.name === MERGE_OPTIONS) readMergeOptions([pillar.isSecret === true ? null : pillar.value]);
+}
+
+/**
+ * The strategies by name, from the values of MERGE_OPTIONS in a minion's scopes. A later value wins for its names.
+ * @throws ColonnadeError `value_invalid`
+ */
+export function readMergeOptions(values: readonly Value[]): ReadonlyMap<string, MergeStrategy> {
+  return new Map(
+    values.flatMap((value) => {
+      if (isMapping(value) && Object.values(value).every(isStrategy))
+        return Object.entries(value) as [string, MergeStrategy][];
+      const why = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
+      throw new ColonnadeError('value_invalid', `value: ${why}`, { field: 'value' });
+    }),
+  );
+}
+
+/** Merges one or more values, the most general first. A key stays where it first appeared, as in Salt. */
+export function mergeValues(values: readonly Value[], strategy: MergeStrategy): Value {
+  return values.reduce((below, above) => {
+    if (!combines(below, above, strategy)) return above;
+    if (Array.isArray(below)) return joinLists(below, above as Value[], strategy);
+    const merged = new Map(entriesOf(below as ValueObject));
+    for (const [key, value] of entriesOf(above as ValueObject))
+      merged.set(key, mergeValues([merged.get(key) ?? null, value], strategy));
+    return objectOf(merged);
+  });
+}
+
+/** A value and where it comes from. Undefined: the value is not known, as for a secret. */
+export type Layer<T> = { origin: T; value: Value | undefined };
+
+/**
+ * For each innermost key of the merged value, the origins that give it. An unknown value may override or add to
+ * anything below it, so it and those layers are named together under the empty path.
+ */
+export function traceMerge<T>(layers: readonly Layer<T>[], strategy: MergeStrategy): Traced<T>[] {
+  const known = layers.findLastIndex(({ value }) => value === undefined) + 1;
+  const hidden = layers.slice(0, known).map(({ origin }) => origin);
+  return [
+    ...(known === 0 ? [] : [{ path: [], from: hidden }]),
+    ...(known === layers.length ? [] : trace(layers.slice(known), strategy, [])),
+  ];
+}
+
+type Traced<T> = { path: string[]; from: T[] };
+
+function trace<T>(layers: readonly Layer<T>[], strategy: MergeStrategy, path: string[]): Traced<T>[] {
+  const first = layers.findLastIndex(({ value }, i) => !combines(layers[i - 1]?.value, value, strategy));
+  const left = layers.slice(first);
+  const members = left.flatMap(({ origin, value: mapping }) =>
+    isMapping(mapping) ? entriesOf(mapping).map(([key, value]) => ({ key, origin, value })) : [],
+  );
+  if (members.length === 0) return [{ path, from: left.map(({ origin }) => origin) }];
+  const byKey = Map.groupBy(members, ({ key }) => key);
+  return [...byKey].flatMap(([key, inner]) => trace(inner, strategy, [...path, key]));
+}
+
+function combines(below: Value | undefined, above: Value | undefined, strategy: MergeStrategy): boolean {
+  if (strategy === 'whole') return false;
+  if (isMapping(below) && isMapping(above)) return true;
+  return strategy !== 'deep' && Array.isArray(below) && Array.isArray(above);
+}
+
+function joinLists(below: Value[], above: Value[], strategy: MergeStrategy): Value[] {
+  const all = [...below, ...above];
+  if (strategy === 'deep_append') return all;
+  return [...Map.groupBy(all, canonicalText).values()].map(([first]) => first as Value);
+}
+
+function isMapping(value: Value | undefined): value is ValueObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function isStrategy(value: Value): boolean {
+  return MERGE_STRATEGIES.some((strategy) => strategy === value);
+}

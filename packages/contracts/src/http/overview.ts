@@ -1,0 +1,103 @@
+import { z } from 'zod';
+import { zAuditEntry, zAuditFilter } from '../audit-search.ts';
+import { int } from '../codec.ts';
+import { zMasterId, zMinionId } from '../names.ts';
+import { pageOf, secretField, zPageQuery, zTime, zTimeAsked } from './common.ts';
+import { zPillarVersion } from './history.ts';
+import { operation } from './operation.ts';
+
+const zCount = int({ min: 0 });
+
+const zHealthProblem = z.strictObject({
+  kind: z.enum(['service', 'stream', 'hook', 'generation', 'certificate', 'token']),
+  /** `now`: something does not work. `soon`: something will stop working. */
+  urgency: z.enum(['now', 'soon']),
+  title: z.string(),
+  /** It may hold what a hook wrote. */
+  detail: secretField(z.string()),
+  /** Of a hook: its event, and what the failed run was about. */
+  run: z.strictObject({ event: z.string(), subject: z.string() }).optional(),
+});
+export type HealthProblem = z.infer<typeof zHealthProblem>;
+
+const zHealthReport = z.strictObject({
+  at: zTime,
+  /** The urgent ones first. */
+  problems: z.array(zHealthProblem),
+  /** One for each process. */
+  services: z.array(z.strictObject({ name: z.string(), version: z.string(), started_at: z.string() })),
+  streams: z.array(z.strictObject({ name: z.string(), messages: zCount, bytes: zCount, max_bytes: zCount })),
+  readers: z.array(z.strictObject({ stream: z.string(), name: z.string(), waiting: zCount })),
+  /** The earliest first. A token is named by its id. */
+  ends: z.array(z.strictObject({ kind: z.enum(['certificate', 'token']), name: z.string(), at: zTime })),
+});
+export type HealthReport = z.infer<typeof zHealthReport>;
+
+/** Operations that sum up the estate and the installation. */
+export const OVERVIEW_OPERATIONS = [
+  operation('GET /audit', {
+    summary:
+      'Finds finished requests in the audit log, the newest first, without bodies. A page may be short, or empty, and still have a `next_cursor`',
+    permission: 'audit:read',
+    scope: 'estate',
+    floor: true,
+    query: zAuditFilter.extend(zPageQuery.shape),
+    answer: pageOf(zAuditEntry).extend({ unverified: zCount }),
+    fields: {
+      user: 'Only requests of this user.',
+      verb: 'Only this verb, such as `update`.',
+      resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',
+      namespace: 'Only objects in this namespace, such as `collection:web`.',
+      name: 'Only objects with this name.',
+      cluster: 'Only records of this Kubernetes cluster.',
+      audit_id: 'Only the request with this Audit-ID.',
+      kind: 'Only requests with this outcome. `notable`: all but `read`.',
+      since: 'Only requests at or after this time.',
+      until: 'Only requests at or before this time.',
+    },
+    example: { query: { resource: 'pillars', kind: 'change', limit: '10' } },
+  }),
+  operation('GET /health', {
+    summary:
+      'Shows what needs attention: services, streams, hooks, generations, and the ends of ingress certificates and API tokens',
+    permission: 'metrics:read',
+    scope: 'estate',
+    audited: { verb: 'get' },
+    answer: zHealthReport,
+  }),
+  operation('GET /counts', {
+    summary: 'Counts the minions of each master, and of each collection with the collections below it',
+    permission: 'estate:read',
+    scope: 'estate',
+    audited: { verb: 'get' },
+    answer: z.strictObject({
+      minions: zCount,
+      masters: z.array(z.strictObject({ id: z.string(), minions: zCount })),
+      collections: z.array(z.strictObject({ id: z.string(), minions: zCount })),
+    }),
+  }),
+  operation('GET /pillars/:pid/impact', {
+    summary: 'Counts the minions that a pillar reaches, and those for which a later scope replaces it',
+    permission: 'estate:read',
+    scope: 'estate',
+    answer: z.strictObject({
+      reached: zCount,
+      overridden: zCount,
+      /** The first 500 overridden minions, each with the scope that wins. */
+      overrides: z.array(
+        z.strictObject({ master: z.string(), minion_id: z.string(), pillarenv: z.string() }),
+      ),
+    }),
+    example: { params: { pid: '$motd' } },
+  }),
+  operation('GET /masters/:master/minions/:id/changes', {
+    summary:
+      'Lists the changes in the present scopes of a minion, the newest first, each with the version before. Deletions are listed too',
+    permission: 'estate:read',
+    scope: 'estate',
+    params: z.strictObject({ master: zMasterId, id: zMinionId }),
+    query: zPageQuery.extend({ since: zTimeAsked.optional(), until: zTimeAsked.optional() }),
+    answer: pageOf(zPillarVersion.extend({ pid: z.string(), previous: zPillarVersion.optional() })),
+    example: { params: { master: 'salt-west', id: 'web-1.example' }, query: { limit: '10' } },
+  }),
+] as const;

@@ -1,0 +1,109 @@
+import { z } from 'zod';
+import { int } from '../codec.ts';
+import { LIMITS } from '../limits.ts';
+import { zMasterId, zMinionId } from '../names.ts';
+import { secretField, zTime } from './common.ts';
+import { operation } from './operation.ts';
+
+/** Encrypted pieces of files between minions, and for each source the list of its files. Every message expires. */
+export const SHARED_FILES_STREAM = 'SHARED_FILES';
+export const SHARED_FILES_PREFIX = 'colonnade.files.v1';
+
+const zName = z
+  .string()
+  .regex(/^\w[\w.-]{0,127}$/u, 'must be 1 to 128 of A-Z a-z 0-9 . _ - (not . or - first)');
+const zMac = z.string().regex(/^[0-9a-f]{64}$/u, 'must be 64 hex digits');
+const zFilePath = z.strictObject({ id: z.uuid() });
+const zPiecePath = zFilePath.extend({
+  index: z.string().regex(/^(?:0|[1-9]\d{0,3})$/u, 'must be a number from 0'),
+});
+
+const zOffer = z.strictObject({
+  source: zMinionId,
+  target: zMinionId,
+  target_master: zMasterId.optional(),
+  name: zName,
+  size: int({ min: 0, max: LIMITS.sharedFileBytes }),
+  ttl_s: int({ min: 1, max: LIMITS.sharedFileLifeMs / 1000 }),
+  signed_at_ms: int({ min: 0 }),
+  fingerprint: zMac,
+});
+export type FileOffer = z.infer<typeof zOffer>;
+
+const zWanted = z.strictObject({
+  source: zMinionId,
+  source_master: zMasterId.optional(),
+  target: zMinionId,
+  name: zName,
+});
+export type WantedFile = z.infer<typeof zWanted>;
+
+const FOR_MASTERS = {
+  permission: 'identity:minions',
+  scope: 'none',
+  fields: {
+    source: 'The minion that shares the file.',
+    source_master: 'Master of the source. Default: the caller.',
+    target: 'The minion that may read the file.',
+    target_master: 'Master of the target. Default: the caller.',
+    name: 'What both minions call the file.',
+    size: 'Bytes of the file.',
+    ttl_s: 'Seconds from the signature until the file expires.',
+    signed_at_ms: 'When the source signed its request, in milliseconds since 1970.',
+    fingerprint: 'A keyed hash of the content. The same content is not uploaded again.',
+    data: 'The piece, encrypted with the key of the file, in base64.',
+    mac: 'A hash of the content, keyed with the key of the file.',
+  },
+} as const;
+
+// An example cannot hold the present time, so each shows a refusal.
+const REFUSED = { bearer: '$master_token', refused: 404 };
+const FILE = { source: 'ca-1.example', target: 'mail-1.example', name: 'certificate' };
+const PIECE = { id: '3f0c8a52-7d1e-4b69-9a40-5e2b6c1d8f73', index: '0' };
+const MAC = '5e'.repeat(32);
+
+/** A master calls these for a minion whose signature it has checked. */
+export const SHARED_FILE_OPERATIONS = [
+  operation('POST /shared-files', {
+    ...FOR_MASTERS,
+    summary: 'Begins the upload of a file from one minion to another, and shows its key',
+    idempotency: 'refused',
+    body: zOffer,
+    /** Without `key`, the same file is there already. */
+    answer: z.strictObject({ id: z.string(), key: secretField(z.string()).optional(), expires_at: zTime }),
+    example: {
+      ...REFUSED,
+      body: { ...FILE, size: 2, ttl_s: 3600, signed_at_ms: 1767225600000, fingerprint: MAC },
+    },
+  }),
+  operation('PUT /shared-files/:id/pieces/:index', {
+    ...FOR_MASTERS,
+    summary: 'Stores one encrypted piece of a shared file',
+    params: zPiecePath,
+    body: z.strictObject({ source: zMinionId, data: secretField(z.string()) }),
+    example: { ...REFUSED, params: PIECE, body: { source: FILE.source, data: 'q83vEjRWeJCrze8SNFZ4kKvN' } },
+  }),
+  operation('POST /shared-files/:id/finish', {
+    ...FOR_MASTERS,
+    summary: 'Ends an upload. The file replaces the one before',
+    params: zFilePath,
+    body: z.strictObject({ source: zMinionId, mac: zMac }),
+    example: { ...REFUSED, params: { id: PIECE.id }, body: { source: FILE.source, mac: MAC } },
+  }),
+  operation('POST /shared-files/open', {
+    ...FOR_MASTERS,
+    summary: 'Shows a shared file and its key to the master of its target',
+    idempotency: 'refused',
+    body: zWanted,
+    answer: z.strictObject({ id: z.string(), key: secretField(z.string()), size: int(), mac: zMac }),
+    example: { ...REFUSED, body: FILE },
+  }),
+  operation('GET /shared-files/:id/pieces/:index', {
+    ...FOR_MASTERS,
+    summary: 'Shows one encrypted piece of a shared file',
+    params: zPiecePath,
+    query: zWanted,
+    answer: z.strictObject({ data: secretField(z.string()) }),
+    example: { ...REFUSED, params: PIECE, query: FILE },
+  }),
+] as const;

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { canonicalText, orderedText, parseValue } from '@colonnade/value';
+import { carryOrder, joinOrder, keepOrder, restoreOrder, splitOrder } from './secret-order.ts';
+
+const TEXT = '{"z":[{"b":1,"a":{}}],"22":2,"🦊":1,"\uffff":2,"__proto__":{"9":1,"10":2}}';
+const plain = parseValue(TEXT);
+const opened = parseValue(canonicalText(plain));
+const sealed = (nonce: string) => ({ $enc: { nonce_b64: nonce } });
+
+test('the order comes back, also after the value was sealed again', () => {
+  const stored = keepOrder(sealed('one'), plain);
+  assert.equal(orderedText(restoreOrder(opened, stored)), TEXT);
+  assert.equal(orderedText(restoreOrder(opened, carryOrder(sealed('two'), stored))), TEXT);
+});
+
+test('a sorted value has no order', () => {
+  assert.deepEqual(keepOrder(sealed('one'), opened), sealed('one'));
+});
+
+test('an order of another ciphertext, or one that does not fit, changes nothing', () => {
+  const { order } = splitOrder(keepOrder(sealed('one'), plain));
+  assert.equal(restoreOrder(opened, joinOrder(sealed('two'), order)), opened);
+  for (const wrong of ['one 0', 'one 0,0,0,0,0', 'one z,1,2,3,4', `${order},0`, 'one'])
+    assert.equal(restoreOrder(opened, joinOrder(sealed('one'), wrong)), opened, wrong);
+});

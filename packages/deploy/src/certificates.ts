@@ -1,0 +1,83 @@
+import { execFileSync } from 'node:child_process';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Secrets } from './secrets.ts';
+import { messageOf } from './text.ts';
+
+/** `ca` signs what clients check. `routes-ca` signs only the members of the NATS cluster, so that no other part can join it. */
+type Authority = 'ca' | 'routes-ca';
+
+const RENEW_DAYS = 60;
+
+/** Whole days until a moment; negative if it has passed. */
+export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / 86_400_000);
+
+/** The certificate of a CA as PEM. A new CA is valid for ten years. */
+export function authority(secrets: Secrets, name: Authority = 'ca'): string {
+  const extensions = ['basicConstraints=critical,CA:TRUE', 'keyUsage=critical,keyCertSign,cRLSign'];
+  return `${secrets.get(`${name}.crt`, () => sign(secrets, name, extensions, ['-days', '3650']))}\n`;
+}
+
+/**
+ * A certificate for some host names, with its key and CA. It is issued again if it lacks a name or ends within 60 days.
+ * @throws ColonnadeError `misconfigured` if it is needed and the CA's key is not there, or if openssl fails
+ */
+export function certificate(secrets: Secrets, name: string, hosts: readonly string[], ca: Authority = 'ca') {
+  const caText = authority(secrets, ca);
+  const canSign = secrets.has(`${ca}.key`);
+  const file = `${name}.crt`;
+  if (!secrets.has(file) || !fits(secrets.get(file), hosts, canSign ? RENEW_DAYS : 0)) {
+    const names = [...new Set(hosts)].map((host) => `${isIP(host) ? 'IP' : 'DNS'}:${host}`).join(',');
+    if (!canSign) {
+      throw new ColonnadeError(
+        'misconfigured',
+        `${ca}.key is not there, so bring ${secrets.path(file)} and ${name}.key: valid now, for servers and clients, with the names ${names}`,
+      );
+    }
+    const extensions = [
+      `subjectAltName=${names}`,
+      'basicConstraints=critical,CA:FALSE',
+      'extendedKeyUsage=serverAuth,clientAuth',
+      'authorityKeyIdentifier=keyid',
+    ];
+    const signer = ['-CA', secrets.path(`${ca}.crt`), '-CAkey', secrets.path(`${ca}.key`)];
+    secrets.put(file, sign(secrets, name, extensions, [...signer, '-days', '397']));
+  }
+  return {
+    'ca.crt': caText,
+    'tls.crt': `${secrets.get(file)}\n`,
+    'tls.key': `${secrets.get(`${name}.key`)}\n`,
+  };
+}
+
+function fits(pem: string, hosts: readonly string[], days: number): boolean {
+  const found = new X509Certificate(pem);
+  const names = (host: string) => (isIP(host) ? found.checkIP(host) : found.checkHost(host));
+  return hosts.every(names) && daysUntil(found.validToDate) >= days;
+}
+
+function sign(
+  secrets: Secrets,
+  name: string,
+  extensions: readonly string[],
+  more: readonly string[],
+): string {
+  secrets.get(`${name}.key`, () => {
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    return String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
+  });
+  const subject = ['-key', secrets.path(`${name}.key`), '-subj', `/CN=${`Colonnade ${name}`.slice(0, 64)}`];
+  const added = ['subjectKeyIdentifier=hash', ...extensions].flatMap((one) => ['-addext', one]);
+  try {
+    return execFileSync('openssl', ['req', '-x509', '-config', '/dev/null', ...subject, ...added, ...more], {
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+  } catch (thrown) {
+    throw new ColonnadeError(
+      'misconfigured',
+      `${name}.crt could not be issued; this needs OpenSSL 3: ${messageOf(thrown)}`,
+    );
+  }
+}

@@ -1,0 +1,21 @@
+import type { Installation, Instance } from '../installation.ts';
+import { isService } from '../parts.ts';
+import type { Files } from '../text.ts';
+import { mongodbFiles } from './mongodb.ts';
+import { natsFiles } from './nats.ts';
+import { proxyFiles } from './proxy.ts';
+import { redisFiles, sentinelFiles } from './redis.ts';
+import { serviceFiles } from './services.ts';
+
+const OTHERS = {
+  nats: natsFiles,
+  mongodb: mongodbFiles,
+  redis: redisFiles,
+  sentinel: sentinelFiles,
+  proxy: proxyFiles,
+};
+
+/** The configuration folder of a process. Every runtime runs its shell script `start`. Creates missing secrets. */
+export function filesOf(site: Installation, { part, host }: Instance): Files {
+  return isService(part) ? serviceFiles(site, part, host) : OTHERS[part](site, host);
+}

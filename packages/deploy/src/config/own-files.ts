@@ -1,0 +1,47 @@
+// Files that the operator keeps beside the description.
+import { isUtf8 } from 'node:buffer';
+import { globSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { type Installation, stateDir } from '../installation.ts';
+import { configDir, type Service } from '../parts.ts';
+import { type Files, quote } from '../text.ts';
+
+/** The files of `files/SERVICE`, such as an audit policy. @throws ColonnadeError `misconfigured` */
+export function ownFiles(site: Installation, service: Service): Files {
+  const files = readTexts(path.join(site.dir, 'files', service));
+  const odd = files.find(({ name }) => !/^[\w.-]+$/u.test(name));
+  if (odd)
+    throw new ColonnadeError(
+      'misconfigured',
+      `files/${service}/${odd.name}: use no folders, and only A-Z a-z 0-9 . _ - in names`,
+    );
+  return Object.fromEntries(files.map(({ name, text }) => [name, text]));
+}
+
+/** A script that puts the files of `hooks.d` into HOOKS_DIR, and removes those of its last run. @throws ColonnadeError `misconfigured` */
+export function ownHooks(site: Installation): { files: Files; script: string } {
+  const hooks = readTexts(path.join(site.dir, 'hooks.d'));
+  const list = `${stateDir(site, 'hook-runner')}/deployed-hooks`;
+  const installs = hooks.map(({ name, mode }, index) => {
+    const target = `"$HOOKS_DIR"/${quote(name)}`;
+    return `echo ${target} >>${list}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
+  });
+  return {
+    files: Object.fromEntries(hooks.map(({ text }, index) => [`hook-${index}`, text])),
+    script: `touch ${list}; xargs -r -d '\\n' rm -f <${list}; : >${list}\n${installs.join('')}`,
+  };
+}
+
+function readTexts(dir: string) {
+  return globSync('**', { cwd: dir })
+    .sort()
+    .flatMap((name) => {
+      const file = path.join(dir, name);
+      const stats = statSync(file, { throwIfNoEntry: false });
+      if (!stats?.isFile()) return [];
+      const bytes = readFileSync(file);
+      if (!isUtf8(bytes)) throw new ColonnadeError('misconfigured', `${file} must be UTF-8 text`);
+      return { name, text: String(bytes), mode: stats.mode & 0o100 ? '700' : '600' };
+    });
+}

@@ -1,0 +1,54 @@
+import { certificate } from '../certificates.ts';
+import type { Installation } from '../installation.ts';
+import { configDir, PORTS } from '../parts.ts';
+import type { Files } from '../text.ts';
+
+const DIR = configDir('proxy');
+/** HAProxy checks names and no IP addresses, so all proxies share this name. */
+const PEER = 'colonnade-proxy';
+
+/** The files of HAProxy: TLS for the pillar-api of its host, and those of the other hosts while that one is down. */
+export function proxyFiles(site: Installation, host: string): Files {
+  const { 'tls.key': key, ...certificates } = certificate(site.secrets, `proxy-${host}`, [
+    host,
+    new URL(site.url).hostname,
+    PEER,
+  ]);
+  const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;
+  const mutual = `${tls} verify required ca-file ${DIR}/ca.crt`;
+  const local = `server local 127.0.0.1:${PORTS['pillar-api']}`;
+  const peers = site.hosts
+    .filter((other) => other !== host)
+    .map((other) => `  server ${other} ${other}:${PORTS.proxyPeers} backup ${mutual} verifyhost ${PEER}\n`);
+  return {
+    ...certificates,
+    'tls.pem': certificates['tls.crt'] + key,
+    'haproxy.cfg': `global
+  maxconn 8192
+defaults
+  mode http
+  # A pillar-api that stops closes idle connections, and a request on one of them would be lost.
+  option http-server-close
+  timeout connect 2s
+  timeout check 5s
+  timeout http-request 30s
+  timeout client 1h
+  timeout server 1h
+listen api
+  bind :${PORTS.proxy} ${tls}
+  option forwardfor
+  http-request set-header X-Forwarded-Proto https
+  option httpchk GET /healthz
+  option redispatch 1
+  retry-on conn-failure empty-response
+  http-request disable-l7-retry unless METH_GET
+  default-server check inter 1s fall 2 rise 1 observe layer4 error-limit 1 on-error mark-down
+  ${local}
+${peers.join('')}listen peers
+  bind :${PORTS.proxyPeers} ${mutual}
+  retries 0
+  ${local}
+`,
+    start: `exec haproxy -db -f ${DIR}/haproxy.cfg\n`,
+  };
+}

@@ -1,0 +1,111 @@
+import { globSync } from 'node:fs';
+import { LIMITS, mergerAclRules } from '@colonnade/contracts';
+import { certificate } from '../certificates.ts';
+import { hostsOf, type Installation, stateDir } from '../installation.ts';
+import { configDir, PORTS } from '../parts.ts';
+import { type Files, sha256 } from '../text.ts';
+
+/** The name of the Redis at the Sentinels. Every certificate of both has it, since Salt checks one name. */
+export const BRIDGE = 'colonnade-bridge';
+
+const FAILOVER =
+  '+multi +exec +slaveof +replicaof +ping +subscribe +publish +role +info +config|rewrite +client|setname +client|kill +script|kill';
+const ASK_SENTINEL =
+  '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|sentinels +subscribe &+switch-master';
+
+/** The lines of users.acl. Every Redis has the same, so that a failover locks no Salt master out. */
+export function redisUsers({ secrets }: Installation): string[] {
+  const user = (name: string) => `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
+  const masters = globSync('*/users.acl', { cwd: secrets.path('masters') }).sort();
+  return [
+    'user default reset off',
+    `${user('admin')} ~* &* +@all`,
+    `${user('replica')} +psync +replconf +ping`,
+    `${user('sentinel')} &__sentinel__:hello ${FAILOVER}`,
+    `user pillar-merger ${mergerAclRules(secrets.get('redis-merger')).join(' ')}`,
+    ...masters.map((file) => secrets.get(`masters/${file}`)),
+  ];
+}
+
+/** The files of one Redis. Replies hold decrypted secrets, so none may reach a disk or a log. */
+export function redisFiles(site: Installation, host: string): Files {
+  const [first] = hostsOf(site, 'redis');
+  return {
+    ...certificate(site.secrets, `redis-${host}`, [host, BRIDGE]),
+    'users.acl': `${redisUsers(site).join('\n')}\n`,
+    'redis.conf': `${listener(site, 'redis')}
+masteruser colonnade-replica
+masterauth ${site.secrets.get('redis-replica')}
+replica-announce-ip ${host}
+save ""
+appendonly no
+repl-diskless-sync yes
+repl-diskless-sync-delay 0
+repl-diskless-load swapdb
+shutdown-on-sigterm nosave
+shutdown-on-sigint nosave
+crash-log-enabled no
+crash-memcheck-enabled no
+slowlog-log-slower-than -1
+maxmemory 1gb
+maxmemory-policy noeviction
+proto-max-bulk-len ${LIMITS.redisBulkBytes}
+client-query-buffer-limit ${LIMITS.redisQueryBufferBytes}
+maxmemory-clients ${LIMITS.redisClientsBytes}
+`,
+    start: `# Redis writes the role that the Sentinels give it into its file. Only that line outlives a restart.
+cd ${stateDir(site, 'redis')}
+role='${host === first ? '' : `replicaof ${first} ${PORTS.redis}`}'
+[ ! -e redis.conf ] || role=$(sed -n '/^replicaof /p' redis.conf)
+{ cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
+mv next.conf redis.conf
+exec redis-server "$PWD/redis.conf"
+`,
+  };
+}
+
+/** The files of one Sentinel. A client without a password can only ask where the primary is. */
+export function sentinelFiles(site: Installation, host: string): Files {
+  const password = site.secrets.get('sentinel');
+  const given = `${configDir('sentinel')}/sentinel.conf`;
+  return {
+    ...certificate(site.secrets, `sentinel-${host}`, [host, BRIDGE]),
+    'users.acl': `user default reset on nopass ${ASK_SENTINEL}\nuser colonnade-sentinel on #${sha256(password)} &* +@all\n`,
+    'sentinel.conf': `${listener(site, 'sentinel')}
+sentinel myid ${sha256(host).slice(0, 40)}
+sentinel resolve-hostnames yes
+sentinel announce-hostnames yes
+sentinel announce-ip ${host}
+sentinel sentinel-user colonnade-sentinel
+sentinel sentinel-pass ${password}
+sentinel monitor ${BRIDGE} ${hostsOf(site, 'redis')[0]} ${PORTS.redis} 2
+${hostsOf(site, 'redis')
+  .slice(1)
+  .map((replica) => `sentinel known-replica ${BRIDGE} ${replica} ${PORTS.redis}`)
+  .join('\n')}
+sentinel auth-user ${BRIDGE} colonnade-sentinel
+sentinel auth-pass ${BRIDGE} ${site.secrets.get('redis-sentinel')}
+sentinel down-after-milliseconds ${BRIDGE} 3000
+sentinel failover-timeout ${BRIDGE} 10000
+`,
+    start: `# A Sentinel keeps what it learns in its file, so only a changed configuration replaces that file.
+cd ${stateDir(site, 'sentinel')}
+cmp -s ${given} given.conf || { cp ${given} sentinel.conf; cp ${given} given.conf; }
+exec redis-server "$PWD/sentinel.conf" --sentinel
+`,
+  };
+}
+
+function listener(site: Installation, part: 'redis' | 'sentinel'): string {
+  const dir = configDir(part);
+  return `bind 0.0.0.0
+port 0
+tls-port ${PORTS[part]}
+tls-auth-clients no
+tls-replication yes
+tls-cert-file ${dir}/tls.crt
+tls-key-file ${dir}/tls.key
+tls-ca-cert-file ${dir}/ca.crt
+aclfile ${dir}/users.acl
+dir ${stateDir(site, part)}`;
+}

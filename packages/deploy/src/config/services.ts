@@ -1,0 +1,98 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { authority } from '../certificates.ts';
+import { addressesOf, hostsOf, type Installation, stateDir } from '../installation.ts';
+import { configDir, type Service } from '../parts.ts';
+import { type Files, quote } from '../text.ts';
+import { DATABASE, mongodbUrl } from './mongodb.ts';
+import { natsUrl } from './nats.ts';
+import { ownFiles, ownHooks } from './own-files.ts';
+
+/** The value of a variable, or the text of the file that it names. */
+type Settings = Readonly<Record<string, string | { text: string }>>;
+
+const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a restore, or on a new disk.
+[ -e "$KMS_STATE_DIR/stream-copy.json" ] || node scripts/kms-state.ts new || true
+`;
+
+/** The files of a service: its settings, its secrets, and the operator's own from `files/SERVICE`. @throws ColonnadeError `misconfigured` */
+export function serviceFiles(site: Installation, service: Service, host: string): Files {
+  const isFirst = hostsOf(site, service)[0] === host;
+  const dir = configDir(service);
+  const given = { ...site.description.settings.all, ...site.description.settings[service] };
+  const fixed: Settings = {
+    NATS_URL: natsUrl(site),
+    NATS_NKEY_SEED_FILE: { text: site.secrets.nkey(service).seed },
+    NATS_CA_FILE: { text: authority(site.secrets) },
+    ...ownSettings(site, service, isFirst),
+  };
+  // A store or log in another place would be missing from every backup.
+  const taken = Object.keys(given).find((name) => name in fixed || /^(OPS|HTTP)_(HOST|PORT)$/u.test(name));
+  if (taken)
+    throw new ColonnadeError(
+      'misconfigured',
+      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}`,
+    );
+  const defaults: Settings =
+    service === 'pillar-api' ? { TRUSTED_PROXIES: '127.0.0.1' } : { OPS_HOST: '0.0.0.0' };
+  const settings: Settings = { ...defaults, ...fixed, ...given };
+  const hooks = service === 'hook-runner' ? ownHooks(site) : undefined;
+  const files = { ...ownFiles(site, service), ...hooks?.files };
+  const lines = Object.entries(settings).map(([name, value]) => {
+    if (typeof value === 'string') return `export ${name}=${quote(value)}\n`;
+    const file = name
+      .replace(/_FILE$/u, '')
+      .replaceAll('_', '-')
+      .toLowerCase();
+    files[file] = value.text;
+    return `export ${name}=${dir}/${file}\n`;
+  });
+  if (hooks) lines.push(hooks.script);
+  if (service === 'crypto-kms' && isFirst) lines.push(FIRST_KEYS);
+  return { ...files, start: `${lines.join('')}exec node services/${service}/src/main.ts\n` };
+}
+
+function ownSettings(site: Installation, service: Service, isFirst: boolean): Settings {
+  const { secrets } = site;
+  const state = stateDir(site, service);
+  switch (service) {
+    case 'audit-sink':
+      return { AUDIT_LOG_PATH: `${state}/audit.log`, AUDIT_LOG_COPY: String(!isFirst) };
+    case 'hook-runner':
+      return { HOOKS_DIR: `${state}/hooks.d`, HOOKS_STATE_DIR: `${state}/state` };
+    case 'crypto-kms':
+      return {
+        KMS_STATE: 'stream',
+        KMS_STATE_DIR: state,
+        KMS_ROOT_KEY_FILE: { text: secrets.rootKey() },
+        ...(secrets.has('old-root-key') && { KMS_OLD_ROOT_KEY_FILE: { text: secrets.get('old-root-key') } }),
+        KMS_IDENTITY_ISSUER: site.url,
+        BOOTSTRAP_TOKEN_FILE: { text: secrets.adminToken() },
+      };
+    case 'pillar-api':
+      return {
+        ...storeSettings(site, service),
+        ...(site.description.kubernetes && { HTTP_HOST: '0.0.0.0' }),
+        BOOTSTRAP_TOKEN_FILE: { text: secrets.adminToken() },
+      };
+    case 'pillar-merger':
+      return {
+        ...storeSettings(site, service),
+        REDIS_URL: `rediss://${addressesOf(site, 'redis')[0]}`,
+        REDIS_SENTINELS: addressesOf(site, 'sentinel').join(','),
+        REDIS_USER: service,
+        REDIS_PASSWORD_FILE: { text: secrets.get('redis-merger') },
+        REDIS_CA_FILE: { text: authority(secrets) },
+      };
+  }
+}
+
+function storeSettings(site: Installation, service: Service): Settings {
+  if (!site.isCluster) return { STORE_URL: `sqlite://${stateDir(site, service)}/estate.db` };
+  return {
+    STORE_URL: mongodbUrl(site),
+    STORE_USER: service,
+    STORE_AUTH_DATABASE: DATABASE,
+    STORE_PASSWORD_FILE: { text: site.secrets.get(`mongodb-${service}`) },
+    STORE_CA_FILE: { text: authority(site.secrets) },
+  };
+}

@@ -1,0 +1,71 @@
+import { readFileSync } from 'node:fs';
+import { ColonnadeError } from '@colonnade/contracts';
+import { parse } from 'yaml';
+import { z } from 'zod';
+import { SERVERS, SERVICES } from './parts.ts';
+import { messageOf } from './text.ts';
+
+const EXAMPLE = '{hosts: [a.example, b.example, c.example], release: colonnade-0.1.0.tar.gz}';
+
+const zHost = z
+  .string()
+  .toLowerCase()
+  .regex(/^[a-z0-9][a-z0-9.-]*$/u, 'must be a host name or an IPv4 address, without user or port');
+const zMib = z.coerce.number().int().min(16);
+const zVariables = z.record(z.string().regex(/^[A-Za-z_]\w*$/u), z.string());
+
+const zFields = z.strictObject({
+  hosts: z
+    .array(zHost, 'must be a list, such as [a.example, b.example, c.example]')
+    .refine((hosts) => new Set(hosts).size === hosts.length, 'names a host twice')
+    .refine(
+      ({ length }) => length === 1 || length >= 3,
+      'must be one host, or at least three: a majority has to outlive a failure',
+    )
+    .optional(),
+  kubernetes: z
+    .string()
+    .regex(/^[a-z0-9][a-z0-9-]{0,62}$/u, 'must be the name of a namespace')
+    .optional(),
+  release: z.string().min(1).optional(),
+  image: z.string().min(1).optional(),
+  images: z.partialRecord(z.enum([...SERVERS, 'proxy']), z.string()).default({}),
+  url: z.url({ protocol: /^https$/u, error: 'must begin with https://' }).optional(),
+  ssh: z.array(z.string(), 'must be a list of options, such as [-l, admin]').default([]),
+  streams: z.strictObject({ audit_mib: zMib.default(4096), events_mib: zMib.default(1024) }).prefault({}),
+  settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
+});
+
+const zDescription = zFields
+  .refine((d) => !d.hosts !== !d.kubernetes, 'needs either "hosts" or "kubernetes"')
+  .refine((d) => !d.release !== !d.image, 'needs either "release" (systemd) or "image" (containers)')
+  .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
+
+/** What an operator writes into colonnade.yaml. */
+export type Description = z.infer<typeof zDescription>;
+
+/** Reads a description. @throws ColonnadeError `misconfigured` that names every fault */
+export function readDescription(file: string): Description {
+  const result = zDescription.safeParse(readYaml(file) ?? {});
+  if (result.success) return result.data;
+  const faults = result.error.issues.map(({ code, path, message }) => {
+    if (path.length > 0) return `${path.join('.')}: ${message}`;
+    return code === 'unrecognized_keys'
+      ? `${message} (known: ${Object.keys(zFields.shape).join(', ')})`
+      : message;
+  });
+  throw new ColonnadeError('misconfigured', `${file}: ${faults.join('; ')}`);
+}
+
+function readYaml(file: string): unknown {
+  try {
+    // Every scalar stays text, so that a setting such as 1.10 arrives as it was written.
+    return parse(readFileSync(file, 'utf8'), { schema: 'failsafe' });
+  } catch (thrown) {
+    const isMissing = (thrown as NodeJS.ErrnoException).code === 'ENOENT';
+    const why = isMissing
+      ? `does not exist. An example of it: ${EXAMPLE}`
+      : `cannot be read: ${messageOf(thrown).split('\n')[0]}`;
+    throw new ColonnadeError('misconfigured', `${file} ${why}`);
+  }
+}

@@ -1,0 +1,149 @@
+import { X509Certificate } from 'node:crypto';
+import { readdirSync, statSync } from 'node:fs';
+import type { StreamInfo } from '@nats-io/jetstream';
+import { LAST_BACKUP } from './backup/manifest.ts';
+import { daysUntil } from './certificates.ts';
+import { checkClock, checkDisk, checkRights } from './hosts/checks.ts';
+import { runOn } from './hosts/shell.ts';
+import { addressesOf, hostsOf, type Installation, instancesOf } from './installation.ts';
+import { CONFIG_ROOT } from './parts.ts';
+import { findApi, listApi } from './servers/http.ts';
+import { copiesOf, listStreams, withNats } from './servers/nats.ts';
+import { probe } from './servers/probe.ts';
+import { listRedisUsers } from './servers/redis.ts';
+import { messageOf } from './text.ts';
+
+/** `detail` says what was seen, or what is wrong. */
+export type Finding = { check: string; ok: boolean; detail: string };
+
+type Master = { id: string; token_ids: string[] };
+type Token = { name: string; created_at: string; expires_at: string | null };
+
+const WARN_DAYS = 30;
+const MAX_FILL_PERCENT = 80;
+const MAX_BACKUP_DAYS = 7;
+
+/** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
+export async function examine(site: Installation): Promise<Finding[]> {
+  const { secrets } = site;
+  secrets.adminToken();
+  const ownCertificates = () =>
+    readdirSync(secrets.path(''))
+      .filter((name) => name.endsWith('.crt'))
+      .map((name) => secrets.get(name));
+  const findings = await Promise.all([
+    ...instancesOf(site).map((one) => look(`${one.part} on ${one.host}`, () => probe(site, one))),
+    examineStreams(site),
+    examineAccess(site),
+    ...site.hosts.flatMap((host) => [
+      look(`clock of ${host}`, () => checkClock(site, host)),
+      look(`disk of ${host}`, () => checkDisk(site, host)),
+      look(`rights on ${host}`, () => checkRights(site, host)),
+      look(`certificates on ${host}`, async () =>
+        checkCertificates(await runOn(site, host, `cat ${CONFIG_ROOT}/*/*.crt`)),
+      ),
+    ]),
+    site.description.kubernetes
+      ? look('certificates', () => checkCertificates(ownCertificates().join('\n')))
+      : look('backup', () => checkBackup(site)),
+  ]);
+  return findings.flat();
+}
+
+async function look(check: string, see: () => Promise<string> | string): Promise<Finding> {
+  try {
+    return { check, ok: true, detail: await see() };
+  } catch (thrown) {
+    return { check, ok: false, detail: messageOf(thrown) };
+  }
+}
+
+async function examineStreams(site: Installation): Promise<Finding[]> {
+  try {
+    const streams = await withNats(site, 'operator', listStreams);
+    return await Promise.all(
+      streams.map((one) => look(`stream ${one.config.name}`, () => checkStream(site, one))),
+    );
+  } catch (thrown) {
+    return [
+      {
+        check: 'streams',
+        ok: false,
+        detail: `a majority of the NATS servers must run: ${messageOf(thrown)}`,
+      },
+    ];
+  }
+}
+
+function checkStream(site: Installation, stream: StreamInfo): string {
+  const [copies, wanted] = [copiesOf(site, stream).length, hostsOf(site, 'nats').length];
+  const percent = Math.max(0, Math.round((100 * stream.state.bytes) / stream.config.max_bytes));
+  const text = `${copies} of ${wanted} copies, ${percent} % full`;
+  if (copies < wanted) throw new Error(text);
+  if (percent > MAX_FILL_PERCENT && stream.config.discard === 'new')
+    throw new Error(`${text}: see its readers in "colonnade status"`);
+  return text;
+}
+
+async function examineAccess(site: Installation): Promise<Finding[]> {
+  const api = site.description.kubernetes
+    ? `http://${addressesOf(site, 'pillar-api')[0]}`
+    : await findApi(site);
+  const masters = listApi<Master>(site, `${api}/masters`);
+  return await Promise.all([
+    ...hostsOf(site, 'redis').map((host) =>
+      look(`Redis users on ${host}`, async () =>
+        checkRedisUsers(await masters, await listRedisUsers(site, host)),
+      ),
+    ),
+    look('tokens', async () => checkTokens(site, await masters, await listApi<Token>(site, `${api}/tokens`))),
+  ]);
+}
+
+function checkRedisUsers(masters: readonly Master[], users: readonly string[]): string {
+  const missing = masters.map(({ id }) => id).filter((id) => !users.includes(`master-${id}`));
+  if (missing.length === 0) return 'every master has one';
+  throw new Error(
+    `none for ${missing.join(', ')}: put its users.acl into secrets/masters/ID, then run "colonnade deploy master ID"`,
+  );
+}
+
+/** The API does not know when a master's token ends, so only those in `secrets` count. A token that was made for a short time is meant to end. */
+function checkTokens(
+  { secrets }: Installation,
+  masters: readonly Master[],
+  tokens: readonly Token[],
+): string {
+  const ending = tokens
+    .filter(({ created_at, expires_at }) => {
+      const left = expires_at === null ? WARN_DAYS : daysUntil(new Date(expires_at));
+      return left >= 0 && left < WARN_DAYS && left - daysUntil(new Date(created_at)) > 2 * WARN_DAYS;
+    })
+    .map(({ name }) => name);
+  for (const { id, token_ids } of masters.filter((one) => secrets.has(`masters/${one.id}/token`))) {
+    const [, claims = ''] = secrets.get(`masters/${id}/token`).split('.');
+    const { jti, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
+    if (token_ids.includes(jti) && daysUntil(new Date(exp * 1000)) < WARN_DAYS) ending.push(`master ${id}`);
+  }
+  if (ending.length > 0)
+    throw new Error(`replace those that end within ${WARN_DAYS} days: ${ending.join(', ')}`);
+  return `none ends within ${WARN_DAYS} days`;
+}
+
+function checkCertificates(pems: string): string {
+  const all = pems.split(/(?=-----BEGIN CERT)/u).map((pem) => new X509Certificate(pem));
+  const first = all.reduce((a, b) => (a.validToDate < b.validToDate ? a : b));
+  const days = daysUntil(first.validToDate);
+  if (days >= WARN_DAYS) return `valid for ${days} more days`;
+  throw new Error(
+    `${first.subject} is valid until ${first.validToDate.toISOString()}: ${first.ca ? 'replace the CA' : 'deploy again to renew it'}`,
+  );
+}
+
+function checkBackup({ secrets }: Installation): string {
+  const last = secrets.has(LAST_BACKUP) ? secrets.get(LAST_BACKUP) : undefined;
+  const since = new Date(last ?? statSync(secrets.path('admin-token')).mtime);
+  const text = last === undefined ? 'none yet' : `the last one is of ${last}`;
+  if (daysUntil(since) < -MAX_BACKUP_DAYS) throw new Error(`${text}: run "colonnade backup create"`);
+  return text;
+}

@@ -1,0 +1,52 @@
+import { once } from 'node:events';
+import { type Installation, partsOn, stateDir } from '../installation.ts';
+import { configDir } from '../parts.ts';
+import { runtimeOf } from './install.ts';
+import { runOn, startOn } from './shell.ts';
+
+const MAX_SKEW_MS = 2000;
+const MIN_FREE_GIB = 2;
+
+/** @throws Error if the host's clock is more than two seconds from ours */
+export async function checkClock(site: Installation, host: string): Promise<string> {
+  // The time of the login must not count, so the clock is asked on an open connection.
+  const { input, output, ended } = startOn(site, host, 'echo; read -r go; date +%s%3N');
+  const next = () => Promise.race([once(output, 'data'), ended]);
+  await next();
+  const asked = Date.now();
+  input.end('\n');
+  const theirs = Number(String(await next()));
+  const skewMs = Math.max(0, asked - theirs, theirs - Date.now());
+  await ended;
+  if (skewMs <= MAX_SKEW_MS) return 'agrees with this machine';
+  throw new Error(
+    `${Math.round(skewMs / 1000)} s from this machine's: tokens and grants need NTP on every host`,
+  );
+}
+
+/** @throws Error if a state folder has less than 2 GiB free */
+export async function checkDisk(site: Installation, host: string): Promise<string> {
+  const dirs = partsOn(site, host).map((part) => stateDir(site, part));
+  const least = await runOn(
+    site,
+    host,
+    `df -k --output=avail,file ${dirs.join(' ')} | sed 1d | sort -n | head -n 1`,
+  );
+  const [kib, dir] = least.split(/\s+/u);
+  const gib = Number(kib) / 2 ** 20;
+  if (gib >= MIN_FREE_GIB) return `${Math.floor(gib)} GiB free`;
+  throw new Error(
+    dir ? `only ${gib.toFixed(1)} GiB free for ${dir}` : 'nothing is installed: run "colonnade deploy apply"',
+  );
+}
+
+/** @throws Error if anybody but a part's account can read its secrets or its state */
+export async function checkRights(site: Installation, host: string): Promise<string> {
+  const finds = partsOn(site, host).map((part) => {
+    const [user] = runtimeOf(site, host).owner(part).split(':');
+    return `find -H ${configDir(part)}/* ${stateDir(site, part)} -maxdepth 0 -perm /077 -o ! -user ${user}`;
+  });
+  const open = await runOn(site, host, finds.join('\n'));
+  if (open === '') return 'only its own account reads the files of a part';
+  throw new Error(`others can read ${open.replaceAll('\n', ', ')}: run "colonnade deploy apply"`);
+}

@@ -1,0 +1,67 @@
+import path from 'node:path';
+import { filesOf } from '../config/files.ts';
+import { type Installation, type Instance, stateDir } from '../installation.ts';
+import { CONFIG_ROOT, configDir, type Part } from '../parts.ts';
+import { compose } from '../runtimes/compose.ts';
+import type { Runtime } from '../runtimes/runtime.ts';
+import { systemd } from '../runtimes/systemd.ts';
+import { digest, type Files } from '../text.ts';
+import type { Release } from './release.ts';
+import { runOn } from './shell.ts';
+
+/** For each part, the digest of the files that it was last started with. */
+export const STARTED = `${CONFIG_ROOT}/started`;
+
+/** What starts the parts of a host. */
+export const runtimeOf = (site: Installation, host: string): Runtime =>
+  site.description.image ? compose(site, host) : systemd(site);
+
+/** Writes the files of a process and starts it. A running one restarts only if they changed. @returns whether they did */
+export async function install(site: Installation, instance: Instance, release: Release): Promise<boolean> {
+  const { part, host } = instance;
+  const runtime = runtimeOf(site, host);
+  const [files, units] = [filesOf(site, instance), runtime.files(part, release.folder)];
+  // Redis gets its users while it runs.
+  const wanted = digest([part === 'redis' ? { ...files, 'users.acl': '' } : files, units]);
+  const script = `${Object.entries(units)
+    .map(([file, text]) => writeFile(file, text))
+    .join('\n')}
+${runtime.load(part)}
+mkdir -p ${STARTED}
+${writeConfig(runtime, part, files)}
+for old in ${configDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
+mkdir -p ${stateDir(site, part)}; chmod 700 ${stateDir(site, part)}; chown ${runtime.owner(part)} ${stateDir(site, part)}
+[ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
+if [ "$(cat ${STARTED}/${part} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(part)}; exit; fi
+: >${STARTED}/${part}
+${runtime.restart(part)}
+echo ${wanted} >${STARTED}/${part}
+echo changed`;
+  return (await runPrivately(site, host, script)).endsWith('changed');
+}
+
+/** Replaces some files of a process, and restarts nothing. */
+export async function replaceFiles(
+  site: Installation,
+  { part, host }: Instance,
+  files: Files,
+): Promise<void> {
+  await runPrivately(site, host, writeConfig(runtimeOf(site, host), part, files));
+}
+
+/** The braces make the shell read the whole script before it runs any of it. */
+const runPrivately = (site: Installation, host: string, script: string) =>
+  runOn(site, host, 'sh -e', `{\n${script}\n} </dev/null\n`);
+
+/** The folder stays root's, so that no part can put a link where root writes. */
+function writeConfig(runtime: Runtime, part: Part, files: Files): string {
+  const writes = Object.entries(files).map(([name, text]) =>
+    writeFile(`${configDir(part)}/${name}`, text, runtime.owner(part)),
+  );
+  return [`mkdir -p ${configDir(part)}`, 'umask 077', ...writes].join('\n');
+}
+
+function writeFile(file: string, text: string, owner = '0:0'): string {
+  const draft = `${file}.$$`;
+  return `mkdir -p ${path.posix.dirname(file)}; echo ${Buffer.from(text).toString('base64')} | base64 -d >${draft}; chown ${owner} ${draft}; mv ${draft} ${file}`;
+}

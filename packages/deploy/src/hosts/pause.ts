@@ -1,0 +1,46 @@
+import { once } from 'node:events';
+import { ColonnadeError } from '@colonnade/contracts';
+import { type Installation, type Instance, instancesOf } from '../installation.ts';
+import { CONFIG_ROOT, type Part } from '../parts.ts';
+import { runtimeOf } from './install.ts';
+import { startOn } from './shell.ts';
+
+const BEAT_MS = 10_000;
+const SILENCE_S = 120;
+
+/**
+ * Stops some parts until the result is disposed of. Each host starts them again by itself if this process dies or is cut off.
+ * @throws ColonnadeError `unavailable`; at the disposal too, if a part did not stay stopped
+ */
+export async function pause(site: Installation, parts: readonly Part[]): Promise<AsyncDisposableStack> {
+  await using paused = new AsyncDisposableStack();
+  const tries = instancesOf(site, parts).map(async (instance) => paused.use(await pauseOne(site, instance)));
+  await Promise.allSettled(tries);
+  await Promise.all(tries);
+  return paused.move();
+}
+
+async function pauseOne(site: Installation, { part, host }: Instance): Promise<AsyncDisposable> {
+  const runtime = runtimeOf(site, host);
+  const script = `exec 9>${CONFIG_ROOT}/${part}.paused
+flock -n 9 || { echo 'another backup is running' >&2; exit 1; }
+trap '' HUP PIPE; trap '${runtime.start(part)} >/dev/null 2>&1' EXIT
+${runtime.stop(part)} >&2; echo stopped
+while timeout ${SILENCE_S} sh -c 'read -r beat'; do :; done`;
+  const { input, output, ended } = startOn(site, host, script);
+  let hasEnded = false;
+  const beats = setInterval(() => input.write('\n'), BEAT_MS);
+  const over = ended.finally(() => {
+    hasEnded = true;
+    clearInterval(beats);
+  });
+  await Promise.race([once(output, 'data'), over]);
+  return {
+    async [Symbol.asyncDispose]() {
+      if (hasEnded)
+        throw new ColonnadeError('unavailable', `${host}: the connection broke, and ${part} started again`);
+      input.end();
+      await over;
+    },
+  };
+}

@@ -1,0 +1,85 @@
+import path from 'node:path';
+import { type Description, readDescription } from './description.ts';
+import { isService, PARTS, type Part, PORTS, PROGRAMS, STATE_ROOT } from './parts.ts';
+import { openSecrets, type Secrets } from './secrets.ts';
+
+/** What the calling command gives. */
+type Caller = {
+  /** Version of the command. It writes the rights of the services, so it installs only its own version. */
+  version: string;
+  signal: AbortSignal;
+  /** Tells the operator what goes on. */
+  say(text: string): void;
+};
+
+/** A description, its secrets, and what follows from them. */
+export type Installation = Caller & {
+  description: Description;
+  /** Folder of the description. */
+  dir: string;
+  secrets: Secrets;
+  /** Empty with Kubernetes. */
+  hosts: readonly string[];
+  /** Whether there are three of each server. If not, the store is SQLite. */
+  isCluster: boolean;
+  /** Where clients reach the API. */
+  url: string;
+};
+
+/** One process of a part. With Kubernetes, `host` is the name of a pod or a Service. */
+export type Instance = { part: Part; host: string };
+
+/** Reads a description; writes nothing yet. @throws ColonnadeError `misconfigured` */
+export function openInstallation(file: string, caller: Caller & { createSecrets: boolean }): Installation {
+  const description = readDescription(file);
+  const { hosts = [], url = `https://${hosts[0]}:${PORTS.proxy}` } = description;
+  const dir = path.dirname(path.resolve(file));
+  const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets);
+  return {
+    ...caller,
+    description,
+    dir,
+    secrets,
+    hosts,
+    isCluster: hosts.length !== 1,
+    url: url.replace(/\/+$/u, ''),
+  };
+}
+
+/** Parts that keep nothing themselves, and run on every host. */
+export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pillar-merger'].includes(part);
+
+const COPIES: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 1 };
+
+/** Where a part runs. */
+export function hostsOf({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
+  if (!isCluster) return part === 'mongodb' || part === 'sentinel' ? [] : hosts;
+  const length = COPIES[part] ?? 3;
+  if (description.kubernetes === undefined) return isStateless(part) ? hosts : hosts.slice(0, length);
+  if (part === 'proxy') return [];
+  const service = `${part}.${description.kubernetes}.svc`;
+  return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
+}
+
+/** `host:port` of each process of a part. */
+export const addressesOf = (site: Installation, part: Part): string[] =>
+  hostsOf(site, part).map((host) => `${host}:${PORTS[part]}`);
+
+/** Every process of some parts, in their order. */
+export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
+  parts.flatMap((part) => hostsOf(site, part).map((host) => ({ part, host })));
+
+/** The parts of one host. */
+export const partsOn = (site: Installation, host: string): Part[] =>
+  PARTS.filter((part) => hostsOf(site, part).includes(host));
+
+/** Whose account and state folder a part uses. Readers of SQLite write to its folder too. */
+export const accountOf = ({ isCluster }: Installation, part: Part): Part =>
+  part === 'pillar-merger' && !isCluster ? 'pillar-api' : part;
+
+/** The only folder that a part can write to. */
+export const stateDir = (site: Installation, part: Part): string => `${STATE_ROOT}/${accountOf(site, part)}`;
+
+/** The container image of a part. */
+export const imageOf = ({ description }: Installation, part: Part): string | undefined =>
+  isService(part) ? description.image : (description.images[part] ?? PROGRAMS[part].image);

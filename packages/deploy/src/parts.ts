@@ -1,0 +1,43 @@
+/** Programs of other projects that keep or carry the data. */
+export const SERVERS = ['nats', 'mongodb', 'redis', 'sentinel'] as const;
+/** In the order of an upgrade. */
+export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
+export const PARTS = [...SERVERS, 'proxy', ...SERVICES] as const;
+
+export type Service = (typeof SERVICES)[number];
+export type Part = (typeof PARTS)[number];
+
+export const PORTS = {
+  nats: 4222,
+  natsRoutes: 6222,
+  natsMonitor: 8222,
+  mongodb: 27017,
+  redis: 6380,
+  sentinel: 26380,
+  proxy: 8443,
+  /** The pillar-api of exactly this host, for the other proxies. */
+  proxyPeers: 8444,
+  'pillar-api': 8080,
+  'crypto-kms': 8082,
+  'pillar-merger': 8083,
+  'audit-sink': 8084,
+  'hook-runner': 8086,
+} as const;
+
+/** What runs a part: a program on a host, or an image that has it and a shell. */
+export const PROGRAMS = {
+  nats: { program: 'nats-server', least: '2.11', image: 'nats:2.12-alpine' },
+  mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0' },
+  redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
+  sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
+  proxy: { program: 'haproxy', least: '2.4', image: 'haproxy:3.2' },
+} as const;
+
+export const CONFIG_ROOT = '/etc/colonnade';
+export const STATE_ROOT = '/var/lib/colonnade';
+
+/** Whether Colonnade's own code runs the part. */
+export const isService = (part: Part): part is Service => SERVICES.some((service) => service === part);
+
+/** The folder of a part's configuration and secrets. */
+export const configDir = (part: Part): string => `${CONFIG_ROOT}/${part}`;

@@ -1,0 +1,35 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Installation } from './installation.ts';
+import { messageOf } from './text.ts';
+
+const LIMIT_MS = 180_000;
+const TELL_MS = 20_000;
+
+/**
+ * Tries for up to three minutes, and says meanwhile what it waits for.
+ * @throws ColonnadeError `unavailable` with the last fault; `misconfigured` of `work` at once
+ */
+export async function retry<T>(
+  { say, signal }: Installation,
+  what: string,
+  work: () => Promise<T>,
+  tellMore = async () => '',
+): Promise<T> {
+  const start = Date.now();
+  for (let told = start; ; await sleep(500, undefined, { signal })) {
+    try {
+      return await work();
+    } catch (thrown) {
+      if (thrown instanceof ColonnadeError && thrown.code === 'misconfigured') throw thrown;
+      if (Date.now() - start > LIMIT_MS)
+        throw new ColonnadeError(
+          'unavailable',
+          `gave up waiting for ${what}: ${messageOf(thrown)}${await tellMore()}`,
+        );
+      if (Date.now() - told < TELL_MS) continue;
+      say(`waiting for ${what}: ${messageOf(thrown)}${await tellMore()}`);
+      told = Date.now();
+    }
+  }
+}

@@ -1,0 +1,19 @@
+import type { Part } from '../parts.ts';
+import type { Files } from '../text.ts';
+
+/** What starts the parts on a host. Most functions return commands for its shell. */
+export type Runtime = {
+  /** The files that describe a part, by absolute path. `code` is the folder of the release. */
+  files(part: Part, code: string): Files;
+  /** `USER:GROUP` of the part's files. */
+  owner(part: Part): string;
+  /** Makes the host read those files. */
+  load(part: Part): string;
+  /** Starts the part with the present files, now and at each boot. */
+  restart(part: Part): string;
+  start(part: Part): string;
+  stop(part: Part): string;
+  /** Stops the part for good. */
+  remove(part: Part): string;
+  log(part: Part): string;
+};

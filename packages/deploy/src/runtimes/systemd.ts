@@ -1,0 +1,75 @@
+import { accountOf, type Installation, stateDir } from '../installation.ts';
+import { configDir, isService, type Part, SERVERS } from '../parts.ts';
+import type { Runtime } from './runtime.ts';
+
+const unitOf = (part: Part) => `colonnade-${part}.service`;
+const fileOf = (part: Part) => `/etc/systemd/system/${unitOf(part)}`;
+
+/** One unit and one account for each part. */
+export function systemd(site: Installation): Runtime {
+  const user = (part: Part) => `colonnade-${accountOf(site, part)}`;
+  return {
+    files: (part, code) => ({
+      [fileOf(part)]: unit(part, user(part), stateDir(site, part), isService(part) ? code : '/'),
+      [`/etc/sysusers.d/${user(part)}.conf`]: `u ${user(part)} - Colonnade ${stateDir(site, part)}\n`,
+    }),
+    owner: (part) => `${user(part)}:${user(part)}`,
+    load: (part) => `systemd-sysusers ${user(part)}.conf`,
+    restart: (part) => `systemctl enable --quiet ${unitOf(part)}; systemctl restart ${unitOf(part)}`,
+    start: (part) => `systemctl start ${unitOf(part)}`,
+    stop: (part) => `systemctl stop ${unitOf(part)}`,
+    remove: (part) => `systemctl disable --quiet --now ${unitOf(part)}`,
+    log: (part) => `journalctl --no-pager -o cat -n 3 -t colonnade-${part}`,
+  };
+}
+
+function unit(part: Part, user: string, state: string, workdir: string): string {
+  return `[Unit]
+Description=Colonnade: ${part}
+Wants=network-online.target
+After=${['network-online.target', ...(isService(part) ? SERVERS.map(unitOf) : [])].join(' ')}
+RequiresMountsFor=${state}
+# After a power cut, the other hosts may come much later.
+StartLimitIntervalSec=0
+
+[Service]
+User=${user}
+WorkingDirectory=${workdir}
+ExecStart=/bin/sh -e ${configDir(part)}/start
+Restart=always
+RestartSec=2
+KillMode=mixed
+TimeoutStopSec=40
+SyslogIdentifier=colonnade-${part}
+UMask=0077
+LimitNOFILE=65536
+# A core dump or swap would hold decrypted secrets.
+LimitCORE=0
+MemorySwapMax=0
+ProtectSystem=strict
+ReadWritePaths=${state}
+CapabilityBoundingSet=
+LockPersonality=yes
+NoNewPrivileges=yes
+PrivateDevices=yes
+PrivateTmp=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+SystemCallArchitectures=native
+SystemCallErrorNumber=EPERM
+SystemCallFilter=@system-service
+
+[Install]
+WantedBy=multi-user.target
+`;
+}

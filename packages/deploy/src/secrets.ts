@@ -1,0 +1,56 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
+import { ColonnadeError } from '@colonnade/contracts';
+
+/** The folder `secrets` beside the description. A file that is there is used, so operators can bring their own. */
+export type Secrets = {
+  path(name: string): string;
+  has(name: string): boolean;
+  /** The text of a file. A missing one is created, by default as a password. @throws ColonnadeError `misconfigured` */
+  get(name: string, create?: () => string): string;
+  put(name: string, text: string): void;
+  nkey(user: string): UserNkey;
+  adminToken(): string;
+  rootKey(): string;
+};
+
+/** @param mayCreate false for commands that only use an installation: a new secret would open nothing */
+export function openSecrets(dir: string, mayCreate: boolean): Secrets {
+  const at = (name: string) => path.join(dir, name);
+  const has = (name: string) => existsSync(at(name));
+  const put = (name: string, text: string) => {
+    writePrivate(at('.gitignore'), '*\n');
+    writePrivate(at(name), `${text.trim()}\n`);
+  };
+  const get = (name: string, create = () => randomBytes(32).toString('hex')) => {
+    if (!has(name) && !mayCreate) {
+      throw new ColonnadeError(
+        'misconfigured',
+        `${at(name)} is missing: bring the folder that "colonnade deploy" wrote`,
+      );
+    }
+    if (!has(name)) put(name, create());
+    const bytes = readFileSync(at(name));
+    // crypto-kms also takes a root key as 32 raw bytes, which are no text.
+    return name.endsWith('root-key') && bytes.length === 32 ? bytes.toString('base64') : String(bytes).trim();
+  };
+  return {
+    ...{ path: at, has, get, put },
+    nkey: (user) => readUserNkey(get(`${user}.nk`, () => createUserNkey().seed)),
+    adminToken: () =>
+      get(
+        'admin-token',
+        () => `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`,
+      ),
+    rootKey: () => get('root-key', () => randomBytes(32).toString('base64')),
+  };
+}
+
+/** Writes a file whole or not at all, for its owner alone. */
+export function writePrivate(file: string, text: string): void {
+  mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+  writeFileSync(`${file}.partial`, text, { mode: 0o600, flush: true });
+  renameSync(`${file}.partial`, file);
+}

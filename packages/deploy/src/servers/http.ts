@@ -1,0 +1,86 @@
+import { once } from 'node:events';
+import http, { type IncomingMessage } from 'node:http';
+import https, { type RequestOptions } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { getCACertificates } from 'node:tls';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Installation } from '../installation.ts';
+import { PORTS, type Service } from '../parts.ts';
+import { messageOf } from '../text.ts';
+
+const LIMIT_MS = 15_000;
+
+/** Not `fetch`, which takes no CA and no client certificate for one request. */
+async function send(site: Installation, url: string, options: RequestOptions = {}, body?: string) {
+  // An ingress usually has a public certificate.
+  const ca = [site.secrets.get('ca.crt'), ...(site.description.kubernetes ? getCACertificates() : [])];
+  try {
+    const request = (url.startsWith('https:') ? https : http).request(url, {
+      ca,
+      agent: false,
+      signal: AbortSignal.timeout(LIMIT_MS),
+      ...options,
+    });
+    const [answer] = (await once(request.on('error', () => {}).end(body), 'response')) as [IncomingMessage];
+    return { status: answer.statusCode ?? 0, body: await text(answer) };
+  } catch (thrown) {
+    throw new ColonnadeError('unavailable', `${new URL(url).host} does not answer: ${messageOf(thrown)}`);
+  }
+}
+
+/** @throws Error with the service's reasons, unless it is ready */
+export async function probeService(site: Installation, service: Service, host: string): Promise<string> {
+  const { secrets } = site;
+  const { status, body } =
+    service === 'pillar-api' && !site.description.kubernetes
+      ? await send(site, `https://${host}:${PORTS.proxyPeers}/readyz`, {
+          cert: secrets.get(`proxy-${host}.crt`),
+          key: secrets.get(`proxy-${host}.key`),
+        })
+      : await send(site, `http://${host}:${PORTS[service]}/readyz`);
+  if (status === 200) return 'ready';
+  throw new Error(
+    body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${body.trim().slice(0, 300)}`,
+  );
+}
+
+/** @throws Error unless the proxy answers, whatever the state of pillar-api */
+export async function probeProxy(site: Installation, host: string): Promise<string> {
+  await send(site, `https://${host}:${PORTS.proxy}/healthz`);
+  return 'answers';
+}
+
+/** The address of the API at the first host that answers, so that nothing here needs a load balancer. */
+export async function findApi(site: Installation): Promise<string> {
+  for (const host of site.hosts) {
+    if (await probeProxy(site, host).catch(() => false)) return `https://${host}:${PORTS.proxy}`;
+  }
+  return site.url;
+}
+
+/** GET, or POST with a body, as the first admin. @throws ColonnadeError of the API, or `unavailable` */
+export async function callApi<T>(site: Installation, url: string, sent?: object): Promise<T> {
+  const headers = {
+    authorization: `Bearer ${site.secrets.adminToken()}`,
+    ...(sent && { 'content-type': 'application/json' }),
+  };
+  const { status, body } = await send(
+    site,
+    url,
+    { method: sent ? 'POST' : 'GET', headers },
+    JSON.stringify(sent),
+  );
+  if (!body.startsWith('{')) throw new ColonnadeError('unavailable', `${url} answers ${status}`);
+  const answer = JSON.parse(body);
+  if (status >= 400) throw new ColonnadeError(answer.code, answer.detail);
+  return answer;
+}
+
+/** All pages of a list of the API. */
+export async function listApi<T>(site: Installation, url: string, query = ''): Promise<T[]> {
+  const { items, next_cursor: next } = await callApi<{ items: T[]; next_cursor: string | null }>(
+    site,
+    url + query,
+  );
+  return next ? [...items, ...(await listApi<T>(site, url, `?cursor=${encodeURIComponent(next)}`))] : items;
+}

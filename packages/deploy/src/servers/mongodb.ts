@@ -1,0 +1,87 @@
+import { apiRole, type EstatePlace, mergerRole, parsePlace } from '@colonnade/estate-store';
+import { type Db, MongoClient } from 'mongodb';
+import { DATABASE, mongodbUrl } from '../config/mongodb.ts';
+import { addressesOf, hostsOf, type Installation } from '../installation.ts';
+import { PORTS } from '../parts.ts';
+
+const directUrl = (host: string) => `mongodb://${host}:${PORTS.mongodb}/?directConnection=true`;
+
+function connect({ secrets }: Installation, url: string, asMember = false): MongoClient {
+  // Before the first user exists, only the members' key opens the replica set from another host.
+  const login = asMember && {
+    auth: { username: '__system', password: secrets.get('mongodb-members') },
+    authSource: 'local',
+    authMechanism: 'SCRAM-SHA-256' as const,
+  };
+  return new MongoClient(url, {
+    ...login,
+    tls: true,
+    ca: secrets.get('ca.crt'),
+    serverSelectionTimeoutMS: 3000,
+    socketTimeoutMS: 60_000,
+  });
+}
+
+async function hello(site: Installation, host: string) {
+  await using client = connect(site, directUrl(host));
+  return await client.db('admin').command({ hello: 1 }, { timeoutMS: 5000 });
+}
+
+/** @throws Error unless this member is the primary, or a secondary that knows one */
+export async function probeMongodb(site: Installation, host: string): Promise<string> {
+  const { isWritablePrimary, secondary, primary } = await hello(site, host);
+  if (isWritablePrimary) return 'primary';
+  if (secondary && primary) return 'secondary';
+  throw new Error(
+    secondary
+      ? 'no primary: a majority of the members must run'
+      : 'not yet a working member of the replica set',
+  );
+}
+
+/** Founds the replica set, unless any member knows one. @throws Error if a member does not answer */
+export async function initiateReplicaSet(site: Installation): Promise<void> {
+  const hosts = hostsOf(site, 'mongodb');
+  const answers = await Promise.all(hosts.map((host) => hello(site, host)));
+  if (hosts[0] === undefined || answers.some(({ setName }) => setName)) return;
+  await using client = connect(site, directUrl(hosts[0]), true);
+  const members = addressesOf(site, 'mongodb').map((host, _id) => ({ _id, host }));
+  const settings = { electionTimeoutMillis: 4000, heartbeatIntervalMillis: 1000 };
+  await client.db('admin').command({ replSetInitiate: { _id: DATABASE, members, settings } });
+}
+
+/** Creates or updates the users: two services with their least rights, and `admin` for backups. */
+export async function provisionMongodb(site: Installation): Promise<void> {
+  await using client = connect(site, mongodbUrl(site), true);
+  const db = client.db(DATABASE);
+  const putUser = (user: string, role: string) =>
+    put(db, 'User', user, {
+      pwd: site.secrets.get(`mongodb-${user}`),
+      roles: [role],
+      mechanisms: ['SCRAM-SHA-256'],
+    });
+  const roles = { 'pillar-api': apiRole(DATABASE), 'pillar-merger': mergerRole(DATABASE) };
+  for (const [user, { createRole, ...rights }] of Object.entries(roles)) {
+    await put(db, 'Role', createRole, rights);
+    await putUser(user, createRole);
+  }
+  await putUser('admin', 'dbOwner');
+}
+
+async function put(db: Db, kind: 'Role' | 'User', name: string, body: object): Promise<void> {
+  const plural = `${kind.toLowerCase()}s`;
+  const found = await db.command({ [`${plural}Info`]: name });
+  const verb = found[plural].length > 0 ? 'update' : 'create';
+  await db.command({ [verb + kind]: name, ...body, writeConcern: { w: 'majority' } });
+}
+
+/** The estate in MongoDB, as its owner. */
+export function mongodbEstate(site: Installation): EstatePlace {
+  const login = {
+    user: 'admin',
+    password: site.secrets.get('mongodb-admin'),
+    authDatabase: DATABASE,
+    tls: { caFile: site.secrets.path('ca.crt') },
+  };
+  return { ...parsePlace(mongodbUrl(site)), ...login };
+}

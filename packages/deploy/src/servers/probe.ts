@@ -1,0 +1,19 @@
+import type { Installation, Instance } from '../installation.ts';
+import { isService } from '../parts.ts';
+import { probeProxy, probeService } from './http.ts';
+import { probeMongodb } from './mongodb.ts';
+import { probeNats } from './nats.ts';
+import { probeRedis, probeSentinel } from './redis.ts';
+
+const PROBES = {
+  nats: probeNats,
+  mongodb: probeMongodb,
+  redis: probeRedis,
+  sentinel: probeSentinel,
+  proxy: probeProxy,
+};
+
+/** Asks a process whether it does its share of the work. @returns its state @throws Error that says what is wrong */
+export function probe(site: Installation, { part, host }: Instance): Promise<string> {
+  return isService(part) ? probeService(site, part, host) : PROBES[part](site, host);
+}

@@ -1,0 +1,64 @@
+import { Redis } from 'ioredis';
+import { BRIDGE, redisUsers } from '../config/redis.ts';
+import { hostsOf, type Installation } from '../installation.ts';
+import { PORTS } from '../parts.ts';
+
+const LOGINS = {
+  redis: ['colonnade-admin', 'redis-admin'],
+  sentinel: ['colonnade-sentinel', 'sentinel'],
+} as const;
+
+async function connect({ secrets }: Installation, part: keyof typeof LOGINS, host: string) {
+  const [username, secret] = LOGINS[part];
+  const redis = new Redis(PORTS[part], host, {
+    username,
+    password: secrets.get(secret),
+    tls: { ca: secrets.get('ca.crt'), servername: BRIDGE },
+    protocol: 2,
+    lazyConnect: true,
+    enableReadyCheck: false,
+    retryStrategy: () => null,
+    connectTimeout: 5000,
+    commandTimeout: 5000,
+  });
+  // `connect` says only that the connection is closed. The event has the reason.
+  await new Promise((resolve, reject) => redis.on('error', reject).connect().then(resolve, reject));
+  return Object.assign(redis, { [Symbol.dispose]: () => redis.disconnect() });
+}
+
+/** @throws Error unless this Redis is a replica in sync, or the primary with a replica */
+export async function probeRedis(site: Installation, host: string): Promise<string> {
+  using redis = await connect(site, 'redis', host);
+  const [role, primary, replicas, link] = (await redis.call('ROLE')) as [string, string, unknown[], string];
+  if (role !== 'master' && link !== 'connected')
+    throw new Error(`a replica that is not in sync with ${primary}`);
+  if (role !== 'master') return `replica of ${primary}`;
+  if (site.isCluster && replicas.length === 0) throw new Error('a primary without a replica');
+  return 'primary';
+}
+
+/** @throws Error unless this Sentinel reaches enough others for a failover */
+export async function probeSentinel(site: Installation, host: string): Promise<string> {
+  using sentinel = await connect(site, 'sentinel', host);
+  await sentinel.call('SENTINEL', 'CKQUORUM', BRIDGE);
+  return 'has a quorum';
+}
+
+/** The names of the users of a running Redis. */
+export async function listRedisUsers(site: Installation, host: string): Promise<string[]> {
+  using redis = await connect(site, 'redis', host);
+  return (await redis.call('ACL', 'USERS')) as string[];
+}
+
+/** Gives every running Redis exactly the users of users.acl. ACL LOAD would close the connections of all clients. */
+export async function provisionRedis(site: Installation): Promise<void> {
+  const users = redisUsers(site).map((line) => line.split(' ').slice(1));
+  for (const host of hostsOf(site, 'redis')) {
+    using redis = await connect(site, 'redis', host);
+    for (const words of users) await redis.call('ACL', 'SETUSER', ...words);
+    const gone = (await listRedisUsers(site, host)).filter((name) => !users.some(([user]) => user === name));
+    if (gone.length === 0) continue;
+    await redis.call('ACL', 'DELUSER', ...gone);
+    site.say(`${host}: removed the Redis users ${gone.join(', ')}`);
+  }
+}

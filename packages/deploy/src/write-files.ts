@@ -1,0 +1,45 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { filesOf } from './config/files.ts';
+import { runtimeOf } from './hosts/install.ts';
+import { type Installation, instancesOf } from './installation.ts';
+import { configDir } from './parts.ts';
+import { kubernetesFiles } from './runtimes/kubernetes.ts';
+import { writePrivate } from './secrets.ts';
+import type { Files } from './text.ts';
+
+const IGNORE = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
+
+/**
+ * Writes a kustomization, or a folder for each host, and touches no host.
+ * @returns the number of files
+ * @throws ColonnadeError `misconfigured`, also for a folder that has other files
+ */
+export function writeFiles(site: Installation, dir: string): number {
+  const mark = path.join(dir, '.gitignore');
+  const isOurs = existsSync(mark) && readFileSync(mark, 'utf8') === IGNORE;
+  if (!isOurs && existsSync(dir) && readdirSync(dir).length > 0) {
+    throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
+  }
+  const { kubernetes } = site.description;
+  const files = Object.entries(
+    kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes),
+  );
+  // No file needs it, but `deploy provision` does.
+  if (site.isCluster) site.secrets.get('mongodb-admin');
+  writePrivate(mark, IGNORE);
+  for (const [name, text] of files) writePrivate(path.join(dir, name), text);
+  return files.length;
+}
+
+function hostFiles(site: Installation): Files {
+  const below = (dir: string, files: Files) =>
+    Object.entries(files).map(([name, text]) => [path.join(dir, name), text]);
+  return Object.fromEntries(
+    instancesOf(site).flatMap(({ part, host }) => [
+      ...below(host + configDir(part), filesOf(site, { part, host })),
+      ...below(host, runtimeOf(site, host).files(part, '/opt/colonnade')),
+    ]),
+  );
+}

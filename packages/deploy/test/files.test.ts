@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { filesOf } from '../src/config/files.ts';
+import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
+
+const ONE = 'hosts: [a.example]\nrelease: r.tar.gz\n';
+const THREE = 'hosts: [a.example, b.example, c.example]\nrelease: r.tar.gz\n';
+const host = 'a.example';
+
+async function siteOf(t: TestContext, text: string, createSecrets = true) {
+  const dir = await tempDir('deploy');
+  t.after(() => dir[Symbol.asyncDispose]());
+  const file = path.join(dir.path, 'colonnade.yaml');
+  writeFileSync(file, text);
+  return openInstallation(file, { version: '1', signal: t.signal, say: () => {}, createSecrets });
+}
+
+test('a wrong description is refused with what is right', async (t) => {
+  const cases = {
+    '': /needs either "hosts" or "kubernetes"/u,
+    'hosts: [a]': /"release" \(systemd\) or "image"/u,
+    'hosts: a, b, c': /hosts: must be a list/u,
+    'hosts: [a, b]': /at least three/u,
+    'hosts: [a, b, A]': /twice/u,
+    'hosts: [root@a]': /without user or port/u,
+    'hosts: [-oX]': /host name/u,
+    'host: [a]': /"host" \(known: hosts, /u,
+    'hosts: [a': /cannot be read: .* line 1/u,
+    'kubernetes: a\nimage: b': /needs "image" and "url"/u,
+    [`${ONE}url: http://a`]: /url: must begin with https/u,
+    [`${ONE}settings: {api: {}}`]: /settings.*api/u,
+  };
+  for (const [text, message] of Object.entries(cases))
+    await assert.rejects(siteOf(t, text), { code: 'misconfigured', message }, text);
+});
+
+test('settings reach a service as they were written, also from a file with BOM and CRLF', async (t) => {
+  const text = `\ufeff${ONE}settings:\n  all: {A: 1.10, B: x}\n  pillar-api:\n    B: it's $HOME "ä"\n`;
+  const { start = '' } = filesOf(await siteOf(t, text.replaceAll('\n', '\r\n')), {
+    part: 'pillar-api',
+    host,
+  });
+  assert.equal(
+    String(execFileSync('sh', ['-c', start.replace(/^exec .*/mu, 'echo "$A|$B"')])),
+    `1.10|it's $HOME "ä"\n`,
+  );
+  const moved = await siteOf(t, `${ONE}settings: {all: {STORE_URL: x}}`);
+  assert.throws(() => filesOf(moved, { part: 'pillar-api', host }), /remove STORE_URL/u);
+});
+
+test('secrets are created once, and a certificate again before it ends', async (t) => {
+  const site = await siteOf(t, THREE);
+  const nats = () => filesOf(site, { part: 'nats', host });
+  const first = nats();
+  assert.deepEqual(nats(), first);
+  const certificate = (name: string) => new X509Certificate(first[name] ?? '');
+  assert.ok(certificate('route.crt').verify(certificate('routes-ca.crt').publicKey));
+  assert.ok(!certificate('tls.crt').verify(certificate('routes-ca.crt').publicKey));
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 350 * 86_400_000 });
+  const later = nats();
+  assert.deepEqual(
+    Object.keys(first).filter((name) => later[name] !== first[name]),
+    ['tls.crt', 'route.crt'],
+  );
+  rmSync(site.secrets.path('ca.key'));
+  assert.throws(
+    () => filesOf(site, { part: 'redis', host }),
+    /bring .*redis-a\.example\.crt.*DNS:a\.example,DNS:colonnade-bridge/u,
+  );
+});
+
+test('Redis has the settings of infra/redis', async (t) => {
+  const made = filesOf(await siteOf(t, THREE), { part: 'redis', host })['redis.conf']?.split('\n') ?? [];
+  const shipped = readFileSync(new URL('../../../infra/redis/redis.conf', import.meta.url), 'utf8').split(
+    '\n',
+  );
+  assert.deepEqual(
+    shipped.filter((line) => !line.startsWith('#') && !made.includes(line)),
+    [],
+  );
+});
+
+test('commands refuse a folder that is not theirs', async (t) => {
+  const site = await siteOf(t, ONE, false);
+  assert.throws(() => writeFiles(site, site.dir), /has other files/u);
+  await assert.rejects(examine(site), /admin-token is missing/u);
+  await assert.rejects(verifyBackup(site.dir), /not a complete backup/u);
+});

@@ -1,0 +1,37 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { renderExchangeAccounts } from '@colonnade/bus';
+import { writeSecret } from './secrets.ts';
+import { findNatsServer, startNats } from './servers/index.ts';
+import type { Report } from './servers/tools.ts';
+
+type ExchangeOptions = {
+  dir: string;
+  report: Report;
+  exchangePort?: number | undefined;
+  syncAlways?: boolean;
+};
+
+/**
+ * Starts the nats-server for outside services, if it has a port. `apiEnv` has the settings for pillar-api.
+ * @throws ColonnadeError `unavailable` when it does not start
+ */
+export async function startExchange({ dir, report, exchangePort, syncAlways = true }: ExchangeOptions) {
+  if (exchangePort === undefined) return undefined;
+  const keyFile = path.join(dir, 'secrets', 'exchange-key');
+  if (!existsSync(keyFile)) await writeSecret(keyFile, randomBytes(32).toString('base64url'));
+  const accounts = renderExchangeAccounts((await readFile(keyFile, 'utf8')).trimEnd());
+  const configText = syncAlways ? `jetstream { sync_interval: always }\n${accounts}` : accounts;
+  const { path: binary } = await findNatsServer({ report });
+  const server = await startNats({
+    binary,
+    dir: path.join(dir, 'exchange'),
+    configText,
+    port: exchangePort || -1,
+    report,
+  });
+  report(`exchange on ${server.url}`);
+  return Object.assign(server, { apiEnv: { EXCHANGE_URL: server.url, EXCHANGE_KEY_FILE: keyFile } });
+}

@@ -1,0 +1,24 @@
+import type { PillarVersion } from '../records/pillars.ts';
+import type { Rows } from '../records/rows.ts';
+import { checkLimit, type Page, type PageAsk } from '../rules/page.ts';
+
+/** Versions looked at for one page. No index has the deletions, so this bounds the time of a read. */
+const SLICE = 2000;
+
+/** Pillars whose last version is their deletion. @throws ColonnadeError `bad_request` for a wrong limit */
+export async function listDeleted(
+  rows: Rows,
+  { name }: { name?: string },
+  { after = '', limit }: PageAsk,
+): Promise<Page<PillarVersion>> {
+  checkLimit(limit);
+  const [end] = await rows.find('marks', { where: { pid: { above: after } }, skip: SLICE, limit: 1 });
+  const where = { pid: { above: after, upTo: end?.pid }, op: 'delete', name };
+  const deletions = await rows.find('marks', { where, limit });
+  const found: PillarVersion[] = [];
+  for (const pid of new Set(deletions.map((one) => one.pid))) {
+    const [last] = await rows.find('versions', { where: { pid }, order: 'last', limit: 1 });
+    if (last?.op === 'delete' && (name === undefined || last.name === name)) found.push(last);
+  }
+  return { rows: found, next: deletions.length === limit ? deletions.at(-1)?.pid : end?.pid };
+}

@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { openMongoStore } from '@colonnade/estate-store';
+import { skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { startReplicaSet } from '../../../test/support/replica-set.ts';
+import { openConnection } from '../src/mongo/connection.ts';
+import { createWriteQueue, type WriteJob } from '../src/mongo/write-queue.ts';
+
+test('a write that is too large or too long for MongoDB is refused as that, and others go on', {
+  skip: await skipWithoutMongod(),
+}, async () => {
+  await using set = await startReplicaSet({ members: 1 });
+  const options = { url: set.url, database: 'large', operationTimeoutMs: 60_000 };
+  const migrations: number[] = [];
+  await using store = await openMongoStore({ ...options, onMigrate: (schema) => migrations.push(schema) });
+  assert.deepEqual(migrations, [7]);
+  await using connection = openConnection(options);
+  await using owner = new AsyncDisposableStack();
+  const queue = createWriteQueue(connection, { changeTicksKept: 10, writeTimeoutMs: 60_000 });
+  owner.defer(queue.close);
+  const table = await connection.db.createCollection('bulk');
+  const refusal = { code: 'too_large', message: /in smaller parts/u };
+
+  const text = randomBytes(128 * 1024).toString('hex');
+  const fillCache: WriteJob<void> = async ({ within }) => {
+    for (let i = 0; i < 2048; i++) await table.insertOne({ text }, within);
+  };
+  await assert.rejects(queue.run(fillCache, { long: true }), refusal);
+  assert.equal(await table.countDocuments(), 0);
+  await store.ping();
+
+  await connection.db.admin().command({ setParameter: 1, transactionLifetimeLimitSeconds: 1 });
+  const neverEnd: WriteJob<void> = async ({ within }) => {
+    for (;;) await table.findOne({}, within);
+  };
+  await assert.rejects(queue.run(neverEnd, { long: true }), refusal);
+});

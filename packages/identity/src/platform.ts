@@ -1,0 +1,74 @@
+import { ColonnadeError, type PlatformTrust, WORKLOAD_SKEW_S } from '@colonnade/contracts';
+import { createLocalJWKSet, createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
+
+const ALGORITHMS = ['RS256', 'PS256', 'ES256', 'ES384', 'EdDSA'];
+const ISSUER_LIMIT_MS = 1500;
+const RETRY_MS = 5000;
+const DISCOVERY_KEPT_MS = 3_600_000;
+
+/** Checks that tokens could be verified with this trust. It asks nobody. @throws ColonnadeError `unprocessable` */
+export function checkPlatformTrust({ issuer, jwks }: PlatformTrust): void {
+  const refuse = (field: string, why: string) =>
+    new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+  if (jwks === undefined) {
+    if (!isProtected(issuer)) throw refuse('issuer', 'must be an https URL, unless jwks has its keys');
+    return;
+  }
+  try {
+    createLocalJWKSet(JSON.parse(jwks));
+  } catch {
+    throw refuse('jwks', 'must be a JSON Web Key Set, as from "kubectl get --raw /openid/v1/jwks"');
+  }
+}
+
+/**
+ * Verifies tokens of trusted platforms: signature, issuer, subject, audience and expiry.
+ * The returned function throws ColonnadeError `unauthorized`, or `unavailable` while the issuer's keys cannot be read.
+ */
+export function createPlatformVerifier(): (trust: PlatformTrust, token: string) => Promise<void> {
+  const discovered = new Map<string, Promise<JWTVerifyGetKey>>();
+  const keysOf = (issuer: string) => {
+    const known = discovered.get(issuer);
+    if (known !== undefined) return known;
+    const keys = discover(issuer);
+    const forgetAfter = (ms: number) => () => setTimeout(() => discovered.delete(issuer), ms).unref();
+    keys.then(forgetAfter(DISCOVERY_KEPT_MS), forgetAfter(RETRY_MS));
+    discovered.set(issuer, keys);
+    return keys;
+  };
+  return async ({ jwks, ...claims }, token) => {
+    try {
+      const keys = jwks === undefined ? await keysOf(claims.issuer) : createLocalJWKSet(JSON.parse(jwks));
+      await jwtVerify(token, keys, {
+        ...claims,
+        algorithms: ALGORITHMS,
+        requiredClaims: ['exp'],
+        clockTolerance: WORKLOAD_SKEW_S,
+      });
+    } catch (cause) {
+      if (
+        cause instanceof errors.JOSEError &&
+        !['ERR_JOSE_GENERIC', 'ERR_JWKS_TIMEOUT'].includes(cause.code)
+      ) {
+        const part = 'claim' in cause ? `claim "${cause.claim}"` : 'signature';
+        throw new ColonnadeError('unauthorized', `the platform's token is refused because of its ${part}`);
+      }
+      throw new ColonnadeError('unavailable', "the keys of the platform's issuer cannot be read", { cause });
+    }
+  };
+}
+
+async function discover(issuer: string): Promise<JWTVerifyGetKey> {
+  if (!isProtected(issuer)) throw new Error('the issuer is no https URL');
+  const url = `${issuer.replace(/\/$/u, '')}/.well-known/openid-configuration`;
+  const answer = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(ISSUER_LIMIT_MS) });
+  const found = (await answer.json()) as { issuer: string; jwks_uri: string };
+  if (found.issuer !== issuer || !isProtected(found.jwks_uri))
+    throw new Error(`${url} names another issuer, or keys without https`);
+  return createRemoteJWKSet(new URL(found.jwks_uri), { timeoutDuration: ISSUER_LIMIT_MS });
+}
+
+function isProtected(text: string): boolean {
+  const url = URL.parse(text);
+  return url?.protocol === 'https:' || (url?.protocol === 'http:' && url.hostname === '127.0.0.1');
+}

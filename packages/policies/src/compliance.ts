@@ -1,0 +1,70 @@
+import { type Expected, POLICIES_KEY } from '@colonnade/contracts';
+import type { ValueObject } from '@colonnade/value';
+import { z } from 'zod';
+
+const zDelivered = z.array(
+  z.object({
+    id: z.string(),
+    directives: z.array(z.object({ id: z.string(), digest: z.string().optional() })),
+    discarded: z.array(z.object({ id: z.string(), reason: z.string() })),
+  }),
+);
+
+/** What should report for a compiled pillar, in the order in which it runs. */
+export function listExpected(pillar: ValueObject): Expected[] {
+  return (zDelivered.safeParse(pillar[POLICIES_KEY]).data ?? []).flatMap(
+    ({ id: policy, directives, discarded }) => [
+      ...directives.map((directive) => ({ ...directive, policy })),
+      ...discarded.map(({ id, reason }) => ({ id, policy, discarded: reason })),
+    ],
+  );
+}
+
+/** One state of a run. `result` is null for a change that `test=True` did not make. */
+export type StateReturn = { id: string; name: string; sls: string; result: boolean | null; comment: string };
+type Report = { id: string; status: 'applied' | 'failed' | 'missing' | 'discarded'; detail: string };
+
+const SLS = 'colonnade.policies';
+const MARKER = 'policy ';
+
+/** Holds the states of a run, in the order in which they ran, against what was expected. */
+export function checkCompliance(expected: readonly Expected[], states: readonly StateReturn[]): Report[] {
+  const byOwner = groupByOwner(expected, states);
+  return expected.map(({ id, policy, digest = '', discarded }): Report => {
+    if (discarded !== undefined) return { id, status: 'discarded', detail: discarded };
+    const own = [...new Set([policy, id])].flatMap((owner) => byOwner.get(owner) ?? []);
+    const ran = own.find((state) => state.id === MARKER + policy)?.name.split(' ') ?? [];
+    if (!ran.includes(`${id}@${digest}`)) {
+      const isOther = ran.some((one) => one.startsWith(`${id}@`));
+      return {
+        id,
+        status: 'missing',
+        detail: isOther ? 'it ran with other parameters or files' : 'it did not run',
+      };
+    }
+    const failed = own.find(({ result }) => result === false);
+    if (failed !== undefined) return { id, status: 'failed', detail: `${failed.id}: ${failed.comment}` };
+    const pending = own.find(({ result }) => result === null);
+    if (pending !== undefined)
+      return { id, status: 'missing', detail: `${pending.id}: would change (test=True)` };
+    // With failhard, Salt ends a run in the middle of a merged policy.
+    if (own.length === 1 && states.at(-1)?.result === false)
+      return { id, status: 'missing', detail: 'none of its states ran' };
+    return { id, status: 'applied', detail: '' };
+  });
+}
+
+/** A state belongs to the policy or directive with which its ID begins, or else to the policy that began last. */
+function groupByOwner(expected: readonly Expected[], states: readonly StateReturn[]) {
+  const owners = new Set(expected.flatMap(({ id, policy }) => [id, policy]));
+  let current = '';
+  return Map.groupBy(
+    states.filter(({ sls }) => sls === SLS),
+    ({ id }) => {
+      if (id.startsWith(MARKER) && /^\S+[/:]\S+$/u.test(id.slice(MARKER.length)))
+        current = id.slice(MARKER.length);
+      const [first = ''] = id.split(' ');
+      return owners.has(first) ? first : current;
+    },
+  );
+}

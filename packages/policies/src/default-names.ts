@@ -1,0 +1,37 @@
+const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
+
+/**
+ * Reads default-directive-names.conf, a file of Java properties: names by `ID` or `ID/VERSION`.
+ * It may be UTF-8 or, as Rudder has it, Latin-1.
+ */
+export function readDefaultNames(content: Uint8Array): ReadonlyMap<string, string> {
+  const names = new Map<string, string>();
+  let entry = '';
+  for (const line of [...decodeText(content).split(/\r\n|\r|\n/u), '']) {
+    if (entry === '' && /^\s*[#!]/u.test(line)) continue;
+    entry += line.trimStart();
+    // An odd number of backslashes at the end continues the line.
+    if (/(?<!\\)(?:\\\\)*\\$/u.test(entry)) {
+      entry = entry.slice(0, -1);
+      continue;
+    }
+    const [, key, name] = /^((?:\\.|[^\\=:\s])*)\s*[=:]?\s*(.*)$/su.exec(entry) ?? [];
+    if (key && name) names.set(readEscapes(key), readEscapes(name).trimEnd());
+    entry = '';
+  }
+  return names;
+}
+
+function decodeText(content: Uint8Array): string {
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(content);
+  } catch {
+    return Buffer.from(content).toString('latin1');
+  }
+}
+
+function readEscapes(text: string): string {
+  return text.replaceAll(/\\(?:u([0-9a-fA-F]{4})|(.))/gu, (_, hex: string | undefined, char: string) =>
+    hex === undefined ? (ESCAPES[char] ?? char) : String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+}

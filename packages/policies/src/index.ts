@@ -1,0 +1,5 @@
+export { checkCompliance, listExpected, type StateReturn } from './compliance.ts';
+export { claimsToDefine, kindOf, readDefinition } from './definitions.ts';
+export { foldPolicies } from './fold.ts';
+export { type LibraryEntry, type RepositoryFiles, readLibrary } from './library.ts';
+export { explainPolicies } from './view.ts';

@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fromPlain, orderedText, type ValueObject } from '@colonnade/value';
+import { readDefinition } from './definitions.ts';
+import { foldPolicies } from './fold.ts';
+import { explainPolicies } from './view.ts';
+
+type Pillars = Record<string, unknown>;
+const technique = (instances: string, more = {}) => ({
+  ...{ instances, path: 'techniques/t', files: { 'init.sls': '0'.repeat(64) }, ...more },
+});
+const explain = (pillars: Pillars) =>
+  explainPolicies(
+    Object.entries(pillars).map(([name, value]) => ({ name, value: fromPlain(value), is_secret: false })),
+  )?.order ?? [];
+const order = (pillars: Pillars) =>
+  explain(pillars).map(({ directives }) => directives.map(({ directive }) => directive).join('+'));
+const fold = (pillars: Pillars, more = {}) =>
+  foldPolicies(fromPlain(pillars) as ValueObject, { isSecret: () => false, hasBase: true, ...more });
+
+const THREE_RULES: Pillars = {
+  ...Object.fromEntries(
+    ['A', 'B', 'C'].flatMap((id): [string, unknown][] => [
+      [`technique/${id}/1`, technique('merged')],
+      [`directive/${id}1`, { technique: `${id}/1` }],
+      [`directive/${id}2`, { technique: `${id}/1` }],
+    ]),
+  ),
+  'rule/R2': { directives: ['C2', 'B1', 'A2'] },
+  'rule/R1': { directives: ['B2', 'A1'] },
+  'rule/R0': { directives: ['C1'] },
+};
+
+test('merged policies stand at their directive with the highest priority', () => {
+  assert.deepEqual(order(THREE_RULES), ['C1+C2', 'A1+A2', 'B2+B1']);
+  const urgent = { ...THREE_RULES, 'directive/C2': { technique: 'C/1', priority: 0 } };
+  assert.deepEqual(order(urgent), ['A1+A2', 'B2+B1', 'C2+C1']);
+  assert.deepEqual(order({ ...urgent, 'technique/C/1': technique('many') }), ['C1', 'A1+A2', 'B2+B1', 'C2']);
+});
+
+test('a technique with one instance runs once over all its versions, and says why', () => {
+  const once = { ...THREE_RULES, 'technique/C/1': technique('one'), 'technique/C/2': technique('many') };
+  assert.match(explain(once)[0]?.discarded[0]?.reason ?? '', /R0\/C1 has the same priority/);
+  const newer = { ...once, 'directive/C2': { technique: 'C/2', priority: 1 } };
+  assert.deepEqual(order(newer), ['A1+A2', 'B2+B1', 'C2']);
+  assert.match(explain(newer)[2]?.discarded[0]?.reason ?? '', /R2\/C2 has the higher priority \(1 against 5/);
+});
+
+test('a directive in two rules runs once, at the first', () => {
+  for (const instances of ['one', 'merged', 'many']) {
+    const found = explain({
+      ...{ 'technique/t/1': technique(instances), 'directive/d': { technique: 't/1' } },
+      ...{ 'rule/b': { directives: ['d'] }, 'rule/a': { directives: ['d', 'd'] } },
+    });
+    const rules = found.map((one) =>
+      [one.directives, one.discarded].map((uses) => uses.map(({ rule }) => rule)),
+    );
+    assert.deepEqual(rules, [[['a'], ['b']]]);
+  }
+});
+
+test('what is disabled is left out, and what cannot run keeps its place', () => {
+  const disabled = {
+    'rule/R0': { directives: ['C1'], enabled: false },
+    'directive/A1': { technique: 'A/1', enabled: false },
+    'technique/B/1': technique('merged', { enabled: false }),
+  };
+  assert.deepEqual(order({ ...THREE_RULES, ...disabled }), ['A2', 'C2']);
+  const errors = explain({
+    ...{ ...THREE_RULES, 'rule/R0': { directives: ['gone'] }, 'directive/C2': { technique: 'C/9' } },
+    ...{ 'technique/A/2': technique('merged'), 'directive/A2': { technique: 'A/2' } },
+  }).map(({ error }) => error ?? 'runs');
+  assert.match(errors.join('\n'), /^.*directive gone.*\nA\/1 and A\/2 cannot be merged.*\nruns\n.*C\/9.*$/);
+});
+
+test('names compare by character, without case, numbers or language', () => {
+  const names = ['100', '50', '_x', 'a', 'A b', 'ab', 'Zebra', 'ß', 'Éclair', 'ασ', 'ΑΣ 1', 'ας 2'];
+  const ids = names.map((_, at) => `d${99 - at}`);
+  const directives = ids.map((id, at) => [`directive/${id}`, { name: names[at], technique: 't/1' }]);
+  const rest = { 'technique/t/1': technique('many'), 'rule/r': { directives: ids.toReversed() } };
+  assert.deepEqual(order({ ...Object.fromEntries(directives), ...rest }), ids);
+});
+
+function permutations<T>(items: readonly T[]): T[][] {
+  if (items.length < 2) return [[...items]];
+  return items.flatMap((item, at) => permutations(items.toSpliced(at, 1)).map((rest) => [item, ...rest]));
+}
+
+test('every permutation gives the same bytes, also where all names are equal', () => {
+  for (const instances of ['one', 'merged', 'many']) {
+    const texts = permutations(['x', 'y', 'gone']).flatMap((directives) => {
+      const pillars = Object.entries({
+        'technique/t/1': technique(instances),
+        ...{
+          'directive/x': { name: 'same', technique: 't/1' },
+          'directive/y': { name: 'SAME', technique: 't/1' },
+        },
+        ...{ 'rule/a': { name: 'Same', directives }, 'rule/b': { name: 'same', directives } },
+      });
+      return permutations(pillars).map((some) => orderedText(fold(Object.fromEntries(some))));
+    });
+    assert.deepEqual([texts.length, new Set(texts).size], [720, 1]);
+  }
+});
+
+test('other pillars stay as they are, whatever their names', () => {
+  const others = {
+    z: 1,
+    'rule/ssh': { port: 22 },
+    'directive/x': 'text',
+    'rule/secret': { directives: ['d'] },
+  };
+  const isSecret = (name: string) => name === 'rule/secret';
+  const folded = fold({ ...others, 'technique/t/1': technique('one') }, { isSecret });
+  assert.equal(orderedText(folded), JSON.stringify(others));
+  assert.deepEqual(Object.keys(fold(THREE_RULES)), ['colonnade_policies']);
+  assert.deepEqual(Object.keys(fold(THREE_RULES, { hasBase: false })), []);
+});
+
+test('a fault names its field', () => {
+  const files = { 'init.sls': '0'.repeat(64), '../x': '0'.repeat(64) };
+  for (const [name, value, fault] of [
+    ['rule/a b', { directives: [] }, /name after "rule\/"/],
+    ['rule/a', { name: 10, directives: [] }, /^name: .*quotes/],
+    ['directive/a', { technique: 'users' }, /^technique: must be ID\/VERSION/],
+    ['directive/a', { technique: 't/1', priority: 11 }, /^priority: must be from 0 to 10/],
+    ['technique/t/1', technique('one', { path: 'a/../b' }), /^path: /],
+    ['technique/t/1', technique('one', { files }), /relative path/],
+  ] as const) {
+    assert.match(String(readDefinition(name, fromPlain(value))), fault);
+  }
+});

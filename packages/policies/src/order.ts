@@ -1,0 +1,101 @@
+import { type Definition, type Directive, type Rule, type Technique, withoutVersion } from './definitions.ts';
+
+/** A directive as one rule applies it. `id` is `RULE/DIRECTIVE`. `directive` is undefined if the minion lacks it. */
+export type Use = { id: string; rule: Rule; directiveId: string; directive: Directive | undefined };
+type Runnable = Use & { directive: Directive; technique: Technique };
+
+/** One run of a technique, or the reason why it cannot run. */
+export type Policy = {
+  id: string;
+  /** The first one gives the policy its place. */
+  uses: readonly Use[];
+  /** What does not run because this policy does. */
+  discarded: readonly (Use & { reason: string })[];
+} & ({ technique: Technique } | { error: string });
+
+/**
+ * The policies of a minion in the order in which they run, whatever the order of the definitions.
+ * What cannot run stays in the list with an `error`, so that it fails visibly and the others run.
+ */
+export function orderPolicies(definitions: readonly Definition[]): Policy[] {
+  const techniques = byId(definitions.filter((one) => one.kind === 'technique'));
+  const uses = listUses(definitions);
+  const policies: Policy[] = [];
+  const runnable: Runnable[] = [];
+  for (const use of uses) {
+    const { directive } = use;
+    const technique = directive && techniques.get(directive.technique);
+    if (directive?.enabled === false || technique?.enabled === false) continue;
+    if (directive !== undefined && technique !== undefined) runnable.push({ ...use, directive, technique });
+    else policies.push({ id: use.id, uses: [use], discarded: [], error: whatIsMissing(use) });
+  }
+  for (const [id, group] of Map.groupBy(runnable, ({ technique }) => withoutVersion(technique.id))) {
+    policies.push(...policiesOfTechnique(id, group));
+  }
+  const byFirstUse = new Map(policies.map((policy) => [policy.uses[0]?.id, policy]));
+  return uses.flatMap(({ id }) => byFirstUse.get(id) ?? []);
+}
+
+/** By rule name, then directive name. Ids break ties. */
+function listUses(definitions: readonly Definition[]): Use[] {
+  const directives = byId(definitions.filter((one) => one.kind === 'directive'));
+  const rules = definitions.filter((one) => one.kind === 'rule').filter(({ enabled }) => enabled !== false);
+  const keyed = rules.flatMap((rule) =>
+    [...new Set(rule.directives)].map((directiveId) => {
+      const directive = directives.get(directiveId);
+      const key = [foldCase(rule.name), foldCase(directive?.name ?? directiveId), rule.id, directiveId];
+      return { key: key.join('\0'), use: { id: `${rule.id}/${directiveId}`, rule, directiveId, directive } };
+    }),
+  );
+  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ use }) => use);
+}
+
+/** Each character by itself, as in Rudder: no language, no numbers, and no special case for a final sigma. */
+function foldCase(name: string): string {
+  if (/^[ -~]*$/u.test(name)) return name.toLowerCase();
+  return Array.from(name, (char) => {
+    const upper = char.toUpperCase();
+    return (upper.length === char.length ? upper : char).toLowerCase().slice(0, char.length);
+  }).join('');
+}
+
+/** @param group the uses of all versions of one technique, by their place */
+function policiesOfTechnique(id: string, group: readonly Runnable[]): Policy[] {
+  const each = [...Map.groupBy(group, ({ directiveId }) => directiveId).values()].map((same) => {
+    const [use, ...again] = same as [Runnable, ...Runnable[]];
+    const reason = `the rule ${use.rule.id} has the same directive and comes first`;
+    const discarded = again.map((other) => ({ ...other, reason }));
+    return { id: use.id, technique: use.technique, uses: [use], discarded };
+  });
+  // Where versions differ in their kind, the strictest counts.
+  const kinds = new Set(group.map(({ technique }) => technique.instances));
+  if (!kinds.has('one') && !kinds.has('merged')) return each;
+  const uses = each.flatMap((one) => one.uses).sort((a, b) => a.directive.priority - b.directive.priority);
+  const repeated = each.flatMap(({ discarded }) => discarded);
+  const [first, ...others] = uses as [Runnable, ...Runnable[]];
+  if (kinds.has('one')) {
+    const lost = others.map((use) => ({ ...use, reason: `${id} runs once, and ${whyItWins(first, use)}` }));
+    return [{ id: first.id, technique: first.technique, uses: [first], discarded: [...lost, ...repeated] }];
+  }
+  const merged = { id: `merged:${id}`, uses, discarded: repeated };
+  const versions = [...new Set(uses.map(({ technique }) => technique.id))];
+  if (versions.length === 1) return [{ ...merged, technique: first.technique }];
+  return [
+    { ...merged, error: `${versions.join(' and ')} cannot be merged: give these directives one version` },
+  ];
+}
+
+function whyItWins({ id, directive: { priority } }: Runnable, { directive: loser }: Runnable): string {
+  if (priority === loser.priority) return `${id} has the same priority and comes first by name`;
+  return `${id} has the higher priority (${priority} against ${loser.priority}; 0 is the highest)`;
+}
+
+function whatIsMissing({ rule, directiveId, directive }: Use): string {
+  return directive === undefined
+    ? `the rule ${rule.id} names the directive ${directiveId}, which this minion does not have`
+    : `the directive ${directiveId} names the technique ${directive.technique}, which is not loaded`;
+}
+
+function byId<T extends { id: string }>(all: readonly T[]): ReadonlyMap<string, T> {
+  return new Map(all.map((one) => [one.id, one]));
+}

@@ -1,0 +1,36 @@
+import type { ExplainedPolicies } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import { type Definition, readDefinition } from './definitions.ts';
+import { orderPolicies, type Use } from './order.ts';
+
+/** The section `policies` of an explanation with these keys; undefined if there is nothing to say. */
+export function explainPolicies(
+  keys: readonly { name: string; value: Value; is_secret: boolean }[],
+): ExplainedPolicies | undefined {
+  const definitions: Definition[] = [];
+  const ignored: ExplainedPolicies['ignored'] = [];
+  for (const { name, value, is_secret } of keys) {
+    const found = readDefinition(name, value);
+    if (found === undefined) continue;
+    if (is_secret) ignored.push({ name, reason: 'it is a secret' });
+    else if (typeof found === 'string') ignored.push({ name, reason: found });
+    else definitions.push(found);
+  }
+  const order = orderPolicies(definitions).map((policy) => ({
+    id: policy.id,
+    ...('error' in policy
+      ? { error: policy.error }
+      : { technique: policy.technique.id, instances: policy.technique.instances }),
+    directives: policy.uses.map(viewUse),
+    discarded: policy.discarded.map((use) => ({ ...viewUse(use), reason: use.reason })),
+  }));
+  return order.length + ignored.length === 0 ? undefined : { order, ignored };
+}
+
+function viewUse({ rule, directiveId, directive }: Use) {
+  return {
+    ...{ rule: rule.id, rule_name: rule.name },
+    ...{ directive: directiveId, directive_name: directive?.name ?? directiveId },
+    ...(directive === undefined ? {} : { priority: directive.priority }),
+  };
+}

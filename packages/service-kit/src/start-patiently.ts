@@ -1,0 +1,33 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Logger } from './telemetry.ts';
+
+/** Long enough that no supervisor takes the restarts after it for a crash loop. */
+const PATIENCE_MS = 120_000;
+const FIRST_PAUSE_MS = 250;
+const LONGEST_PAUSE_MS = 5000;
+
+/**
+ * Starts a service again and again, for two minutes, while NATS or its store is not there. Logs each reason once.
+ * @returns undefined when `stop` came first
+ * @throws what `start` throws last
+ */
+export async function startPatiently<T>(
+  start: () => Promise<T>,
+  stop: Promise<string>,
+  logger: Logger,
+): Promise<T | undefined> {
+  const untilMs = performance.now() + PATIENCE_MS;
+  let told: string | undefined;
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    try {
+      return await start();
+    } catch (thrown) {
+      if (!(thrown instanceof ColonnadeError) || !thrown.retryable || performance.now() > untilMs)
+        throw thrown;
+      if (thrown.message !== told) logger.warn({ reason: thrown.message }, 'waiting to start');
+      told = thrown.message;
+    }
+    if (await Promise.race([stop, sleep(pauseMs, undefined, { ref: false })])) return undefined;
+  }
+}

@@ -1,0 +1,13 @@
+const SLIPS: readonly (readonly [RegExp, string])[] = [
+  [/^(?:```|~~~)/mu, 'a Markdown fence; remove this line'],
+  [/^[ -]*(?:\w[\w./-]*:)?[\u00a0\u2007\u202f]/mu, 'a no-break space; write a plain space'],
+];
+
+/** What a web page or a chat left in a text that is no valid YAML. A parser notices it only lines later. */
+export function findPasteSlip(text: string): { offset: number; what: string } | undefined {
+  for (const [pattern, what] of SLIPS) {
+    const found = pattern.exec(text);
+    if (found !== null) return { offset: found.index + found[0].length - 1, what };
+  }
+  return undefined;
+}

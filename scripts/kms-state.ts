@@ -1,0 +1,57 @@
+// Moves the state of crypto-kms between its folder and the stream KMS_STATE.
+import path from 'node:path';
+import { connectService } from '../packages/bus/src/index.ts';
+import { readKmsConfig } from '../services/crypto-kms/src/config.ts';
+import { replicaOptionsOf } from '../services/crypto-kms/src/state/configured-state.ts';
+import { moveToFolder, moveToStream } from '../services/crypto-kms/src/state/move.ts';
+import type { ReplicaOptions } from '../services/crypto-kms/src/state/replica.ts';
+
+const usage = `node scripts/kms-state.ts COMMAND
+
+Stop every crypto-kms first. Run this as the user of crypto-kms, with its settings.
+The stream must exist: KMS_STATE=stream node scripts/provision.ts streams
+
+  new                  begins an empty state in the stream, for a new installation
+  to-stream            moves the state of KMS_STATE_DIR into the stream, or restores the stream from the copy there
+    --replace            gives up the state that is in the stream
+  to-folder FOLDER     moves the state of the stream into a new folder
+
+Example
+  set -a; . /etc/colonnade/crypto-kms.env; node scripts/kms-state.ts to-stream
+
+Exit codes: 0 done, 1 failed, 2 unknown command or option
+`;
+
+type Command = (options: ReplicaOptions) => Promise<string>;
+
+function findCommand([name, argument, ...rest]: readonly string[]): Command | undefined {
+  if (rest.length > 0) return undefined;
+  if (name === 'to-folder' && argument !== undefined && !argument.startsWith('-')) {
+    const target = path.resolve(argument);
+    return async (options) =>
+      `The folder has ${await moveToFolder(options, target)} entries. Start crypto-kms with KMS_STATE=folder and KMS_STATE_DIR=${target}`;
+  }
+  const how = { isNew: name === 'new', replace: name === 'to-stream' && argument === '--replace' };
+  if ((!how.isNew && name !== 'to-stream') || (argument !== undefined && !how.replace)) return undefined;
+  return async (options) =>
+    `The stream has ${await moveToStream(options, how)} entries. Start crypto-kms with KMS_STATE=stream`;
+}
+
+async function run(command: Command): Promise<void> {
+  const config = readKmsConfig(process.env);
+  const say = (fields: object, message: string) =>
+    void process.stderr.write(`${message} ${JSON.stringify(fields)}\n`);
+  await using bus = await connectService('crypto-kms', config, { info: say, warn: say, error: say });
+  process.stdout.write(`${await command(replicaOptionsOf(config, bus))}\n`);
+}
+
+const command = findCommand(process.argv.slice(2));
+if (command === undefined) {
+  process.stdout.write(usage);
+  process.exitCode = process.argv.includes('--help') ? 0 : 2;
+} else {
+  await run(command).catch((error: Error) => {
+    process.stderr.write(`${error.message}\n`);
+    process.exitCode = 1;
+  });
+}

@@ -1,0 +1,134 @@
+import { type Auditor, beginMergeRecord } from '@colonnade/audit';
+import { type Route, route } from '@colonnade/bus';
+import {
+  type Call,
+  ColonnadeError,
+  type Endpoint,
+  kmsBundle,
+  kmsRelease,
+  masterSubject,
+  toColonnadeError,
+} from '@colonnade/contracts';
+import { inSpan } from '@colonnade/service-kit/spans';
+import type { z } from 'zod';
+import { ANONYMOUS, failure } from './audit-trail.ts';
+import { answerEach, checkBatchBytes, type ItemResult } from './batch.ts';
+import { bundleKey, sealBundle } from './bundles.ts';
+import { aadOf, checkMergeScope } from './context.ts';
+import { openValue } from './envelope.ts';
+import { checkRate, type MergerOpenDeps } from './open-routes.ts';
+
+type Deps = MergerOpenDeps & { auditor: Auditor };
+type Release = z.output<typeof kmsRelease.request>;
+type Merge = Release['merges'][number];
+
+/** What mergers ask for: a bundle once, and its key for each merge. */
+export function bundleRoutes(deps: Deps): Route[] {
+  return [
+    route(kmsBundle, (request, call) => makeBundle(request, deps, call)),
+    route(kmsRelease, (request, call) => releaseKeys(request, deps, call)),
+  ];
+}
+
+async function makeBundle(
+  { token, master, minion_id, items }: z.output<typeof kmsBundle.request>,
+  deps: Deps,
+  call: Call,
+) {
+  try {
+    await deps.tokens.verify(token, master);
+    checkBatchBytes(items);
+    // Counted apart from merges, or the first merge would count twice.
+    checkRate(deps.limit, `bundles of ${master}`, items.length);
+    const opened = await answerEach(items, call, ({ context, enc }) => {
+      checkMergeScope(context, master, minion_id);
+      return openValue(deps.keys, aadOf(context), enc);
+    });
+    deps.telemetry.itemsAnswered('bundle.merger', opened);
+    const values = opened.map((item) => {
+      if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
+      return item.result;
+    });
+    return sealBundle(deps.keys, items, values);
+  } catch (thrown) {
+    throw await recordRefusal(thrown, { endpoint: kmsBundle, call, master, minion_id }, deps);
+  }
+}
+
+async function releaseKeys(
+  request: Release,
+  deps: Deps,
+  call: Call,
+): Promise<z.output<typeof kmsRelease.response>> {
+  const verified = await Promise.allSettled(
+    request.askers.map(({ token, master }) => deps.tokens.verify(token, master)),
+  );
+  const derived: string[] = [];
+  const keys = request.bundles.map((): string | null => null);
+  const release = async (merge: Merge): Promise<ItemResult<null>> => {
+    const { minion_id, pillarenv, clock } = merge;
+    const { master } = itemAt(request.askers, merge.asker);
+    let secrets = 0;
+    try {
+      const check = itemAt(verified, merge.asker);
+      if (check.status === 'rejected') throw check.reason;
+      for (const position of merge.bundles) {
+        const label = itemAt(request.bundles, position);
+        checkMergeScope(label, master, minion_id);
+        derived[position] ??= bundleKey(deps.keys, label).toString('base64');
+        secrets += label.secrets;
+      }
+      checkRate(deps.limit, master, secrets);
+    } catch (thrown) {
+      const { code, message } = await recordRefusal(
+        thrown,
+        { endpoint: kmsRelease, call, master, minion_id },
+        deps,
+      );
+      return { ok: false, error: { code, message } };
+    }
+    await beginMergeRecord(deps.auditor, { master, minionId: minion_id, pillarenv }).store({
+      clock,
+      secrets,
+    });
+    for (const position of merge.bundles) keys[position] = itemAt(derived, position);
+    return { ok: true, result: null };
+  };
+  const merges = await Promise.all(
+    request.merges.map((merge) =>
+      inSpan('release keys', { kind: 'server', traceparent: merge.traceparent }, () => release(merge)),
+    ),
+  );
+  deps.telemetry.itemsAnswered('release.merger', merges);
+  return { merges, keys };
+}
+
+function itemAt<T>(list: readonly T[], position: number): T {
+  const item = list[position];
+  if (item === undefined)
+    throw new ColonnadeError('bad_request', 'a merge names a position outside its list');
+  return item;
+}
+
+/** @returns the refusal, once it is on record @throws ColonnadeError `bus_unavailable` */
+async function recordRefusal(
+  thrown: unknown,
+  {
+    endpoint,
+    call,
+    master,
+    minion_id,
+  }: { endpoint: Endpoint; call: Call; master: string; minion_id: string },
+  { trail }: Deps,
+): Promise<ColonnadeError> {
+  const error = toColonnadeError(thrown);
+  const user =
+    error.code === 'unauthorized'
+      ? ANONYMOUS
+      : { username: masterSubject(master), groups: ['colonnade:masters'] };
+  const objectRef = { resource: 'minions', namespace: master, name: minion_id };
+  await trail
+    .begin({ verb: 'open', endpoint, call, user, caller: 'pillar-merger', objectRef })
+    .completeBatched(failure(error));
+  return error;
+}

@@ -1,0 +1,44 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import type { Bus } from '@colonnade/bus';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { KmsConfig } from '../config.ts';
+import { rootKeysOf } from '../keyring/configured-keys.ts';
+import { openUsedGrants, type UsedGrants, usedGrantsInStream } from '../spent-tokens.ts';
+import { openStateDir } from './files.ts';
+import { folderState } from './folder.ts';
+import { COPY_FILE, type ReplicaOptions } from './replica.ts';
+import type { State } from './state.ts';
+import { openStreamState } from './stream.ts';
+
+/** Opens the state where `KMS_STATE` says. @throws ColonnadeError `misconfigured`, `bus_unavailable`, `unavailable` */
+export async function openConfiguredState(
+  config: KmsConfig,
+  connect: () => Promise<Bus>,
+): Promise<{ shared: State; usedGrants: UsedGrants }> {
+  const { stateDir } = config;
+  openStateDir(stateDir);
+  if (config.state === 'stream') {
+    const bus = await connect();
+    return {
+      shared: await openStreamState(replicaOptionsOf(config, bus)),
+      usedGrants: usedGrantsInStream(bus),
+    };
+  }
+  // A process that went on here would make keys that no other one knows.
+  if (existsSync(path.join(stateDir, COPY_FILE))) {
+    const fix = 'set KMS_STATE=stream, or move it back with `node scripts/kms-state.ts to-folder`';
+    throw new ColonnadeError('misconfigured', `the state of ${stateDir} lives in a stream: ${fix}`);
+  }
+  return { shared: folderState(stateDir), usedGrants: openUsedGrants(stateDir) };
+}
+
+/** What the state in a stream needs of the settings. @throws ColonnadeError `misconfigured` without a root key */
+export function replicaOptionsOf(config: KmsConfig, bus: Bus): ReplicaOptions {
+  const { root, oldRoot } = rootKeysOf(config);
+  if (root !== undefined) return { bus, root, oldRoot, dir: config.stateDir };
+  throw new ColonnadeError(
+    'misconfigured',
+    'a state in a stream is encrypted with the root key: set KMS_ROOT_KEY_FILE',
+  );
+}

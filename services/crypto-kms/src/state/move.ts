@@ -1,0 +1,98 @@
+import { existsSync } from 'node:fs';
+import { mkdtemp, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { ColonnadeError, KMS_STATE_STREAM, PILLARS_KEY } from '@colonnade/contracts';
+import { openVersionFiles } from '../keyring/versions.ts';
+import { openStateDir, syncDir } from './files.ts';
+import { folderState } from './folder.ts';
+import { openReplica, type ReplicaOptions, readCopy } from './replica.ts';
+import {
+  type Entries,
+  firstSnapshot,
+  nextSnapshot,
+  openSnapshot,
+  type Snapshot,
+  sealSnapshot,
+} from './snapshot.ts';
+import { openSnapshotStream, type SnapshotStream, snapshotIn } from './snapshot-stream.ts';
+
+/**
+ * Puts the state of the folder into the stream: its copy of the stream if it has one, else its files.
+ * @param how `isNew`: the folder must be empty. `replace`: a state that is in the stream is given up
+ * @returns the number of entries
+ * @throws ColonnadeError `conflict` when keys would be lost, `misconfigured`, `bus_unavailable`
+ */
+export async function moveToStream(
+  options: ReplicaOptions,
+  how: { isNew?: boolean; replace?: boolean } = {},
+): Promise<number> {
+  const { dir } = options;
+  openStateDir(dir);
+  const snapshot = await snapshotOfFolder(options);
+  const { size } = snapshot.entries;
+  if (how.isNew && size > 0) throw refuse(`${dir} holds a state already: use \`to-stream\``);
+  if (!how.isNew && size === 0) throw refuse(`${dir} holds no state: check KMS_STATE_DIR, or use \`new\``);
+  const stream = openSnapshotStream(options.bus);
+  const message = await stream.read();
+  const there = message === undefined || how.replace ? undefined : openSnapshot(snapshotIn(message), options);
+  if (there === undefined || (there.isMovedOut && !how.isNew)) await swap(stream, snapshot);
+  else if (!isDeepStrictEqual(there.entries, snapshot.entries)) {
+    throw refuse(
+      `the stream ${KMS_STATE_STREAM} holds another state; \`to-stream --replace\` gives up its keys`,
+    );
+  }
+  // Reads it back, and leaves the copy that keeps crypto-kms from using the folder's files.
+  return (await openReplica(options)).snapshot().entries.size;
+}
+
+/**
+ * Writes the state of the stream into a new folder. From then on, crypto-kms refuses the stream. It can be run again.
+ * @returns the number of entries
+ * @throws ColonnadeError `conflict` when `target` exists, `misconfigured`, `bus_unavailable`
+ */
+export async function moveToFolder(options: ReplicaOptions, target: string): Promise<number> {
+  if (existsSync(target)) throw refuse(`${target} exists: name a new folder`);
+  const stream = openSnapshotStream(options.bus);
+  const snapshot = openSnapshot(snapshotIn(await stream.read()), options);
+  const draft = await mkdtemp(`${target}.partial-`);
+  for (const [name, text] of snapshot.entries) {
+    const file = path.join(draft, name);
+    openStateDir(path.dirname(file));
+    await writeFile(file, text, { mode: 0o600, flush: true });
+  }
+  await swap(stream, nextSnapshot(snapshot, { isMovedOut: true }));
+  await rename(draft, target);
+  await syncDir(path.dirname(target));
+  return snapshot.entries.size;
+}
+
+async function snapshotOfFolder(options: ReplicaOptions): Promise<Snapshot> {
+  const { dir, root } = options;
+  const copy = await readCopy(dir);
+  if (copy !== undefined) return openSnapshot(copy, options);
+  // A wrong root key shows here, before it encrypts anything.
+  await openVersionFiles({
+    ...options,
+    state: folderState(dir),
+    dir: `keyring/${PILLARS_KEY}`,
+    name: PILLARS_KEY,
+  }).refresh();
+  const entries: Entries = new Map();
+  for (const found of await readdir(dir, { recursive: true, withFileTypes: true })) {
+    const file = path.join(found.parentPath, found.name);
+    const name = path.relative(dir, file);
+    if (!found.isFile() || found.name.startsWith('.') || name.startsWith('used-grants/')) continue;
+    entries.set(name, await readFile(file, 'utf8'));
+  }
+  return firstSnapshot(root, entries);
+}
+
+async function swap(stream: SnapshotStream, snapshot: Snapshot): Promise<void> {
+  if (await stream.swap(sealSnapshot(snapshot))) return;
+  throw refuse(`the stream ${KMS_STATE_STREAM} changed meanwhile: stop every crypto-kms, and run this again`);
+}
+
+function refuse(why: string): ColonnadeError {
+  return new ColonnadeError('conflict', why);
+}

@@ -1,0 +1,88 @@
+import path from 'node:path';
+import type { BucketEntry } from '@colonnade/bus';
+import { ColonnadeError, KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
+import { readStateFile, replaceStateFile } from './files.ts';
+import {
+  descends,
+  nextSnapshot,
+  openSnapshot,
+  type RootKeys,
+  type Snapshot,
+  sealSnapshot,
+  zSealedSnapshot,
+} from './snapshot.ts';
+import { openSnapshotStream, type StateBus, snapshotIn } from './snapshot-stream.ts';
+
+/** The newest snapshot that a process has seen. It is the backup, and it shows when the stream was set back. */
+export const COPY_FILE = 'stream-copy.json';
+const CHANGE_LIMIT_MS = 10_000;
+
+export type ReplicaOptions = RootKeys & { bus: StateBus; dir: string };
+
+/** One process's view of the state in the stream. */
+export type Replica = {
+  snapshot(): Snapshot;
+  /**
+   * Reads the newest snapshot, and stores the changes that `decide` returns for it. `decide` runs again when another
+   * process was first. Calls must not overlap. After an error, the changes may have been stored.
+   */
+  update(decide: (newest: Snapshot) => Partial<Snapshot> | undefined): Promise<void>;
+};
+
+/** Reads the copy in a folder. @throws ColonnadeError `misconfigured` */
+export function readCopy(dir: string) {
+  return readStateFile(path.join(dir, COPY_FILE), zSealedSnapshot, LIMITS.natsPayloadBytes);
+}
+
+/** @throws ColonnadeError `misconfigured`: an empty stream, another root key, or a stream that is older than the copy */
+export async function openReplica(options: ReplicaOptions): Promise<Replica> {
+  const stream = openSnapshotStream(options.bus);
+  const file = path.join(options.dir, COPY_FILE);
+  const copy = await readCopy(options.dir);
+  let snapshot = openSnapshot(snapshotIn(await stream.read()), options);
+  // The copy may still be under the root key before this one.
+  if (copy !== undefined) snapshot = openSnapshot(copy, options, snapshot.key);
+  let accepted: BucketEntry | undefined;
+  const refresh = async (): Promise<void> => {
+    const message = await stream.read();
+    if (message !== undefined && message === accepted) return;
+    const sealed = snapshotIn(message);
+    const newest = openSnapshot(sealed, options, snapshot.key);
+    checkFollows(newest, snapshot, file);
+    await replaceStateFile(file, zSealedSnapshot, sealed);
+    [snapshot, accepted] = [newest, message];
+  };
+  await refresh();
+  return {
+    snapshot: () => snapshot,
+    async update(decide) {
+      await refresh();
+      for (const untilMs = performance.now() + CHANGE_LIMIT_MS; performance.now() < untilMs; ) {
+        const changes = decide(snapshot);
+        if (changes === undefined) return;
+        const next = nextSnapshot(snapshot, changes);
+        await stream.swap(sealSnapshot(next));
+        await refresh();
+        const isStored = descends(snapshot, next);
+        if (isStored) return;
+        if (isStored === undefined) break;
+      }
+      throw new ColonnadeError(
+        'unavailable',
+        `the stream ${KMS_STATE_STREAM} did not confirm a change in time`,
+      );
+    },
+  };
+}
+
+function checkFollows(newest: Snapshot, known: Snapshot, file: string): void {
+  const refuse = (why: string) =>
+    new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} ${why}`);
+  if (newest.isMovedOut)
+    throw refuse('was moved to a folder: set KMS_STATE=folder, and KMS_STATE_DIR to that folder');
+  if (descends(newest, known) !== false) return;
+  throw refuse(
+    `was set back or replaced: its snapshot ${newest.number} does not follow snapshot ${known.number} in ${file}. ` +
+      'Restore the stream with `node scripts/kms-state.ts to-stream --replace`. If the stream is right, move that file away',
+  );
+}

@@ -1,0 +1,62 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BucketEntry, Bus } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  encode,
+  KMS_BARRIER_SUBJECT,
+  KMS_SNAPSHOT_SUBJECT,
+  KMS_STATE_STREAM,
+} from '@colonnade/contracts';
+import { decodeEntry } from './files.ts';
+import { type SealedSnapshot, zSealedSnapshot } from './snapshot.ts';
+
+export type StateBus = Pick<Bus, 'readEntries' | 'appendEntry'>;
+
+const READ_LIMIT_MS = 5000;
+const READ_AGAIN_MS = 10;
+
+/** The one snapshot that the stream KMS_STATE keeps. Calls must not overlap. */
+export type SnapshotStream = {
+  /** The newest message: the same object while it has not changed. @throws ColonnadeError `bus_unavailable`, `unavailable` */
+  read(): Promise<BucketEntry | undefined>;
+  /** Replaces what `read` gave last, unless another process was first. After false or an error, only `read` tells what happened. */
+  swap(sealed: SealedSnapshot): Promise<boolean>;
+};
+
+/** Reading alone is not enough: a NATS server that is cut off answers from what it has. Only a majority takes a write. */
+export function openSnapshotStream(bus: StateBus): SnapshotStream {
+  let seenSeq = 0;
+  let newest: BucketEntry | undefined;
+  return {
+    async read() {
+      const barrierSeq = (await bus.appendEntry(KMS_BARRIER_SUBJECT, new Uint8Array())) ?? 0;
+      // The stream was made again.
+      if (barrierSeq <= seenSeq) [seenSeq, newest] = [0, undefined];
+      for (
+        const untilMs = performance.now() + READ_LIMIT_MS;
+        performance.now() < untilMs;
+        await sleep(READ_AGAIN_MS)
+      ) {
+        // The server that answers may be behind, and after an election none answers for a moment.
+        for (const entry of await bus.readEntries(KMS_STATE_STREAM, seenSeq).catch(() => [])) {
+          seenSeq = entry.seq;
+          if (entry.subject === KMS_SNAPSHOT_SUBJECT) newest = entry;
+        }
+        if (seenSeq >= barrierSeq) return newest;
+      }
+      throw new ColonnadeError('unavailable', `the stream ${KMS_STATE_STREAM} cannot be read now`);
+    },
+    async swap(sealed) {
+      const payload = encode(zSealedSnapshot, sealed);
+      return (await bus.appendEntry(KMS_SNAPSHOT_SUBJECT, payload, newest?.seq ?? 0)) !== undefined;
+    },
+  };
+}
+
+/** The snapshot in a message. @throws ColonnadeError `misconfigured` when there is none */
+export function snapshotIn(message: BucketEntry | undefined): SealedSnapshot {
+  if (message !== undefined)
+    return decodeEntry(`the message in ${KMS_STATE_STREAM}`, zSealedSnapshot, message.payload);
+  const fix = 'fill it with `node scripts/kms-state.ts to-stream`, or with `new` in a new installation';
+  throw new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} is empty: ${fix}`);
+}

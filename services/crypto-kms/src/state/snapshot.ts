@@ -1,0 +1,105 @@
+import { createSecretKey, type KeyObject, randomBytes } from 'node:crypto';
+import { deflateSync, inflateSync } from 'node:zlib';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { z } from 'zod';
+import { decrypt, encrypt, KEY_BYTES, NONCE_BYTES } from '../envelope.ts';
+import { openKey, type RootKey, sealKey, zSealedKey } from '../keyring/versions.ts';
+
+const FORMAT = 'colonnade-kms-state/1';
+const KEY_CONTEXT = 'state';
+const LINEAGE_LENGTH = 256;
+
+/** A snapshot as it is stored. The root key encrypts `key`, which encrypts the content. */
+export const zSealedSnapshot = z.strictObject({
+  format: z.literal(FORMAT),
+  key: zSealedKey,
+  nonce_b64: z.string(),
+  ct_b64: z.string(),
+});
+export type SealedSnapshot = z.output<typeof zSealedSnapshot>;
+
+export type RootKeys = { root: RootKey; oldRoot?: RootKey | undefined };
+/** The text of each entry, by its name. */
+export type Entries = Map<string, string>;
+
+/** The whole state of crypto-kms at one moment. */
+export type Snapshot = {
+  /** The same for all snapshots that follow each other. */
+  key: KeyObject;
+  sealedKey: SealedSnapshot['key'];
+  number: number;
+  /** The random id of this snapshot, then those of the last ones before it. */
+  lineage: readonly string[];
+  /** The state lives in a folder now. */
+  isMovedOut: boolean;
+  entries: ReadonlyMap<string, string>;
+};
+
+/** A snapshot that follows no other, with a new key. */
+export function firstSnapshot(root: RootKey, entries: Snapshot['entries']): Snapshot {
+  const key = createSecretKey(randomBytes(KEY_BYTES));
+  const sealedKey = sealStateKey(root, key);
+  return nextSnapshot({ key, sealedKey, number: 0, lineage: [], isMovedOut: false, entries }, {});
+}
+
+/** The snapshot after `last`, with these changes. */
+export function nextSnapshot(last: Snapshot, changes: Partial<Snapshot>): Snapshot {
+  const lineage = [randomBytes(9).toString('base64'), ...last.lineage].slice(0, LINEAGE_LENGTH);
+  return { ...last, ...changes, number: last.number + 1, lineage };
+}
+
+/** Whether `later` is `earlier` or was made from it. Undefined: they are too far apart to tell. */
+export function descends(later: Snapshot, earlier: Snapshot): boolean | undefined {
+  if (!later.key.equals(earlier.key)) return false;
+  const distance = later.number - earlier.number;
+  return distance >= LINEAGE_LENGTH ? undefined : later.lineage[distance] === earlier.lineage[0];
+}
+
+/** Encrypts the key of snapshots with a root key. */
+export function sealStateKey(root: RootKey, key: KeyObject): Snapshot['sealedKey'] {
+  return sealKey(root, KEY_CONTEXT, key.export());
+}
+
+/** Compresses and encrypts a snapshot. @throws ColonnadeError `too_large` */
+export function sealSnapshot({ key, sealedKey, entries, ...rest }: Snapshot): SealedSnapshot {
+  const content = deflateSync(JSON.stringify({ ...rest, entries: [...entries] }), { level: 1 });
+  if (content.length > LIMITS.kmsStateBytes) {
+    const why = `the state of crypto-kms would be over ${LIMITS.kmsStateBytes} bytes`;
+    throw new ColonnadeError('too_large', `${why}: delete API tokens, or let one-time tokens expire`);
+  }
+  const nonce = randomBytes(NONCE_BYTES);
+  const ct_b64 = encrypt(key, nonce, aadOf(sealedKey), content);
+  return { format: FORMAT, key: sealedKey, nonce_b64: nonce.toString('base64'), ct_b64 };
+}
+
+/**
+ * Decrypts a snapshot.
+ * @param knownKey lets a running process go on after another one has changed the root key
+ * @throws ColonnadeError `misconfigured` for another root key, or a snapshot that was altered
+ */
+export function openSnapshot(
+  sealed: SealedSnapshot,
+  { root, oldRoot }: RootKeys,
+  knownKey?: KeyObject,
+): Snapshot {
+  const fitting = [root, oldRoot].find((one) => one?.id === sealed.key.root);
+  const key =
+    fitting === undefined && knownKey
+      ? knownKey
+      : createSecretKey(openKey(fitting ?? root, KEY_CONTEXT, sealed.key));
+  try {
+    const nonce = Buffer.from(sealed.nonce_b64, 'base64');
+    const content = decrypt(key, nonce, aadOf(sealed.key), Buffer.from(sealed.ct_b64, 'base64'));
+    const { entries, ...rest } = JSON.parse(inflateSync(content).toString());
+    return { ...rest, key, sealedKey: sealed.key, entries: new Map(entries) };
+  } catch {
+    throw new ColonnadeError(
+      'misconfigured',
+      'the state of crypto-kms does not decrypt: restore it as docs/keys.md says',
+    );
+  }
+}
+
+function aadOf({ root, nonce_b64, ct_b64 }: Snapshot['sealedKey']): string {
+  return [FORMAT, root, nonce_b64, ct_b64].join(':');
+}

@@ -1,0 +1,92 @@
+import { hash, timingSafeEqual } from 'node:crypto';
+import {
+  ColonnadeError,
+  ENROLMENT_TOKEN,
+  HOST_KEY,
+  hostKey,
+  type PlatformTrust,
+  type Workload,
+  zPlatformTrust,
+  zWorkload,
+} from '@colonnade/contracts';
+import { createPlatformVerifier } from '@colonnade/identity';
+import { z } from 'zod';
+import type { Revocations } from '../spent-tokens.ts';
+import type { State } from '../state/state.ts';
+import type { Enrolments } from './tokens.ts';
+
+const GROUP = 'host-keys';
+const format = 'colonnade-host-key/1';
+const zHostKey = z.strictObject({
+  format: z.literal(format),
+  workload: zWorkload,
+  proof: z.union([z.strictObject({ secret_sha256: z.string().regex(/^[0-9a-f]{64}$/u) }), zPlatformTrust]),
+});
+
+type Host = { workload: Workload; sid: string };
+
+/** The lasting keys of hosts, one for each enrolment. Of a secret, only the hash is kept. */
+export type HostKeys = {
+  /** Uses up a one-time token for a key. The same secret may come again. @throws ColonnadeError `unauthorized` */
+  enrol(token: string, secret: string): Promise<Host>;
+  /** Accepts a platform's tokens in place of a secret. @returns the prefix of the keys @throws ColonnadeError `conflict` */
+  trust(host: Host, trust: PlatformTrust): Promise<string>;
+  /** @throws ColonnadeError `unauthorized`, `unavailable` */
+  verify(key: string): Promise<Host>;
+};
+
+const nameOf = (sid: string) => `${GROUP}/${sid}.json`;
+
+/** @throws ColonnadeError `misconfigured` when the state cannot be used */
+export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
+  state.open(GROUP);
+  const verifyPlatformToken = createPlatformVerifier();
+  const verify = async (key: string): Promise<Host> => {
+    const [, sid = '', given = ''] = HOST_KEY.exec(key) ?? [];
+    await state.refresh();
+    const found = await state.read(nameOf(sid), zHostKey);
+    if (found === undefined) throw refuse();
+    const { proof, workload } = found;
+    if ('issuer' in proof) await verifyPlatformToken(proof, given);
+    else if (!timingSafeEqual(Buffer.from(proof.secret_sha256, 'hex'), hash('sha256', given, 'buffer')))
+      throw refuse();
+    return { workload, sid };
+  };
+  return {
+    verify,
+    async enrol(token, secret) {
+      const [, sid = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
+      const proof = { secret_sha256: hash('sha256', secret) };
+      // The key is stored before the token is used up, so a crash between both locks nobody out.
+      const refusal = await enrolments
+        .use(token, (workload) => state.create(nameOf(sid), zHostKey, { format, workload, proof }))
+        .then(
+          () => undefined,
+          (thrown: unknown) => thrown,
+        );
+      return await verify(hostKey(sid, secret)).catch((thrown) => Promise.reject(refusal ?? thrown));
+    },
+    async trust({ workload, sid }, proof) {
+      if (await state.create(nameOf(sid), zHostKey, { format, workload, proof })) return hostKey(sid, '');
+      throw new ColonnadeError('conflict', 'there is an enrolment of this id');
+    },
+  };
+}
+
+/** Revocations that also delete the enrolment's key: a revocation is forgotten after a year, and a key never expires. */
+export function deletingHostKeys(state: State, revocations: Revocations): Revocations {
+  return {
+    ...revocations,
+    async revoke(sid, untilS) {
+      await revocations.revoke(sid, untilS);
+      await state.remove(nameOf(sid));
+    },
+  };
+}
+
+function refuse(): ColonnadeError {
+  return new ColonnadeError(
+    'unauthorized',
+    'the key is unknown or revoked; ask an admin for a new enrolment',
+  );
+}

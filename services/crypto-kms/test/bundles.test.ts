@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict';
+import { createSecretKey, randomBytes } from 'node:crypto';
+import { after, test } from 'node:test';
+import {
+  type BundleLabel,
+  encodeTree,
+  kmsBundle,
+  kmsIssueMaster,
+  kmsRelease,
+  kmsSeal,
+  minionTarget,
+  type ResolvedTarget,
+  rootTarget,
+  zEnc,
+} from '@colonnade/contracts';
+import { bundleKey } from '../src/bundles.ts';
+import { decrypt, type Keys } from '../src/envelope.ts';
+import { call, prepareKms } from './support.ts';
+
+const kms = await prepareKms();
+after(() => kms[Symbol.asyncDispose]());
+await kms.start();
+const [api, merger] = [await kms.bus.as('pillar-api'), await kms.bus.as('pillar-merger')];
+
+async function asker(master: string) {
+  const { token } = await api.request(
+    kmsIssueMaster,
+    await kms.granted(kmsIssueMaster, { master, lifetime_s: 3600 }),
+    call(),
+  );
+  return { token, master };
+}
+
+async function seal({ tgtType, tgtId, pillarenv }: ResolvedTarget, name: string) {
+  const context = { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
+  const [item] = (
+    await api.request(kmsSeal, { items: [{ context, value: `${name} of ${tgtType}` }] }, call())
+  ).items;
+  assert.ok(item?.ok);
+  return { context, enc: encodeTree(zEnc, item.result) };
+}
+
+const [m1, m2] = [await asker('m1'), await asker('m2')];
+const items = [await seal(minionTarget('db', 'm2'), 'a'), await seal(minionTarget('db', 'm2'), 'b')];
+const ofRoot = await seal(rootTarget, 'a');
+const { label, sealed_b64 } = await merger.request(kmsBundle, { ...m2, minion_id: 'db', items }, call());
+const merge = { asker: 0, bundles: [0], minion_id: 'db', pillarenv: 'auto', clock: 7 };
+
+function open(key: string | null | undefined): string {
+  const sealed = Buffer.from(sealed_b64, 'base64');
+  return decrypt(
+    Buffer.from(key ?? '', 'base64'),
+    sealed.subarray(0, 12),
+    '',
+    sealed.subarray(12),
+  ).toString();
+}
+
+const release = (who: typeof m1, bundle: BundleLabel, minion_id = 'db') =>
+  merger.request(kmsRelease, { askers: [who], bundles: [bundle], merges: [{ ...merge, minion_id }] }, call());
+const codesOf = ({ merges }: Awaited<ReturnType<typeof release>>) =>
+  merges.map((one) => (one.ok ? 'ok' : one.error.code));
+
+test('a key opens its bundle, and the merge is on record when the key comes', async () => {
+  assert.equal(open((await release(m2, label)).keys[0]), '["a of minion","b of minion"]');
+  const records = (await kms.records()).filter(({ objectRef }) => objectRef?.name === 'db');
+  assert.deepEqual(
+    records.map(({ verb, requestURI, user, annotations }) => [
+      verb,
+      requestURI,
+      user.username,
+      annotations?.['colonnade/secrets'],
+    ]),
+    [['get', '/bridge/m2/db', 'master:m2', '2']],
+  );
+});
+
+test('a merger that is taken over gets no key for a kept bundle without the token of its master', async () => {
+  const refusals = async () =>
+    (await kms.records()).filter(({ responseStatus }) => responseStatus?.status === 'Failure').length;
+  const before = await refusals();
+  for (const [who, minion, code] of [
+    [m1, 'db', 'kms_refused'],
+    [m2, 'web', 'kms_refused'],
+    [{ ...m1, master: 'm2' }, 'db', 'unauthorized'],
+    [{ ...m2, token: 'x' }, 'db', 'unauthorized'],
+  ] as const) {
+    const answer = await release(who, label, minion);
+    assert.deepEqual([codesOf(answer), answer.keys], [[code], [null]]);
+    await assert.rejects(merger.request(kmsBundle, { ...who, minion_id: minion, items }, call()), { code });
+  }
+  assert.equal(await refusals(), before + 8);
+});
+
+test('a false label gets a key that opens nothing', async () => {
+  const { name: _, ...root } = ofRoot.context;
+  for (const [who, lie] of [
+    [m1, root],
+    [m1, { pillarenv: minionTarget('db', 'm1').pillarenv }],
+    [m2, { secrets: 1 }],
+    [m2, { id: 'other' }],
+  ] as const) {
+    const { keys } = await release(who, { ...label, ...lie });
+    assert.throws(() => open(keys[0]), { code: 'decrypt_failed' });
+  }
+});
+
+test('a secret of a minion cannot travel in a bundle of everybody', async () => {
+  await assert.rejects(
+    merger.request(kmsBundle, { ...m2, minion_id: 'db', items: [ofRoot, ...items] }, call()),
+    { code: 'bad_request' },
+  );
+});
+
+test('a refused merge spoils no other of its group, and gains nothing from it', async () => {
+  const shared = await merger.request(kmsBundle, { ...m1, minion_id: 'db', items: [ofRoot] }, call());
+  const merges = [merge, { ...merge, bundles: [0, 1] }, { ...merge, bundles: [9] }];
+  const answer = await merger.request(
+    kmsRelease,
+    { askers: [m1], bundles: [shared.label, label], merges },
+    call(),
+  );
+  assert.deepEqual(codesOf(answer), ['ok', 'kms_refused', 'bad_request']);
+  assert.deepEqual(
+    answer.keys.map((key) => key !== null),
+    [true, false],
+  );
+});
+
+test('the key of a bundle depends on the key version alone, and ends with it', () => {
+  const keysWith = (bytes?: Buffer) =>
+    ({ find: (kid) => bytes && { kid, key: createSecretKey(bytes) } }) as Keys;
+  const bytes = randomBytes(32);
+  assert.deepEqual(bundleKey(keysWith(bytes), label), bundleKey(keysWith(bytes), label));
+  assert.notDeepEqual(bundleKey(keysWith(bytes), label), bundleKey(keysWith(randomBytes(32)), label));
+  assert.throws(() => bundleKey(keysWith(), label), { code: 'kid_unknown' });
+});

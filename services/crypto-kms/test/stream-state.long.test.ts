@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { createSecretKey, randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { type ColonnadeError, KMS_STATE_STREAM } from '@colonnade/contracts';
+import { z } from 'zod';
+import { startRealBus } from '../../../test/support/real-bus.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { toRootKey } from '../src/keyring/versions.ts';
+import { moveToStream } from '../src/state/move.ts';
+import { openStreamState } from '../src/state/stream.ts';
+
+const WAIT = { limitMs: 90_000 };
+
+test('the state survives the loss of its leader, and is refused without a majority', async () => {
+  await using nats = await startRealBus({ cluster: true, kmsState: true });
+  await using dirs = new AsyncDisposableStack();
+  const root = toRootKey(createSecretKey(randomBytes(32)));
+  const host = async () => ({
+    root,
+    bus: await nats.as('crypto-kms'),
+    dir: dirs.use(await tempDir('kms')).path,
+  });
+  await moveToStream(await host(), { isNew: true });
+  const [a, b] = [await openStreamState(await host()), await openStreamState(await host())];
+  const info = await (await nats.witness()).request(`$JS.API.STREAM.INFO.${KMS_STATE_STREAM}`, '', {
+    timeout: 10_000,
+  });
+  const leader = nats.cluster?.named(info.json<{ cluster: { leader: string } }>().cluster.leader);
+  const winners = new Map<string, string>();
+  const notNow = (error: ColonnadeError) => assert.ok(error.retryable, error);
+  for (let round = 0; winners.size < 12; round++) {
+    assert.ok(round < 40, 'no change is taken any more');
+    const race = [a, b].map((one, at) => one.create(`r${round}`, z.string(), String(at)).catch(notNow));
+    if (round === 5) await leader?.kill('SIGKILL');
+    const made = await Promise.all(race);
+    assert.ok(!made.every(Boolean), `both created r${round}`);
+    if (made.includes(true)) winners.set(`r${round}`, String(made.indexOf(true)));
+  }
+  for (const one of [a, b]) {
+    await waitFor('the newest state', () => one.refresh().then(() => true), WAIT);
+    for (const [name, winner] of winners) assert.equal(await one.read(name, z.string()), winner);
+  }
+  await nats.cluster?.servers.find((server) => server !== leader)?.kill('SIGKILL');
+  await a.settle();
+  await assert.rejects(a.has('r0'), { retryable: true });
+});

@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict';
+import { createSecretKey, randomBytes } from 'node:crypto';
+import path from 'node:path';
+import { afterEach, beforeEach, test } from 'node:test';
+import type { Bus } from '@colonnade/bus';
+import {
+  type Enc,
+  encodeTree,
+  KMS_SNAPSHOT_SUBJECT,
+  KMS_STATE_STREAM,
+  kmsJwks,
+  kmsOpenForApi,
+  kmsRotateKey,
+  kmsSeal,
+  LIMITS,
+  rootTarget,
+  zEnc,
+} from '@colonnade/contracts';
+import { z } from 'zod';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { toRootKey } from '../src/keyring/versions.ts';
+import { openRevocations } from '../src/spent-tokens.ts';
+import { openStateDir } from '../src/state/files.ts';
+import { moveToFolder, moveToStream } from '../src/state/move.ts';
+import type { ReplicaOptions } from '../src/state/replica.ts';
+import { openStreamState } from '../src/state/stream.ts';
+import { openEnrolments } from '../src/workloads/tokens.ts';
+import { call, type PreparedKms, prepareKms, rejects } from './support.ts';
+
+const rootBytes = randomBytes(32);
+const root = toRootKey(createSecretKey(rootBytes));
+const otherRoot = toRootKey(createSecretKey(randomBytes(32)));
+const zText = z.string();
+const context = {
+  tgt_type: rootTarget.tgtType,
+  tgt_id: rootTarget.tgtId,
+  pillarenv: rootTarget.pillarenv,
+  name: 'x',
+};
+
+let kms: PreparedKms;
+let bus: Bus;
+let api: Bus;
+beforeEach(async () => {
+  kms = await prepareKms({ kmsState: true });
+  [bus, api] = [await kms.bus.as('crypto-kms'), await kms.bus.as('pillar-api')];
+});
+afterEach(() => kms[Symbol.asyncDispose]());
+
+function host(name: string, more: Partial<ReplicaOptions> = {}): ReplicaOptions {
+  const dir = path.join(kms.dir, name);
+  openStateDir(dir);
+  return { bus, root, dir, ...more };
+}
+
+async function twoHosts() {
+  await moveToStream(host('a'), { isNew: true });
+  return [await openStreamState(host('a')), await openStreamState(host('b'))] as const;
+}
+
+const start = (name: string, KMS_STATE: string) =>
+  kms.start({
+    KMS_STATE,
+    KMS_STATE_DIR: host(name).dir,
+    KMS_ROOT_KEY_B64: rootBytes.toString('base64'),
+    KMS_KEY_PREPUBLISH_S: '1',
+  });
+const snapshots = async () =>
+  (await bus.readEntries(KMS_STATE_STREAM, 0)).filter(({ subject }) => subject === KMS_SNAPSHOT_SUBJECT);
+
+async function seal(): Promise<Enc> {
+  const { items } = await api.request(kmsSeal, { items: [{ context, value: 'kept' }] }, call());
+  assert.ok(items[0]?.ok);
+  return items[0].result;
+}
+
+async function assertOpensOnce(enc: Enc): Promise<void> {
+  const asked = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
+  assert.equal((await api.request(kmsOpenForApi, asked, call())).value, 'kept');
+  await rejects(api.request(kmsOpenForApi, asked, call()), 'unauthorized');
+}
+
+test('keys move from a folder to the stream, rotate on two hosts, and move back', async () => {
+  const first = await start('a', 'folder');
+  const [old, jwks] = [await seal(), await api.request(kmsJwks, {}, call())];
+  await first[Symbol.asyncDispose]();
+  await assert.rejects(start('a', 'stream'), /is empty: fill it/u);
+  await assert.rejects(moveToStream(host('a', { root: otherRoot })), /sealed by the root key/u);
+  await assert.rejects(moveToStream(host('a'), { isNew: true }), /holds a state already/u);
+  await assert.rejects(moveToStream(host('b')), /holds no state/u);
+  assert.equal(await moveToStream(host('a')), await moveToStream(host('a')));
+  await assert.rejects(moveToStream(host('b'), { isNew: true }), /holds another state/u);
+  await assert.rejects(start('a', 'folder'), /set KMS_STATE=stream/u);
+
+  const both = [await start('a', 'stream'), await start('b', 'stream')];
+  await api.request(kmsRotateKey, await kms.granted(kmsRotateKey, { name: 'pillars' }), call());
+  await waitFor('the new key to seal', async () => (await seal()).$enc.kid === 'pillars-v2');
+  const fresh = await seal();
+  for (let i = 0; i < 6; i++) for (const enc of [old, fresh]) await assertOpensOnce(enc);
+  for (const one of both) await one[Symbol.asyncDispose]();
+
+  await assert.rejects(moveToFolder(host('b'), host('a').dir), /name a new folder/u);
+  await moveToFolder(host('b'), path.join(kms.dir, 'c'));
+  await assert.rejects(start('b', 'stream'), /was moved to a folder/u);
+  await using _last = await start('c', 'folder');
+  for (const enc of [old, fresh]) await assertOpensOnce(enc);
+  assert.deepEqual(await api.request(kmsJwks, {}, call()), jwks);
+});
+
+test('of changes on two hosts at once, one creates, one removes, and all count', async () => {
+  const [a, b] = await twoHosts();
+  const all = [a, b, a, b];
+  const made = await Promise.all(all.map((one, at) => one.create('x', zText, String(at))));
+  assert.equal(made.filter(Boolean).length, 1);
+  for (const one of all) assert.equal(await one.read('x', zText), String(made.indexOf(true)));
+  assert.equal((await Promise.all(all.map((one) => one.remove('x')))).filter(Boolean).length, 1);
+  await Promise.all(all.map((one) => one.add('n', 2)));
+  await a.refresh();
+  assert.equal(a.total('n'), 8);
+  assert.equal((await snapshots()).length, 1);
+});
+
+test('a revocation and a one-time token hold on the other host at once', async () => {
+  const [a, b] = await twoHosts();
+  const id = 'a1'.repeat(16);
+  const [here, there] = [await openRevocations(a, () => 0), await openRevocations(b, () => 0)];
+  assert.equal(await there.isRevoked(id), false);
+  await here.revoke(id, 1);
+  assert.equal(await there.isRevoked(id), true);
+  const [maker, user] = [await openEnrolments(a, Date.now), await openEnrolments(b, Date.now)];
+  const { token } = await maker.make({ kind: 'master', master: 'm1' }, id, 60);
+  assert.equal((await user.use(token)).sid, id);
+  await rejects(maker.use(token), 'unauthorized');
+});
+
+test('a stream that went back is refused, and restored from the copy of a host', async () => {
+  const [a] = await twoHosts();
+  const [early] = await snapshots();
+  assert.ok(early);
+  await a.create('x', zText, 'kept');
+  await bus.appendEntry(KMS_SNAPSHOT_SUBJECT, early.payload);
+  await assert.rejects(a.refresh(), /was set back/u);
+  const unaware = await openStreamState(host('new'));
+  for (const name of ['y', 'z']) await unaware.create(name, zText, '');
+  await assert.rejects(openStreamState(host('a')), /was set back/u);
+  await assert.rejects(moveToStream(host('a')), /--replace/u);
+  await moveToStream(host('a'), { replace: true });
+  assert.equal(await (await openStreamState(host('b'))).read('x', zText), 'kept');
+});
+
+test('the root key changes while a host with the old one goes on', async () => {
+  const [, b] = await twoHosts();
+  await openStreamState(host('away'));
+  await rejects(openStreamState(host('a', { root: otherRoot })), 'misconfigured');
+  await openStreamState(host('a', { root: otherRoot, oldRoot: root }));
+  await b.create('x', zText, 'kept');
+  assert.equal(await (await openStreamState(host('away', { root: otherRoot }))).read('x', zText), 'kept');
+  await rejects(openStreamState(host('b')), 'misconfigured');
+});
+
+test('a state can be nearly as large as its limit, and not larger', async () => {
+  const [a] = await twoHosts();
+  const noise = (share: number) => randomBytes(Math.floor(share * LIMITS.kmsStateBytes)).toString('base64');
+  await a.create('large', zText, noise(0.9));
+  for (let i = 0; i < 3; i++) await a.add('n', 1);
+  await rejects(a.create('more', zText, noise(0.2)), 'too_large');
+  assert.equal((await openStreamState(host('a'))).total('n'), 3);
+});

@@ -1,0 +1,29 @@
+import type { zGenerationProgress } from '@colonnade/contracts';
+import type { z } from 'zod';
+import type { GenerationStore } from '../store/generation-store.ts';
+import type { Pending } from '../store/touches.ts';
+import type { Stopwatch } from './step-times.ts';
+
+/** A generation under way. It counts its own minions here. */
+export type Progress = {
+  id: string;
+  pending: Pending;
+  causes: string[];
+  watch: Stopwatch;
+  minions: number;
+  done: number;
+};
+
+/** What runs now, whether more is due, and what ran last. @throws ColonnadeError `unavailable` */
+export function viewProgress(
+  progress: Progress | undefined,
+  store: Pick<GenerationStore, 'pending' | 'history'>,
+): z.output<typeof zGenerationProgress> {
+  const rest = {
+    is_due: (store.pending()?.upTo ?? 0) > (progress?.pending.upTo ?? 0),
+    last: store.history(1)[0]?.id ?? null,
+  };
+  if (progress === undefined) return { running: null, ...rest };
+  const { id, watch, minions, done, causes } = progress;
+  return { running: { id, step: watch.current(), minions, done, causes }, ...rest };
+}

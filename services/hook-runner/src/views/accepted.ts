@@ -1,0 +1,75 @@
+import { stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Bus, type Route, route } from '@colonnade/bus';
+import {
+  type Accepted,
+  ColonnadeError,
+  hooksAccepted,
+  hooksMinionPolicies,
+  mergerCompile,
+} from '@colonnade/contracts';
+import { listExpected } from '@colonnade/policies';
+import type { ValueObject } from '@colonnade/value';
+import { type PolicyFolders, policyFolders, readOrigin, readPolicy } from '../generation/policy-folders.ts';
+import type { GenerationStore } from '../store/generation-store.ts';
+import { nameOf } from '../store/touches.ts';
+import { comparePillars } from './diff-policies.ts';
+
+const TRIES = 50;
+const PAUSE_MS = 10;
+/** Generations that are searched for the reason why a minion waits. */
+const RECENT = 50;
+
+/** What the hooks of a minion have accepted: for masters with `serve: generation`, and for compliance. */
+export function acceptedRoutes(
+  stateDir: string,
+  bus: Pick<Bus, 'request'>,
+  store: GenerationStore,
+): readonly Route[] {
+  return [
+    route(hooksAccepted, async ({ master, minion_id }) => {
+      const accepted = await readAccepted(policyFolders(stateDir, master, minion_id));
+      // A merger's nkey reads no other minions than those whose master serves generations.
+      if (accepted?.sources !== undefined) return accepted;
+      throw new ColonnadeError(
+        'not_found',
+        'the hooks have accepted no generation of this minion since serve was set',
+      );
+    }),
+    route(hooksMinionPolicies, async (minion, call) => {
+      const { master, minion_id: id } = minion;
+      const { generation, pillar = {} } = (await readAccepted(policyFolders(stateDir, master, id))) ?? {};
+      const [live] = (await bus.request(mergerCompile, { minions: [minion] }, call)).items;
+      if (!live?.ok)
+        throw new ColonnadeError(live?.error.code ?? 'internal', live?.error.message ?? 'no answer');
+      const waiting = comparePillars(pillar, live.result.pillar as ValueObject).map(({ name }) => name);
+      const reason = waiting.length > 0 ? findFailure(store, nameOf({ master, id }), generation) : undefined;
+      return { generation: { id: generation ?? null, waiting, reason }, expected: listExpected(pillar) };
+    }),
+  ];
+}
+
+/** Both files from one generation, although the next may be swapping the folder. */
+async function readAccepted({
+  current,
+  archive,
+}: PolicyFolders): Promise<(Accepted & { pillar: ValueObject }) | undefined> {
+  const inodeOf = async (folder: string) => (await stat(folder).catch(() => undefined))?.ino;
+  for (let tries = 0; tries < TRIES; tries++) {
+    const inode = await inodeOf(current);
+    if (inode === undefined && (await inodeOf(archive)) === undefined) return undefined;
+    const [pillar, origin] = await Promise.all([readPolicy(current), readOrigin(current)]);
+    if (pillar !== undefined && inode === (await inodeOf(current))) return { ...origin, pillar };
+    await sleep(PAUSE_MS);
+  }
+  throw new ColonnadeError('unavailable', 'the policies of this minion cannot be read');
+}
+
+function findFailure(store: GenerationStore, minion: string, since = ''): string | undefined {
+  for (const { id, failedCount } of store.history(RECENT)) {
+    if (id <= since) break;
+    const failure = failedCount > 0 && store.find(id)?.failed.find((one) => one.minion === minion);
+    if (failure) return failure.reason;
+  }
+  return undefined;
+}

@@ -1,0 +1,43 @@
+import { hash } from 'node:crypto';
+import { gzipSync } from 'node:zlib';
+import { buildConsole } from '@colonnade/console';
+import { ColonnadeError } from '@colonnade/contracts';
+import { shareRun } from '@colonnade/service-kit';
+import type { FastifyInstance } from 'fastify';
+import { PAGE_HEADERS } from '../openapi/serve.ts';
+import { redeemCode, type SignInFiles } from './sign-in.ts';
+
+const HEADERS = {
+  ...PAGE_HEADERS,
+  'content-security-policy': `${PAGE_HEADERS['content-security-policy']}; font-src 'self'; img-src 'self'; require-trusted-types-for 'script'; trusted-types 'none'`,
+  'cache-control': 'no-cache',
+  vary: 'accept-encoding',
+};
+
+/** Serves the console to everybody: its files say nothing of the estate. The first request builds them. */
+export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): void {
+  const open = { config: { permission: 'anonymous', scope: 'none' } } as const;
+  const build = shareRun(prepareFiles);
+  let files: Awaited<ReturnType<typeof build>> | undefined;
+  app.get('/console', open, (_request, reply) => reply.redirect('console/'));
+  app.get<{ Params: { name: string } }>('/console/:name', open, async ({ params, headers }, reply) => {
+    files ??= await build();
+    const file = files.get(params.name || 'index.html');
+    if (file === undefined) throw new ColonnadeError('not_found', 'there is no such path');
+    reply.headers({ ...HEADERS, etag: file.etag, 'content-type': file.mediaType });
+    if (headers['if-none-match'] === file.etag) return reply.code(304).send();
+    if (!/\bgzip\s*(?:,|$)/u.test(String(headers['accept-encoding']))) return file.bytes;
+    return reply.header('content-encoding', 'gzip').send(file.gzipped);
+  });
+  if (signInFiles.consoleCodeFile === undefined) return;
+  const recorded = { config: { ...open.config, audit: { floor: true } } };
+  app.post('/console/sign-in', recorded, async (request) => ({ token: redeemCode(signInFiles, request) }));
+}
+
+async function prepareFiles() {
+  const prepared = (await buildConsole()).map((file) => {
+    const etag = `W/"${hash('sha256', file.bytes, 'base64url')}"`;
+    return [file.name, { ...file, etag, gzipped: gzipSync(file.bytes) }] as const;
+  });
+  return new Map(prepared);
+}

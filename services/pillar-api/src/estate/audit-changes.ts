@@ -1,0 +1,33 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { type Changed, pillarRef } from '@colonnade/audit';
+import type { Operation } from '@colonnade/contracts';
+import type { OutboxDraft } from '@colonnade/estate-store';
+
+/** Collects what a request changes, so that no handler of a batch can forget to tell the audit. */
+const collected = new AsyncLocalStorage<Changed[]>();
+
+const VERBS: Readonly<Record<string, string>> = { 'pillar.created': 'create', 'pillar.deleted': 'delete' };
+
+/** Runs a handler, and adds its changes to a list. The record of a request for one pillar names that pillar already. */
+export function collectChanges<T>(
+  { method, path }: Operation,
+  into: Changed[] | undefined,
+  handle: () => T,
+): T {
+  if (into === undefined || method === 'GET' || path.startsWith('/pillars')) return handle();
+  return collected.run(into, handle);
+}
+
+/** Notes a stored change for the audit of the running request. */
+export function noteChange(change: Changed): void {
+  collected.getStore()?.push(change);
+}
+
+/** Notes the pillars that the events of a stored write name. */
+export function notePillars(events: readonly OutboxDraft[]): void {
+  for (const { type, data } of events) {
+    if (!type.startsWith('pillar.')) continue;
+    const { pid, name, tgt_type: tgtType, tgt_id: tgtId } = data as Record<string, string>;
+    noteChange({ verb: VERBS[type] ?? 'update', objectRef: pillarRef({ pid, name, tgtType, tgtId }) });
+  }
+}

@@ -1,0 +1,55 @@
+import { ColonnadeError, type Explained, LIMITS } from '@colonnade/contracts';
+import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
+import { canonicalBytes } from '@colonnade/value';
+import { shownValue, viewTime } from '../resources/views.ts';
+
+type Origin = Explained['keys'][number]['winner'];
+type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
+
+/**
+ * Adds value, user and time to every saved layer of an explanation, as they were at its clock. Secrets are masked.
+ * @throws ColonnadeError `unprocessable`: the values are too large together
+ */
+export async function describeLayers(
+  store: Store,
+  explained: Explained,
+  omitValues: boolean,
+): Promise<Explained> {
+  const find = await openVersions(store, explained);
+  let room: number = LIMITS.natsPayloadBytes;
+  const describe = async (origin: Origin): Promise<Origin> => {
+    const pillar = origin.pid === null || origin.change !== undefined ? undefined : await find(origin.pid);
+    if (pillar === undefined) return origin;
+    const { tick: version, updatedBy: by, isSecret: is_secret } = pillar;
+    const described = { ...origin, version, by, at: viewTime(pillar.updatedAtMs), is_secret };
+    if (omitValues || pillar.purged === true) return described;
+    const value = shownValue(pillar);
+    room -= canonicalBytes(value).length;
+    if (room >= 0) return { ...described, value };
+    const why = `values: the layers hold over ${LIMITS.natsPayloadBytes / 2 ** 20} MiB: ask with values=omit`;
+    throw new ColonnadeError('unprocessable', why, { field: 'values' });
+  };
+  const keys: Explained['keys'] = [];
+  for (const key of explained.keys) {
+    const winner = await describe(key.winner);
+    keys.push({ ...key, winner, overrode: await Promise.all(key.overrode.map(describe)) });
+  }
+  return { ...explained, keys };
+}
+
+/** One read has all pillars that have not changed since. Only the others are read one by one. */
+async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
+  const now = await store.snapshot({
+    scopes,
+    since: undefined,
+    collections: false,
+    masters: [],
+    minions: [],
+  });
+  const pillars = new Map([...now.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
+  return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {
+    const pillar = pillars.get(pid);
+    if (pillar !== undefined && pillar.tick <= at) return pillar;
+    return (await store.listVersions(pid, { after: at + 1, limit: 1, newestFirst: true }))[0];
+  };
+}

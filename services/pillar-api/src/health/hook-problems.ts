@@ -1,0 +1,68 @@
+import type { Bus } from '@colonnade/bus';
+import {
+  type Call,
+  clipText,
+  type HealthProblem,
+  hooksGenerations,
+  hooksHistory,
+  hooksList,
+  LIMITS,
+  VETO_EVENTS,
+  type zHookRunView,
+} from '@colonnade/contracts';
+import type { z } from 'zod';
+
+type Run = z.output<typeof zHookRunView>;
+
+const DAY_MS = 86_400_000;
+const DETAIL_CHARS = 400;
+
+/**
+ * Hooks that failed within a day and have not succeeded since, and a last generation that left minions behind.
+ * @throws ColonnadeError `unavailable`
+ */
+export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): Promise<HealthProblem[]> {
+  const { events } = await bus.request(hooksList, {}, call);
+  // A hook that refuses a deletion does its job.
+  const used = events.filter(
+    ({ event, hooks }) => hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event),
+  );
+  const histories = await Promise.all(
+    used.map(({ event }) => bus.request(hooksHistory, { event, limit: LIMITS.healthHookRuns }, call)),
+  );
+  const problems = histories.flatMap(({ runs }) => judgeRuns(runs));
+  const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
+  if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return problems;
+  const behind = last.failed_count === 1 ? 'One minion keeps its' : `${last.failed_count} minions keep their`;
+  const title = last.status === 'failed' ? 'The last generation failed' : `${behind} old policies`;
+  const detail = clipText(last.reason ?? `"colonnade generation get ${last.id}" says why.`, DETAIL_CHARS);
+  return [...problems, { kind: 'generation', urgency: 'now', title, detail }];
+}
+
+/** @param runs of one event, the newest first */
+function judgeRuns(runs: readonly Run[]): HealthProblem[] {
+  const failed = runs.find(
+    (run, index) =>
+      run.status === 'error' &&
+      Date.parse(run.begun_at) > Date.now() - DAY_MS &&
+      !runs.slice(0, index).some((later) => mends(later, run)),
+  );
+  if (failed === undefined) return [];
+  const { event, subject, results, fault } = failed;
+  const result = results.find(({ status }) => status !== 'ok' && status !== 'warning');
+  const title = result === undefined ? `The hooks of ${event} did not run` : `The hook ${result.hook} failed`;
+  const said = [`${event} for ${subject}`, result?.reason ?? fault, result?.message]
+    .filter(Boolean)
+    .join(': ');
+  return [
+    { kind: 'hook', urgency: 'now', title, detail: clipText(said, DETAIL_CHARS), run: { event, subject } },
+  ];
+}
+
+/** A success mends a failure about the same thing. A run by hand, or of a later generation, mends any. */
+function mends({ status, subject, event }: Run, failed: Run): boolean {
+  if (status === null || status === 'error') return false;
+  return (
+    subject === failed.subject || subject.startsWith('/hooks/') || event.startsWith('policy-generation-')
+  );
+}

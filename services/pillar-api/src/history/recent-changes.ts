@@ -1,0 +1,62 @@
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import type { EstateStore, VersionMark } from '@colonnade/estate-store';
+import { cutPage, fillPage } from '../http/pages.ts';
+import { shownValue } from '../resources/views.ts';
+
+type Store = Pick<EstateStore, 'readScopeHistory' | 'listVersions'>;
+
+/**
+ * One page of the versions that entered, changed or left these scopes, the newest first, each with the version before.
+ * @param span epoch milliseconds, `untilMs` excluded
+ * @throws ColonnadeError `unprocessable`: a scope has too many versions
+ */
+export async function listRecentChanges(
+  store: Store,
+  scopes: readonly string[],
+  span: { sinceMs: number; untilMs: number },
+  page: { after: string | undefined; limit: number },
+) {
+  const all = await readMarks(store, scopes);
+  const marks = all.filter(({ updatedAtMs }) => updatedAtMs >= span.sinceMs && updatedAtMs < span.untilMs);
+  const readChange = async ({ pid, tick }: VersionMark) => {
+    const [version, previous] = await store.listVersions(pid, {
+      after: tick + 1,
+      limit: 2,
+      newestFirst: true,
+    });
+    return version?.tick === tick ? [{ version, previous }] : [];
+  };
+  return await fillPage(
+    page,
+    async (chunk) => {
+      const { rows, next } = cutPage(marks, chunk, keyOf);
+      return { rows: (await Promise.all(rows.map(readChange))).flat(), next };
+    },
+    () => true,
+    ({ version }) => keyOf(version),
+    ({ version, previous }) => [shownValue(version), previous === undefined ? null : shownValue(previous)],
+  );
+}
+
+async function readMarks(store: Store, scopes: readonly string[]): Promise<VersionMark[]> {
+  const found = new Map<string, VersionMark>();
+  for (const scope of scopes) {
+    const limit = LIMITS.scopeVersions - found.size;
+    const { marks } = await store.readScopeHistory(scope, { pids: undefined, limit });
+    if (marks === undefined) {
+      const why = `the scopes of this minion have more than ${LIMITS.scopeVersions} versions`;
+      throw new ColonnadeError('unprocessable', `${why}: search pillars by time, or keep less history`);
+    }
+    for (const [index, mark] of marks.entries()) {
+      const before = marks[index - 1];
+      const wasHere = before?.pid === mark.pid && before.pillarenv === scope;
+      if (wasHere || mark.pillarenv === scope) found.set(keyOf(mark), mark);
+    }
+  }
+  return [...found.values()];
+}
+
+/** Sorts the newest first. */
+function keyOf({ tick, pid }: VersionMark): string {
+  return `${Number.MAX_SAFE_INTEGER - tick}/${pid}`;
+}

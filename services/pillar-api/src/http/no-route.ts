@@ -1,0 +1,39 @@
+import { ColonnadeError, type Method, OPERATIONS } from '@colonnade/contracts';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+
+const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
+const NAMES: ReadonlySet<string> = new Set(OPERATIONS.map(({ name }) => name));
+
+/** The error for a request that no route takes. Sets `Allow` if the path has other methods. */
+export function tellNoRoute(
+  app: FastifyInstance,
+  reason: ColonnadeError | undefined,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): ColonnadeError {
+  if (reason?.code === 'method_not_allowed') reply.header('allow', METHODS.join(', '));
+  if (reason !== undefined) return reason;
+  const url = pathOf(request);
+  // To the router, /pillars/list is also a /pillars/:pid.
+  const own = METHODS.filter((method) => NAMES.has(`${method} ${url}`));
+  const allowed: string[] =
+    own.length > 0 ? own : METHODS.filter((method) => app.findRoute({ url, method }) !== null);
+  if (allowed.length === 0)
+    return new ColonnadeError('not_found', 'there is no such path; /docs lists all paths');
+  if (allowed[0] === 'GET') allowed.splice(1, 0, 'HEAD');
+  reply.header('allow', allowed.join(', '));
+  return new ColonnadeError('method_not_allowed', `this path takes ${allowed.join(', ')}`);
+}
+
+/** `GET /masters/` is not the list: a script whose id is empty must fail. @throws ColonnadeError `not_found` that names the list */
+export function refuseEmptyId(request: FastifyRequest): void {
+  const path = pathOf(request);
+  if (request.method !== 'GET' || !path.endsWith('/')) return;
+  const list = `GET ${path.slice(0, -1)}`;
+  if (NAMES.has(list))
+    throw new ColonnadeError('not_found', `the id after the last slash is empty; the list is ${list}`);
+}
+
+function pathOf({ url }: FastifyRequest): string {
+  return url.split('?', 1)[0] ?? '/';
+}

@@ -1,0 +1,94 @@
+import { setImmediate } from 'node:timers/promises';
+import { collectionEnv, LIMITS, MERGE_OPTIONS, minionEnv, rootTarget } from '@colonnade/contracts';
+import type { CollectionRecord, MinionRecord, PillarRecord } from '@colonnade/estate-store';
+import type { ValueObject } from '@colonnade/value';
+import type { Estate } from '../estate/estate.ts';
+import type { Filled } from '../http/pages.ts';
+import { readerOfReach } from './reach.ts';
+
+/** Counts all minions, those of each master, and those in or below each collection. It reads every minion once. */
+export async function countMinions(store: Estate['store']) {
+  const tree = await store.listCollections();
+  const collectionsOf = createAncestry(tree);
+  const masters = new Map((await store.listMasters()).map(({ id }) => [id, 0]));
+  const collections = new Map(tree.map(({ id }) => [id, 0]));
+  let minions = 0;
+  await visitAll(
+    (page) => store.listMinions({}, page),
+    (minion) => {
+      minions += 1;
+      masters.set(minion.master, (masters.get(minion.master) ?? 0) + 1);
+      for (const { id } of collectionsOf(minion)) collections.set(id, (collections.get(id) ?? 0) + 1);
+    },
+  );
+  const listOf = (counts: Map<string, number>) => [...counts].map(([id, count]) => ({ id, minions: count }));
+  return { minions, masters: listOf(masters), collections: listOf(collections) };
+}
+
+/** Counts the minions that a pillar reaches, and those of them for which a later scope replaces it instead of merging with it. */
+export async function measureImpact(store: Estate['store'], pillar: PillarRecord) {
+  const collectionsOf = createAncestry(await store.listCollections());
+  const rivals = await readByScope(store, pillar.name, () => true);
+  const strategies = await readByScope(
+    store,
+    MERGE_OPTIONS,
+    ({ value }) => (value as ValueObject | null)?.[pillar.name],
+  );
+  const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
+  const impact = { reached: 0, overridden: 0, overrides };
+  await visitAll(await readerOfReach(store, pillar), ({ minion }) => {
+    impact.reached += 1;
+    const shared = collectionsOf(minion).map(({ id, owner }) => collectionEnv(id, owner));
+    const scopes = [
+      ...new Set([
+        rootTarget.pillarenv,
+        ...shared,
+        ...(pillar.tgtType === 'root' ? [pillar.pillarenv] : []),
+        minionEnv(minion.id, minion.master),
+      ]),
+    ];
+    const own = scopes.indexOf(pillar.pillarenv);
+    const pillarenv = scopes.slice(own + 1).findLast((scope) => rivals.has(scope));
+    if (own === -1 || pillarenv === undefined) return;
+    const strategy = scopes.map((scope) => strategies.get(scope)).findLast((one) => typeof one === 'string');
+    if (strategy !== undefined && strategy !== 'whole') return;
+    impact.overridden += 1;
+    if (overrides.length < LIMITS.pageRows)
+      overrides.push({ master: minion.master, minion_id: minion.id, pillarenv });
+  });
+  return impact;
+}
+
+/** For each scope that has a pillar of this name, what `pick` keeps of it. */
+async function readByScope<T>(store: Estate['store'], name: string, pick: (pillar: PillarRecord) => T) {
+  const found = new Map<string, T>();
+  await visitAll(
+    (page) => store.listPillars({ tgtTypes: ['root', 'collection', 'minion'], name }, page),
+    (pillar) => found.set(pillar.pillarenv, pick(pillar)),
+  );
+  return found;
+}
+
+/** The collections of a minion in the order of the merge: each once, and a parent before its children. */
+function createAncestry(tree: readonly CollectionRecord[]): (minion: MinionRecord) => CollectionRecord[] {
+  const byId = new Map(tree.map((collection) => [collection.id, collection]));
+  const branchOf = (id: string | undefined): CollectionRecord[] => {
+    const collection = id === undefined ? undefined : byId.get(id);
+    return collection === undefined ? [] : [...branchOf(collection.parentId), collection];
+  };
+  return ({ collections }) => [...new Set(collections.flatMap(branchOf))];
+}
+
+/** Other requests get their turn between two pages. */
+async function visitAll<T>(
+  read: (page: { after: string | undefined; limit: number }) => Promise<Filled<T, string>>,
+  visit: (row: T) => void,
+): Promise<void> {
+  let after: string | undefined;
+  do {
+    const { rows, next } = await read({ after, limit: LIMITS.pageRows });
+    for (const row of rows) visit(row);
+    after = next;
+    await setImmediate();
+  } while (after !== undefined);
+}

@@ -1,0 +1,49 @@
+import { ColonnadeError, rootTarget } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import { kindOf, readDefinition } from '@colonnade/policies';
+import type { Value } from '@colonnade/value';
+import type { Principal } from '../auth/authenticate.ts';
+import type { Schemas } from '../tasks/templates/schemas.ts';
+
+type Deps = {
+  store: Pick<EstateStore, 'findPillar'>;
+  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  principal: Principal;
+};
+
+/**
+ * Checks a technique, directive or rule before it is written; any other pillar passes.
+ * A directive's parameters must fit the schema of its technique, if that technique is loaded.
+ * @throws ColonnadeError `unprocessable`
+ */
+export async function checkDefinition(
+  { store, schemas, principal }: Deps,
+  { name, value, isSecret }: { name: string; value: Value; isSecret: boolean },
+): Promise<void> {
+  if (isSecret) return refuseSecretDefinition(name);
+  const found = readDefinition(name, value);
+  if (typeof found === 'string') throw refuse('value', `not a valid ${kindOf(name)}: ${found}`);
+  if (found?.kind === 'technique' && found.parameters !== undefined) {
+    await schemas.check(principal.rateKey, found.parameters);
+  }
+  if (found?.kind !== 'directive') return;
+  const { tgtType, tgtId, pillarenv } = rootTarget;
+  const stored = await store.findPillar(tgtType, tgtId, `technique/${found.technique}`, pillarenv);
+  const technique = stored && readDefinition(stored.name, stored.value);
+  if (typeof technique !== 'object' || technique.kind !== 'technique' || !technique.parameters) return;
+  const faults = await schemas.faultsOf(principal.rateKey, technique.parameters, found.parameters ?? {});
+  if (faults.length === 0) return;
+  const list = faults.map(({ path, message }) => `${path} ${message}`.trim()).join('; ');
+  throw refuse('value.parameters', `do not fit the schema of the technique: ${list}`);
+}
+
+/** Generations order policies without decrypting anything. @throws ColonnadeError `unprocessable` for a definition's name */
+export function refuseSecretDefinition(name: string): void {
+  const kind = kindOf(name);
+  if (kind === undefined) return;
+  throw refuse('is_secret', `a ${kind} cannot be a secret: let a parameter name a secret pillar instead`);
+}
+
+function refuse(field: string, why: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+}

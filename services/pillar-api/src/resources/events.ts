@@ -1,0 +1,86 @@
+import {
+  ColonnadeError,
+  EVENTS_STREAM,
+  eventNameOf,
+  hooksRetry,
+  LIMITS,
+  matchesEvent,
+  parseMessage,
+  SERVICE_EVENTS_STREAM,
+} from '@colonnade/contracts';
+import type { Principal } from '../auth/authenticate.ts';
+import { implement, type Route } from '../http/route.ts';
+import { callingService } from '../service-events/accept.ts';
+import { publishRoute } from '../service-events/over-http.ts';
+import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
+import type { Parts } from './parts.ts';
+import { requireSubscriber } from './subscriptions.ts';
+
+/** Services publish and pull events, and admins look at them. */
+export function eventRoutes(parts: Parts): readonly Route[] {
+  const { estate, bus } = parts;
+  return [
+    publishRoute(parts),
+    implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: asked = 100 } }) => {
+      const limit = Number(asked);
+      const stream = match.includes(':') ? SERVICE_EVENTS_STREAM : EVENTS_STREAM;
+      const from =
+        cursor === undefined && since !== undefined
+          ? { time: withinReach(since) }
+          : { afterSeq: seqOfCursor(cursor) };
+      const page = await bus.readStream(stream, { from, limit: LIMITS.pageRows });
+      const found = page.filter(({ subject }) => matchesEvent(match, eventNameOf(subject))).slice(0, limit);
+      const last = (found.length === limit ? found : page).at(-1);
+      const hasMore = last !== undefined && last.seq < (await bus.readStreamEnds(stream)).lastSeq;
+      return {
+        body: {
+          items: await viewEvents(estate.store, found),
+          next_cursor: hasMore ? String(last.seq) : null,
+        },
+      };
+    }),
+    implement('POST /events/:number/retry-hooks', async ({ params, call }) => {
+      const seq = Number(params.number);
+      const [found] = await bus.readStream(SERVICE_EVENTS_STREAM, { from: { afterSeq: seq - 1 }, limit: 1 });
+      if (found?.seq !== seq)
+        throw new ColonnadeError(
+          'not_found',
+          'no event of a service has this number; events are kept for seven days',
+        );
+      await bus.request(
+        hooksRetry,
+        { seq, subject: found.subject, event: Buffer.from(found.payload).toString() },
+        call,
+      );
+      return {};
+    }),
+    ...pullRoutes(parts),
+  ];
+}
+
+function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
+  const subscriberFor = async (principal: Principal) =>
+    requireSubscriber((await callingService(estate, principal)).service);
+  return [
+    implement('POST /events/next', async ({ principal, body: { limit = 10, wait_s: waitS = 0 } = {} }) => {
+      const subscriber = await subscriberFor(principal);
+      if (subscriber.wants.webhook !== undefined)
+        throw new ColonnadeError('conflict', 'the events of this service are pushed to its webhook');
+      const events = await subscriptions.withInbox(subscriber, (inbox) => inbox.take(limit, waitS * 1000));
+      // The host may have been revoked while it waited.
+      await subscriberFor(principal);
+      return {
+        body: { items: events.map(({ payload, ...rest }) => ({ ...rest, event: parseMessage(payload) })) },
+      };
+    }),
+    implement('POST /events/ack', async ({ principal, body: { receipts } }) => {
+      await subscriptions.withInbox(await subscriberFor(principal), (inbox) => inbox.acknowledge(receipts));
+      return {};
+    }),
+  ];
+}
+
+/** NATS counts nanoseconds since 1970 in 64 bits. */
+function withinReach(time: string): string {
+  return new Date(Math.min(Math.max(Date.parse(time), 1), Date.UTC(2200, 0))).toISOString();
+}

@@ -1,0 +1,44 @@
+import { auditSearch } from '@colonnade/contracts';
+import { explainNow } from '../explain/explain.ts';
+import { reportHealth, shareSurvey } from '../health/report.ts';
+import { listRecentChanges } from '../history/recent-changes.ts';
+import { pageOptions, writeCursor } from '../http/pages.ts';
+import { implement, type Route } from '../http/route.ts';
+import { countMinions, measureImpact } from '../minions/counts.ts';
+import type { Parts } from './parts.ts';
+import { pillarsOf } from './pillars.ts';
+import { viewVersion } from './versions.ts';
+
+/** What sums up the estate and the installation: the audit log, health, counts, and a minion's recent changes. */
+export function overviewRoutes({ estate, bus }: Parts): readonly Route[] {
+  const survey = shareSurvey(bus);
+  return [
+    implement('GET /audit', async ({ query: { limit: rows, cursor, ...filter }, call }) => {
+      const { after, limit } = pageOptions({ limit: rows, cursor });
+      const asked = { ...filter, limit, ...(after === undefined ? {} : { after }) };
+      const { next, ...page } = await bus.request(auditSearch, asked, call);
+      return { body: { ...page, next_cursor: writeCursor(next) } };
+    }),
+    implement('GET /health', async ({ principal, call }) => ({
+      body: await reportHealth({ store: estate.store, bus, survey }, principal, call),
+    })),
+    implement('GET /counts', async () => ({ body: await countMinions(estate.store) })),
+    implement('GET /pillars/:pid/impact', async (input) => ({
+      body: await measureImpact(estate.store, await pillarsOf(estate).find(input)),
+    })),
+    implement('GET /masters/:master/minions/:id/changes', async ({ params: { master, id }, query, call }) => {
+      const { store } = estate;
+      const asked = { master, minion_id: id, pillarenv: 'auto', omit_values: true };
+      const { scopes } = await explainNow({ store, bus, call }, asked, async () => []);
+      const sinceMs = query.since === undefined ? 0 : Date.parse(query.since);
+      const untilMs = query.until === undefined ? Number.POSITIVE_INFINITY : Date.parse(query.until);
+      const { rows, next } = await listRecentChanges(store, scopes, { sinceMs, untilMs }, pageOptions(query));
+      const items = rows.map(({ version, previous }) => ({
+        pid: version.pid,
+        ...viewVersion(version),
+        ...(previous === undefined ? {} : { previous: viewVersion(previous) }),
+      }));
+      return { body: { items, next_cursor: writeCursor(next) } };
+    }),
+  ];
+}

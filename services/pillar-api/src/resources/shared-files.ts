@@ -1,0 +1,51 @@
+import { type Call, ColonnadeError } from '@colonnade/contracts';
+import type { Principal } from '../auth/authenticate.ts';
+import { implement, type Route } from '../http/route.ts';
+import {
+  beginUpload,
+  finishUpload,
+  openFile,
+  putPiece,
+  readPiece,
+  type Transfer,
+} from '../shared-files/transfer.ts';
+import { findOwnMinion, requireIdentity } from './identity.ts';
+import type { Parts } from './parts.ts';
+import { viewTime } from './views.ts';
+
+/** Files between minions. A master uploads for its own minions, and reads for its own minions. */
+export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] {
+  const actFor = async (
+    id: string,
+    { principal, call }: { principal: Principal; call: Call },
+  ): Promise<Transfer> => {
+    const { identity, token } = requireIdentity(principal);
+    const minion = await findOwnMinion(estate, identity.workload, id);
+    return { stream: bus.sharedFiles, kms, call, minion, token };
+  };
+  return [
+    implement('POST /shared-files', async ({ body, ...input }) => {
+      const transfer = await actFor(body.source, input);
+      const target = { master: body.target_master ?? transfer.minion.master, id: body.target };
+      if ((await estate.store.getMinion(target.master, target.id)) === undefined)
+        throw new ColonnadeError('not_found', 'target: there is no such minion; check its id and its master');
+      const { file, key } = await beginUpload(transfer, target, body);
+      return { body: { id: file.id, key, expires_at: viewTime(file.expiresAtMs) } };
+    }),
+    implement('PUT /shared-files/:id/pieces/:index', async ({ params: { id, index }, body, ...input }) => {
+      await putPiece(await actFor(body.source, input), id, Number(index), Buffer.from(body.data, 'base64'));
+      return {};
+    }),
+    implement('POST /shared-files/:id/finish', async ({ params, body, ...input }) => {
+      await finishUpload(await actFor(body.source, input), params.id, body.mac);
+      return {};
+    }),
+    implement('POST /shared-files/open', async ({ body, ...input }) => ({
+      body: await openFile(await actFor(body.target, input), body),
+    })),
+    implement('GET /shared-files/:id/pieces/:index', async ({ params: { id, index }, query, ...input }) => {
+      const piece = await readPiece(await actFor(query.target, input), query, id, Number(index));
+      return { body: { data: piece.toString('base64') } };
+    }),
+  ];
+}

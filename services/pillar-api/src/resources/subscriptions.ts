@@ -1,0 +1,117 @@
+import type { Inbox, StoredMessage } from '@colonnade/bus';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import type { ServiceRecord } from '@colonnade/estate-store';
+import { type Input, implement, type Route } from '../http/route.ts';
+import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
+import { roomIn } from '../subscriptions/feed.ts';
+import { type Subscriber, subscriberOf } from '../subscriptions/subscriber.ts';
+import type { Parts } from './parts.ts';
+import { serviceRecords } from './services.ts';
+
+/** @throws ColonnadeError `not_found` if the service has no subscription */
+export function requireSubscriber(service: Omit<ServiceRecord, 'tick'>): Subscriber {
+  const subscriber = subscriberOf(service);
+  if (subscriber !== undefined) return subscriber;
+  throw new ColonnadeError(
+    'not_found',
+    'the service has no subscription; an admin creates it with "colonnade subscription set"',
+  );
+}
+
+/** What each service receives. */
+export function subscriptionRoutes({ estate, subscriptions, config }: Parts): readonly Route[] {
+  const services = serviceRecords(estate);
+  const show = (subscriber: Subscriber) =>
+    subscriptions.withInbox(subscriber, async (inbox) => {
+      const [fill, unacknowledged] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]);
+      const counts = {
+        waiting: Math.max(0, fill.events - unacknowledged),
+        unacknowledged,
+        dead_letters: fill.dead,
+      };
+      return { body: { ...subscriber.wants, ...counts, is_full: roomIn(fill, config.inboxEvents) === 0 } };
+    });
+  return [
+    implement('PUT /services/:id/subscription', async (input) => {
+      const { tick: expect, ...before } = await services.findToChange(input);
+      const record = { ...before, subscription: await subscriptions.plan(input.body, subscriberOf(before)) };
+      await estate.write({
+        by: input.principal.sub,
+        mutations: [{ kind: 'service.put', expect, record }],
+        events: [],
+      });
+      return await show(requireSubscriber(record)).catch((cause) => {
+        throw new ColonnadeError(
+          'bus_unavailable',
+          'the subscription is saved, but the exchange does not answer',
+          { cause },
+        );
+      });
+    }),
+    implement('GET /services/:id/subscription', async (input) =>
+      show(requireSubscriber(await services.find(input))),
+    ),
+    implement(
+      'DELETE /services/:id/subscription',
+      services.remove(async (before) => {
+        requireSubscriber(before);
+        const { tick: expect, subscription: _, ...record } = before;
+        return { mutations: [{ kind: 'service.put', expect, record }], events: [] };
+      }),
+    ),
+    implement('POST /services/:id/webhook-secret', async (input) => ({
+      body: { secret: subscriptions.secretOf(requireSubscriber(await services.find(input))) },
+    })),
+  ];
+}
+
+/** The events that a subscriber did not take. */
+export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Route[] {
+  const services = serviceRecords(estate);
+  const forEachLetter =
+    (action: 'replay' | 'discard') =>
+    async (input: Input<{ id: string }, unknown, { number?: number | undefined } | undefined>) =>
+      subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
+        let count = 0;
+        for await (const page of chosenLetters(inbox, input.body?.number)) {
+          await Promise.all(page.map(inbox[action]));
+          count += page.length;
+        }
+        return { body: { count } };
+      });
+  return [
+    implement('GET /services/:id/dead-letters', async (input) =>
+      subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
+        const page = await inbox.readDead(seqOfCursor(input.query.cursor), Number(input.query.limit ?? 100));
+        const last = page.at(-1);
+        const hasMore = last !== undefined && (await inbox.readDead(last.seq, 1)).length > 0;
+        return {
+          body: {
+            items: await viewEvents(estate.store, page),
+            next_cursor: hasMore ? String(last.seq) : null,
+          },
+        };
+      }),
+    ),
+    implement('POST /services/:id/dead-letters/replay', forEachLetter('replay')),
+    implement('POST /services/:id/dead-letters/discard', forEachLetter('discard')),
+  ];
+}
+
+/** One dead letter, or all that are there now: a replayed event may soon be a dead letter again. */
+async function* chosenLetters(inbox: Inbox, number: number | undefined): AsyncGenerator<StoredMessage[]> {
+  if (number !== undefined) {
+    const page = await inbox.readDead(number - 1, 1);
+    if (page[0]?.seq !== number)
+      throw new ColonnadeError('not_found', 'the subscriber has no dead letter with this number');
+    return yield page;
+  }
+  for (let left = (await inbox.readFill()).dead, afterSeq = 0; left > 0; ) {
+    const page = await inbox.readDead(afterSeq, Math.min(left, LIMITS.eventsPerRequest));
+    const last = page.at(-1);
+    if (last === undefined) return;
+    yield page;
+    left -= page.length;
+    afterSeq = last.seq;
+  }
+}

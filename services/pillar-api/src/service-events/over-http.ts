@@ -1,0 +1,64 @@
+import { type Call, ColonnadeError, LIMITS, type SentEvent, toColonnadeError } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import { decodeInput, type ParsedBody } from '../http/body.ts';
+import { limitRate } from '../http/rates.ts';
+import { operationOf, type Route, writeAnswer } from '../http/route.ts';
+import type { Parts } from '../resources/parts.ts';
+import { acceptEvent, callingService, type Sender, storeEvent } from './accept.ts';
+import { readEventRequest } from './http-binding.ts';
+
+/** `POST /events`: one event or a batch. The answer comes when the stream has them all. */
+export function publishRoute(parts: Parts): Route {
+  const operation = operationOf('POST /events');
+  const { body: request, answer, floor, query } = operation;
+  return {
+    operation,
+    audit: { request, response: answer, floor },
+    rates: parts.eventRates,
+    parse: readEventRequest,
+    async run({ body: parsed, headers, query: asked }, reply, principal, call) {
+      decodeInput(query, asked);
+      const body = (parsed as ParsedBody | undefined)?.tree ?? readEventRequest(headers, Buffer.alloc(0));
+      if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a JSON body');
+      const sender = await callingService(parts.estate, principal);
+      const store = async (event: SentEvent) => {
+        const isTraced = 'specversion' in event && headers.traceparent !== undefined;
+        const traced = isTraced ? { traceparent: call.traceparent, ...event } : event;
+        return { id: event.id, duplicate: (await storeEvent(parts, sender, traced, call)).duplicate };
+      };
+      if (!Array.isArray(body)) {
+        const stored = await store(await acceptEvent(parts, sender, body, call));
+        return writeAnswer(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
+      }
+      const most = Math.min(LIMITS.eventsPerRequest, parts.config.eventsPerMinute);
+      if (body.length > most) throw new ColonnadeError('too_large', `a batch has at most ${most} events`);
+      // The request itself has counted as one event.
+      if (body.length > 1) limitRate(parts.eventRates, sender.rateKey, reply, body.length - 1);
+      const items = await Promise.all((await acceptBatch(parts, sender, body, call)).map(store));
+      return writeAnswer(reply, answer, {
+        status: items.every(({ duplicate }) => duplicate) ? 200 : 201,
+        body: { items },
+      });
+    },
+  };
+}
+
+async function acceptBatch(
+  parts: Parts,
+  sender: Sender,
+  batch: readonly Value[],
+  call: Call,
+): Promise<SentEvent[]> {
+  const events: SentEvent[] = [];
+  try {
+    for (const one of batch) events.push(await acceptEvent(parts, sender, one, call));
+    return events;
+  } catch (cause) {
+    const { code, message, field } = toColonnadeError(cause);
+    const at = events.length;
+    throw new ColonnadeError(code, `event ${at + 1} of the batch is refused, so none is stored: ${message}`, {
+      cause,
+      field: field === undefined ? `${at}` : `${at}.${field}`,
+    });
+  }
+}

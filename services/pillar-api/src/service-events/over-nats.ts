@@ -1,0 +1,92 @@
+import type { Publication } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  LIMITS,
+  parseMessage,
+  startCall,
+  toColonnadeError,
+  workloadSubject,
+} from '@colonnade/contracts';
+import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
+import { PROBLEMS } from '../http/problem.ts';
+import type { Rates } from '../http/rates.ts';
+import { type AcceptParts, acceptEvent, storeEvent } from './accept.ts';
+
+export type IntakeParts = AcceptParts & { store: Pick<EstateStore, 'getService'>; eventRates: Rates };
+
+/** The events of one service that wait for their check, and how many have no answer yet. */
+type Line = { waiting: Publication[]; unanswered: number; isMoving: boolean };
+
+/**
+ * Takes events that services publish to the exchange, with the checks and the rate of `POST /events`. The events of one
+ * service keep their order, and those that come together share one look at the store.
+ */
+export function createIntake(parts: IntakeParts, budgetMs: number): (publication: Publication) => void {
+  const lines = new Map<string, Line>();
+  const move = async (name: string, line: Line) => {
+    line.isMoving = true;
+    while (line.waiting.length > 0) {
+      const batch = line.waiting.splice(0);
+      const service = parts.store.getService(name);
+      for (const publication of batch) {
+        const checked = check(parts, service, publication, budgetMs);
+        void checked
+          .then((store) => store())
+          .then(publication.accept, (thrown) => refuse(publication, toColonnadeError(thrown)))
+          .finally(() => line.unanswered--);
+        await checked.catch(() => undefined);
+      }
+    }
+    line.isMoving = false;
+  };
+  return (publication) => {
+    const { service } = publication.from;
+    const line = lines.get(service) ?? { waiting: [], unanswered: 0, isMoving: false };
+    lines.set(service, line);
+    if (line.unanswered >= LIMITS.unansweredEvents)
+      return refuse(
+        publication,
+        new ColonnadeError(
+          'overloaded',
+          `${line.unanswered} events wait for their answers: send fewer at once`,
+        ),
+      );
+    if (!parts.eventRates.take(rateKeyOf(service)).allowed)
+      return refuse(
+        publication,
+        new ColonnadeError('rate_limited', 'too many events in a minute: wait, or raise EVENTS_PER_MINUTE'),
+      );
+    line.unanswered += 1;
+    line.waiting.push(publication);
+    if (!line.isMoving) void move(service, line);
+  };
+}
+
+/** @returns the step that stores the event */
+async function check(
+  parts: AcceptParts,
+  reading: Promise<ServiceRecord | undefined>,
+  { from, payload }: Publication,
+  budgetMs: number,
+) {
+  const service = await reading;
+  if (!service?.enrolmentIds.includes(from.enrolment))
+    throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
+  const sender = { service, enrolment: from.enrolment, rateKey: rateKeyOf(service.id) };
+  const call = startCall(budgetMs);
+  const event = await acceptEvent(
+    parts,
+    sender,
+    parseMessage(payload, { maxBytes: LIMITS.httpBodyBytes }),
+    call,
+  );
+  return () => storeEvent(parts, sender, event, call);
+}
+
+function rateKeyOf(service: string): string {
+  return `workload:${workloadSubject({ kind: 'service', service })}`;
+}
+
+function refuse(publication: Publication, { code, message }: ColonnadeError): void {
+  publication.refuse(PROBLEMS[code].status, message);
+}

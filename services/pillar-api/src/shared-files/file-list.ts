@@ -1,0 +1,86 @@
+import { hash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Bus } from '@colonnade/bus';
+import { ColonnadeError, decode, encode, int, LIMITS, zValue } from '@colonnade/contracts';
+import { z } from 'zod';
+
+/** One message lists all files of a source, so one conditional write keeps its quota and the order of its uploads. */
+
+type Stream = Bus['sharedFiles'];
+export type Minion = { master: string; id: string };
+
+const zFile = z.object({
+  id: z.string(),
+  target: z.object({ master: z.string(), id: z.string() }),
+  name: z.string(),
+  size: int(),
+  fingerprint: z.string(),
+  signedAtMs: int(),
+  expiresAtMs: int(),
+  /** Sealed by crypto-kms for the target. */
+  key: zValue,
+  /** Absent until the upload is finished. */
+  mac: z.string().optional(),
+});
+const zFiles = z.array(zFile);
+export type SharedFile = z.infer<typeof zFile>;
+
+const TRIES = 10;
+
+/** The files of a source that have not expired. */
+export async function readFiles(stream: Stream, source: Minion): Promise<SharedFile[]> {
+  return (await readList(stream, source)).files.filter(isLive);
+}
+
+/**
+ * Replaces the list of a source, and frees the pieces of the files that leave it.
+ * @param change gets expired files too while their signature could be replayed; may run several times
+ * @throws ColonnadeError what `change` throws; `overloaded`
+ */
+export async function changeFiles(
+  stream: Stream,
+  source: Minion,
+  change: (files: SharedFile[]) => SharedFile[],
+): Promise<void> {
+  for (let tries = 0; tries < TRIES; tries++) {
+    const { files, seq } = await readList(stream, source);
+    const next = change(files);
+    if (await stream.put(listKey(source), encode(zFiles, next), Math.max(...next.map(keepUntilMs)), seq)) {
+      const gone = files.filter(({ id }) => !next.some((file) => file.id === id));
+      // Pieces that stay expire by themselves.
+      await Promise.allSettled(gone.map((file) => freePieces(stream, file)));
+      return;
+    }
+    await sleep(Math.random() * 20 * tries);
+  }
+  throw new ColonnadeError('overloaded', 'this minion shares too many files at once: try again');
+}
+
+async function readList(stream: Stream, source: Minion) {
+  const found = await stream.get(listKey(source));
+  const files = found === undefined ? [] : decode(zFiles, found.data);
+  return { seq: found?.seq ?? 0, files: files.filter((file) => keepUntilMs(file) > Date.now()) };
+}
+
+/** Nobody may delete from a stream, but a message replaces the one before. */
+async function freePieces(stream: Stream, { id }: SharedFile): Promise<void> {
+  const stored = await stream.list(`piece.${id}`);
+  await Promise.all(stored.map((index) => stream.put(`piece.${id}.${index}`, new Uint8Array(), 0)));
+}
+
+export function isLive({ expiresAtMs }: SharedFile): boolean {
+  return expiresAtMs > Date.now();
+}
+
+/** Whether two uploads of one source are versions of the same file. */
+export function isSameFile(a: SharedFile, b: Pick<SharedFile, 'target' | 'name'>): boolean {
+  return a.name === b.name && a.target.id === b.target.id && a.target.master === b.target.master;
+}
+
+function keepUntilMs({ expiresAtMs, signedAtMs }: SharedFile): number {
+  return Math.max(expiresAtMs, signedAtMs + LIMITS.sharedFileSignatureMs);
+}
+
+function listKey({ master, id }: Minion): string {
+  return `list.${hash('sha256', `${master}/${id}`)}`;
+}

@@ -1,0 +1,146 @@
+import { hash, randomBytes, randomUUID } from 'node:crypto';
+import type { Bus } from '@colonnade/bus';
+import {
+  type Call,
+  ColonnadeError,
+  type FileOffer,
+  LIMITS,
+  minionTarget,
+  type WantedFile,
+} from '@colonnade/contracts';
+import type { Kms } from '../secrets/kms.ts';
+import { toWire } from '../secrets/kms-check.ts';
+import { changeFiles, isLive, isSameFile, type Minion, readFiles, type SharedFile } from './file-list.ts';
+
+/** A request of a master for one of its own minions. `token` is the master's identity. */
+export type Transfer = { stream: Bus['sharedFiles']; kms: Kms; call: Call; minion: Minion; token: string };
+
+/** Bytes that AES-GCM adds to a piece. */
+const TAG_BYTES = 16;
+
+/**
+ * Makes room and a key for a file. There is no key if the same file is there, with more than half of its time left.
+ * @throws ColonnadeError `unprocessable` (expired) | `conflict` (replayed, over the quota)
+ */
+export async function beginUpload(
+  { stream, kms, call, minion }: Transfer,
+  target: Minion,
+  { name, size, fingerprint, ttl_s, signed_at_ms: signedAtMs }: FileOffer,
+): Promise<{ file: SharedFile; key?: string }> {
+  const ttlMs = ttl_s * 1000;
+  const draft = {
+    id: randomUUID(),
+    target,
+    name,
+    size,
+    fingerprint,
+    signedAtMs,
+    expiresAtMs: signedAtMs + ttlMs,
+  };
+  if (Math.abs(Date.now() - signedAtMs) > LIMITS.sharedFileSignatureMs || draft.expiresAtMs <= Date.now())
+    throw new ColonnadeError('unprocessable', 'the request has expired: check the clock of the minion');
+  const there = (await readFiles(stream, minion)).find((one) => isSameFile(one, draft) && isFinished(one));
+  const isSame = there?.fingerprint === fingerprint && there.expiresAtMs - there.signedAtMs === ttlMs;
+  if (isSame && there.expiresAtMs - Date.now() > ttlMs / 2) return { file: there };
+  const key = randomBytes(32).toString('base64');
+  const file = { ...draft, key: await kms.seal(keyContext(minion, draft), key, call) };
+  await changeFiles(stream, minion, (files) => {
+    if (files.some((one) => isSameFile(one, file) && one.signedAtMs >= signedAtMs))
+      throw new ColonnadeError('conflict', 'the request is replayed, or older than the stored file');
+    const others = files.filter((one) => !isSameFile(one, file));
+    checkQuota([...others, file]);
+    // The version before stays readable until this one is whole.
+    return [...others, ...files.filter((one) => isSameFile(one, file) && isFinished(one)), file];
+  });
+  return { file, key };
+}
+
+function checkQuota(files: readonly SharedFile[]): void {
+  const bytes = files.filter(isLive).reduce((sum, { size }) => sum + size, 0);
+  if (files.length <= LIMITS.sharedFilesPerMinion && bytes <= LIMITS.sharedFilesPerMinionBytes) return;
+  const most = `${LIMITS.sharedFilesPerMinion} files and ${LIMITS.sharedFilesPerMinionBytes / 2 ** 20} MiB`;
+  throw new ColonnadeError('conflict', `a minion shares at most ${most}: wait until some expire`);
+}
+
+/** Stores a piece of the minion's own upload. @throws ColonnadeError `not_found` | `unprocessable` (wrong size) */
+export async function putPiece(
+  { stream, minion }: Transfer,
+  id: string,
+  index: number,
+  data: Buffer,
+): Promise<void> {
+  const { size, expiresAtMs } = findUpload(await readFiles(stream, minion), id);
+  const expected = Math.min(LIMITS.sharedFilePieceBytes, size - index * LIMITS.sharedFilePieceBytes);
+  if (expected <= 0 || data.length !== expected + TAG_BYTES)
+    throw new ColonnadeError('unprocessable', `piece ${index} does not fit the size of the file`);
+  await stream.put(`piece.${id}.${index}`, data, expiresAtMs);
+}
+
+/** Makes an upload readable. @throws ColonnadeError `not_found` | `unprocessable` (pieces are missing) */
+export async function finishUpload({ stream, minion }: Transfer, id: string, mac: string): Promise<void> {
+  const { length: stored } = await stream.list(`piece.${id}`);
+  await changeFiles(stream, minion, (files) => {
+    const file = findUpload(files, id);
+    const pieces = Math.ceil(file.size / LIMITS.sharedFilePieceBytes);
+    if (stored < pieces)
+      throw new ColonnadeError(
+        'unprocessable',
+        `the file is truncated: ${stored} of ${pieces} pieces arrived`,
+      );
+    return [...files.filter((one) => !isSameFile(one, file)), { ...file, mac }];
+  });
+}
+
+/** A file for the minion, with its key. crypto-kms itself checks whose minion that is. @throws ColonnadeError `not_found` */
+export async function openFile(transfer: Transfer, wanted: WantedFile) {
+  const { kms, token, call } = transfer;
+  const { source, file } = await findShared(transfer, wanted);
+  const items = [{ context: toWire(keyContext(source, file)), enc: file.key }];
+  const [opened] = (await kms.openForWorkload({ token, items }, call)).items;
+  if (opened?.ok) return { id: file.id, size: file.size, mac: file.mac, key: String(opened.result) };
+  const why = `crypto-kms does not open the key of the file (${opened?.error.code}): share it again with another ttl`;
+  throw new ColonnadeError('kms_refused', why);
+}
+
+/** An encrypted piece of a file for the minion. @throws ColonnadeError `not_found` */
+export async function readPiece(
+  transfer: Transfer,
+  wanted: WantedFile,
+  id: string,
+  index: number,
+): Promise<Buffer> {
+  const { file } = await findShared(transfer, wanted);
+  const piece = file.id === id ? await transfer.stream.get(`piece.${id}.${index}`) : undefined;
+  if (piece?.data.length) return Buffer.from(piece.data);
+  throw new ColonnadeError(
+    'not_found',
+    'there is no such piece; if the file was replaced meanwhile, try again',
+  );
+}
+
+async function findShared({ stream, minion: target }: Transfer, wanted: WantedFile) {
+  const source = { master: wanted.source_master ?? target.master, id: wanted.source };
+  const files = (await readFiles(stream, source)).filter(isFinished);
+  const file = files.find((one) => isSameFile(one, { target, name: wanted.name }));
+  if (file !== undefined) return { source, file };
+  throw new ColonnadeError('not_found', 'the source shares no such file with this minion, or it has expired');
+}
+
+function findUpload(files: readonly SharedFile[], id: string): SharedFile {
+  const file = files.find((one) => one.id === id && isLive(one) && !isFinished(one));
+  if (file !== undefined) return file;
+  throw new ColonnadeError(
+    'not_found',
+    'this minion has no such upload: it is finished, replaced or expired',
+  );
+}
+
+function isFinished(file: SharedFile): file is SharedFile & { mac: string } {
+  return file.mac !== undefined;
+}
+
+/** The key opens only for this target, source, name and end, even if somebody rewrites the stream. */
+function keyContext(source: Minion, { target, name, expiresAtMs }: Omit<SharedFile, 'key'>) {
+  const bound = hash('sha256', [source.master, source.id, name, expiresAtMs].join('/'));
+  return { ...minionTarget(target.id, target.master), name: `sharedfile/${bound}` };
+}

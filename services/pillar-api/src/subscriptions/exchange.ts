@@ -1,0 +1,150 @@
+import { randomUUID } from 'node:crypto';
+import {
+  type Bus,
+  connectExchange,
+  deriveExchangeSecret,
+  type Exchange,
+  type ExchangeClient,
+  type Inbox,
+} from '@colonnade/bus';
+import {
+  ColonnadeError,
+  HOST_KEY,
+  type Subscription,
+  startCall,
+  toColonnadeError,
+  zServiceName,
+} from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import { type Logger, pause } from '@colonnade/service-kit';
+import type { PillarApiConfig } from '../config.ts';
+import type { Kms } from '../secrets/kms.ts';
+import { holdLease } from '../secrets/rewrap/lease.ts';
+import { createIntake, type IntakeParts } from '../service-events/over-nats.ts';
+import type { Events } from '../telemetry.ts';
+import { deliverEvents } from './deliver.ts';
+import { type Subscriber, subscriptionText } from './subscriber.ts';
+import { checkWebhook, webhookSecret } from './webhook.ts';
+
+type ExchangeParts = IntakeParts & { store: EstateStore; bus: Bus; kms: Kms; events: Events; logger: Logger };
+
+/** What routes need of the exchange. Each method throws ColonnadeError `conflict` if the installation has none. */
+export type Subscriptions = ReturnType<typeof startSubscriptions>;
+
+const RETRY_MS = 1000;
+const LOGIN_MS = 4000;
+
+/** Connects to the exchange in the background: while it is away, the rest of pillar-api works. @throws ColonnadeError `misconfigured` */
+export function startSubscriptions(config: PillarApiConfig, parts: ExchangeParts) {
+  const access = readAccess(config);
+  const stop = new AbortController();
+  const link: Link = {};
+  const running = access && keepServing(config, access, parts, link, stop.signal);
+  const requireAccess = () => {
+    if (access !== undefined) return access;
+    const how =
+      'set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api, or use "npm start -- --exchange PORT"';
+    throw new ColonnadeError('conflict', `subscriptions need an exchange: ${how}`);
+  };
+  return {
+    /** Checks a subscription, and gives its text for the store. @throws ColonnadeError `unprocessable`, `bus_unavailable` */
+    async plan(wants: Subscription, before?: Subscriber): Promise<string> {
+      requireAccess();
+      if (wants.webhook !== undefined) checkWebhook(wants.webhook, config.webhookOrigins);
+      return await subscriptionText(parts.bus, wants, before);
+    },
+    /** Works with a subscriber's inbox, which is created if need be. @throws ColonnadeError `bus_unavailable` */
+    async withInbox<T>({ service, id }: Subscriber, work: (inbox: Inbox) => Promise<T>): Promise<T> {
+      requireAccess();
+      try {
+        const exchange = await link.connecting;
+        if (!exchange?.isConnected()) throw new Error('not connected');
+        const inbox = exchange.inboxOf(service);
+        const [fill] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]).catch(() => []);
+        if (fill?.subscription !== id) await inbox.prepare(id);
+        return await work(inbox);
+      } catch (cause) {
+        if (cause instanceof ColonnadeError) throw cause;
+        throw new ColonnadeError('bus_unavailable', 'the exchange does not answer', { cause });
+      }
+    },
+    secretOf: (subscriber: Subscriber) =>
+      `whsec_${webhookSecret(requireAccess().key, subscriber).toString('base64')}`,
+    async [Symbol.asyncDispose]() {
+      stop.abort();
+      await (await link.connecting?.catch(() => undefined))?.[Symbol.asyncDispose]();
+      await running;
+    },
+  };
+}
+
+type Access = { servers: string; key: string };
+type Link = { connecting?: Promise<Exchange> };
+
+function readAccess({ exchangeUrl: servers, exchangeKey }: PillarApiConfig): Access | undefined {
+  if (servers === undefined && exchangeKey === undefined) return undefined;
+  if (servers === undefined || exchangeKey === undefined)
+    throw new ColonnadeError('misconfigured', 'set both EXCHANGE_URL and EXCHANGE_KEY_FILE, or neither');
+  const key = exchangeKey.reveal();
+  deriveExchangeSecret(key, 'a short key must stop the start');
+  return { servers, key };
+}
+
+/** Every pillar-api answers logins and publications. The one with the lease also delivers. */
+async function keepServing(
+  config: PillarApiConfig,
+  access: Access,
+  parts: ExchangeParts,
+  link: Link,
+  signal: AbortSignal,
+): Promise<void> {
+  const { store, bus, logger, events } = parts;
+  const { inboxEvents, webhookOrigins, relayLeaseMs: ttlMs } = config;
+  const holder = randomUUID();
+  let exchange: Exchange | undefined;
+  while (!signal.aborted) {
+    try {
+      if (exchange === undefined) {
+        link.connecting = connectExchange({
+          ...{ ...access, caFile: config.exchangeCaFile, logger },
+          ...{ replicas: config.exchangeReplicas, attemptsS: config.deliveryAttemptsS },
+          admit: (user, password) => admit(parts, user, password),
+          take: createIntake(parts, config.requestBudgetMs),
+        });
+        exchange = await link.connecting;
+      }
+      await using lease = await holdLease(store, { name: 'deliver-events', holder, ttlMs });
+      const delivery = {
+        store,
+        bus,
+        exchange,
+        key: access.key,
+        inboxEvents,
+        webhookOrigins,
+        telemetry: events.delivery,
+      };
+      await deliverEvents(delivery, AbortSignal.any([signal, lease.lost]));
+    } catch (error) {
+      if (toColonnadeError(error).code !== 'conflict') events.delivery.failed(error);
+    }
+    await pause(RETRY_MS, signal);
+  }
+}
+
+/** The store is asked first, so that a stranger's login costs crypto-kms nothing. */
+async function admit(
+  { store, kms, events }: ExchangeParts,
+  service: string,
+  key: string,
+): Promise<ExchangeClient | undefined> {
+  const [, enrolment] = HOST_KEY.exec(key) ?? [];
+  if (enrolment === undefined || !zServiceName.safeParse(service).success) return undefined;
+  try {
+    if (!(await store.getService(service))?.enrolmentIds.includes(enrolment)) return undefined;
+    const { workload } = await kms.useHostKey(key, startCall(LOGIN_MS));
+    return workload.kind === 'service' && workload.service === service ? { service, enrolment } : undefined;
+  } catch (error) {
+    events.delivery.loginRefused(service, toColonnadeError(error).message);
+    return undefined;
+  }
+}

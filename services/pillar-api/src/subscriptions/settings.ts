@@ -1,0 +1,39 @@
+import {
+  filePath,
+  listOf,
+  optionalSecretSetting,
+  optionalSetting,
+  plainText,
+  seconds,
+  setting,
+  urlOf,
+  wholeNumber,
+} from '@colonnade/service-kit';
+
+/** The settings of pillar-api for the exchange and its subscribers. */
+export const exchangeSettings = {
+  exchangeUrl: optionalSetting('EXCHANGE_URL', plainText, {
+    help: 'NATS servers for outside services, separated by commas. Unset: no subscriptions',
+  }),
+  exchangeKey: optionalSecretSetting('EXCHANGE_KEY', {
+    help: 'Key of the exchange, from `colonnade bus exchange`',
+  }),
+  exchangeCaFile: optionalSetting('EXCHANGE_CA_FILE', filePath, {
+    help: 'CA of the servers of the exchange',
+  }),
+  exchangeReplicas: setting('EXCHANGE_REPLICAS', wholeNumber({ min: 1, max: 5 }), {
+    default: '1',
+    help: 'Copies of each inbox: 3 if the exchange is a cluster',
+  }),
+  inboxEvents: setting('INBOX_EVENTS', wholeNumber({ min: 1 }), {
+    default: '10000',
+    help: 'Events and dead letters in the inbox of one subscriber. Further events wait in their streams',
+  }),
+  deliveryAttemptsS: setting('DELIVERY_ATTEMPTS_S', listOf(seconds({ min: 1 }), { min: 1 }), {
+    default: '30,60,300,1800,7200,21600,43200,60',
+    help: 'For each attempt, the seconds until an unacknowledged event comes again or becomes a dead letter',
+  }),
+  webhookOrigins: optionalSetting('WEBHOOK_ORIGINS', listOf(urlOf('https:', 'http:')), {
+    help: 'Origins to which events may be pushed, such as `https://shop.example`, separated by commas. Unset: none',
+  }),
+};

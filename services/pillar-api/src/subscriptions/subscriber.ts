@@ -1,0 +1,49 @@
+import { randomUUID } from 'node:crypto';
+import type { Bus } from '@colonnade/bus';
+import { EVENTS_STREAM, LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
+import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
+
+export const SOURCES = [EVENTS_STREAM, SERVICE_EVENTS_STREAM] as const;
+export type Source = (typeof SOURCES)[number];
+
+/** For each stream, the last event that was looked at, and a time at which the stream already existed. */
+export type Position = Record<Source, { seq: number; atMs: number }>;
+
+/** A subscription as the store keeps it. From `start`, an exchange that has lost its disk is filled again. */
+export type Subscriber = { service: string; id: string; wants: Subscription; start: Position };
+
+/** Undefined for a service that receives nothing. */
+export function subscriberOf({
+  id,
+  subscription,
+}: Pick<ServiceRecord, 'id' | 'subscription'>): Subscriber | undefined {
+  return subscription === undefined ? undefined : { service: id, ...JSON.parse(subscription) };
+}
+
+/** The text for the store. A new subscription begins now; a changed one keeps its inbox. @throws ColonnadeError `bus_unavailable` */
+export async function subscriptionText(
+  bus: Pick<Bus, 'readStreamEnds'>,
+  wants: Subscription,
+  before?: Subscriber,
+): Promise<string> {
+  if (before !== undefined) return JSON.stringify({ id: before.id, wants, start: before.start });
+  const ends = SOURCES.map(async (source) => {
+    const { lastSeq: seq, createdMs: atMs } = await bus.readStreamEnds(source);
+    return [source, { seq, atMs }];
+  });
+  return JSON.stringify({ id: randomUUID(), wants, start: Object.fromEntries(await Promise.all(ends)) });
+}
+
+/** All subscribers, by the name of their service. @throws ColonnadeError `unavailable` */
+export async function readSubscribers(
+  store: Pick<EstateStore, 'listServices'>,
+): Promise<Map<string, Subscriber>> {
+  const found = new Map<string, Subscriber>();
+  let after: string | undefined;
+  do {
+    const { rows, next } = await store.listServices({ after, limit: LIMITS.pageRows });
+    for (const one of rows.map(subscriberOf)) if (one !== undefined) found.set(one.service, one);
+    after = next;
+  } while (after !== undefined);
+  return found;
+}

@@ -1,0 +1,25 @@
+import type { Logger, Metrics } from '@colonnade/service-kit';
+
+export type DeliveryTelemetry = ReturnType<typeof createDeliveryTelemetry>;
+
+/** The log lines and the metric about the exchange and its subscribers. */
+export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
+  const faults = metrics.counter('api_delivery_faults_total', 'Faults in delivering events to subscribers', [
+    'kind',
+  ]);
+  const warn = (kind: string, fields: object, text: string, count = 1) => {
+    faults.inc({ kind }, count);
+    logger.warn(fields, text);
+  };
+  return {
+    failed: (err: unknown, subscriber?: string) =>
+      warn('exchange', { err, subscriber }, 'events cannot be delivered now; trying again'),
+    gap: (subscriber: string, stream: string, missed: number | null) =>
+      warn('gap', { subscriber, stream, missed }, 'events were gone before they reached an inbox'),
+    buried: (subscriber: string, count: number) =>
+      warn('dead_letter', { subscriber, count }, 'events became dead letters', count),
+    webhookFailed: (subscriber: string, attempt: number, why: string) =>
+      warn('webhook', { subscriber, attempt, why }, 'a webhook did not take an event'),
+    loginRefused: (user: string, why: string) => logger.info({ user, why }, 'login to the exchange refused'),
+  };
+}

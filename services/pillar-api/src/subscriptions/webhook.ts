@@ -1,0 +1,59 @@
+import { createHmac } from 'node:crypto';
+import { deriveExchangeSecret } from '@colonnade/bus';
+import { ColonnadeError, eventMsgId, LIMITS } from '@colonnade/contracts';
+import type { Subscriber } from './subscriber.ts';
+
+/** Requests go only where the operator of pillar-api allows them. @throws ColonnadeError `unprocessable` */
+export function checkWebhook(webhook: string, origins: readonly string[] = []): void {
+  const refuse = (why: string) =>
+    new ColonnadeError('unprocessable', `webhook: ${why}`, { field: 'webhook' });
+  const url = URL.parse(webhook);
+  if (url === null || !['http:', 'https:'].includes(url.protocol))
+    throw refuse('must be an http or https URL');
+  if (url.username !== '' || url.password !== '')
+    throw refuse('must not hold a user or password; check the signature instead');
+  if (!origins.some((one) => new URL(one).origin === url.origin))
+    throw refuse("its origin is not allowed; add the scheme, host and port to pillar-api's WEBHOOK_ORIGINS");
+}
+
+/** The secret that signs a subscriber's requests. It changes with the URL, and is stored nowhere. */
+export function webhookSecret(exchangeKey: string, { id, wants }: Subscriber): Buffer {
+  return deriveExchangeSecret(exchangeKey, `webhook ${id} ${wants.webhook ?? ''}`);
+}
+
+/**
+ * Posts one CloudEvent, signed as Standard Webhooks describes it. Redirects are not followed.
+ * @returns why the receiver did not take it; undefined if it did
+ */
+export async function postEvent(
+  url: string,
+  secret: Buffer,
+  payload: Uint8Array,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const body = Buffer.from(payload).toString();
+  const id = eventMsgId(JSON.parse(body));
+  const timestamp = String(Math.floor(Date.now() / 1000));
+  const headers = {
+    'content-type': 'application/cloudevents+json; charset=utf-8',
+    'webhook-id': id,
+    'webhook-timestamp': timestamp,
+    'webhook-signature': `v1,${createHmac('sha256', secret).update(`${id}.${timestamp}.${body}`).digest('base64')}`,
+  };
+  const late = AbortSignal.timeout(LIMITS.webhookAnswerMs);
+  try {
+    const answer = await fetch(url, {
+      method: 'POST',
+      headers,
+      body,
+      redirect: 'manual',
+      signal: AbortSignal.any([signal, late]),
+    });
+    await answer.body?.cancel();
+    return answer.ok ? undefined : `HTTP ${answer.status}`;
+  } catch (thrown) {
+    return late.aborted
+      ? `no answer within ${LIMITS.webhookAnswerMs} ms`
+      : String((thrown as Error).cause ?? thrown);
+  }
+}

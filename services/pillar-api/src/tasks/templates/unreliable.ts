@@ -1,0 +1,46 @@
+import type { ValueObject } from '@colonnade/value';
+import { isObject, pointer } from './keywords.ts';
+import { refuse, type SchemaIndex, sameInstance } from './schema-index.ts';
+
+/** Beside these keywords, ajv is wrong about what counts as evaluated. The official test suite of JSON Schema shows it. */
+const MISJUDGED: Readonly<
+  Record<string, { beside: string; instead: string; isIn(schema: ValueObject): boolean }>
+> = {
+  unevaluatedProperties: {
+    ...{ beside: '"if" without "then"', instead: 'additionalProperties' },
+    isIn: (schema) => 'if' in schema && !('then' in schema),
+  },
+  unevaluatedItems: {
+    ...{ beside: 'contains, if, anyOf or oneOf', instead: 'items' },
+    isIn: (schema) => ['contains', 'if', 'anyOf', 'oneOf'].some((keyword) => keyword in schema),
+  },
+};
+
+/**
+ * Refuses a new schema for which the validator gives wrong answers. Stored schemas are not held to this.
+ * @throws ColonnadeError `unprocessable` that names the keyword
+ */
+export function refuseUnreliable(index: SchemaIndex): void {
+  for (const location of index.locations) {
+    const schema = index.at(location);
+    if (!isObject(schema)) continue;
+    if (isObject(schema.properties) && Object.hasOwn(schema.properties, '__proto__'))
+      throw refuse(pointer(location, 'properties', '__proto__'), 'a property of this name cannot be checked');
+    for (const [keyword, { beside, instead, isIn }] of Object.entries(MISJUDGED)) {
+      if (
+        index.dialect === '07' ||
+        (schema[keyword] ?? true) === true ||
+        !appliedWith(index, location).some(isIn)
+      )
+        continue;
+      throw refuse(pointer(location, keyword), `is not supported together with ${beside}; use ${instead}`);
+    }
+  }
+}
+
+/** A schema, and all schemas that it applies to the same value. */
+function appliedWith(index: SchemaIndex, start: string): ValueObject[] {
+  const found = new Set([start]);
+  for (const location of found) for (const next of sameInstance(index, location)) found.add(next);
+  return [...found].map((location) => index.at(location)).filter(isObject);
+}

@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import type { AuditEntry, Explained, HealthReport } from '@colonnade/contracts';
+import { createApiClient } from '@colonnade/embedded';
+import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { judgeEnds, judgeStreams } from '../src/health/judge.ts';
+import { assertProblem, plain, sendPlain } from './support.ts';
+
+type Version = { op: string; name: string; value: unknown; clock: number; previous?: Version };
+
+const ROOT = { tgt_type: 'root' };
+const MEMBERS = {
+  a: ['shop'],
+  b: ['shop', 'db'],
+  c: ['db', 'web'],
+  d: [],
+  e: ['shop', 'web'],
+  f: ['shop', 'db', 'web'],
+};
+const PATIENT = { limitMs: 60_000 };
+let world: TestStack;
+let write: ReturnType<typeof writeEstate>;
+const pids: string[] = [];
+
+const get = async <T>(url: string, api = world.api) => plain(await api.call('GET', url)) as T;
+const explain = (id: string, more = '') => get<Explained>(`/explain?master=salt&minion_id=${id}${more}`);
+
+/** Reads a list in pages of two. */
+async function list<T>(url: string): Promise<T[]> {
+  const items: T[] = [];
+  for (let cursor = ''; ; ) {
+    const page = await get<{ items: T[]; next_cursor: string | null }>(`${url}&limit=2${cursor}`);
+    items.push(...page.items);
+    if (page.next_cursor === null) return items;
+    cursor = `&cursor=${page.next_cursor}`;
+  }
+}
+
+async function tokenOf(body: object) {
+  const { id, token } = plain(await sendPlain(world.api, 'POST', '/tokens', body));
+  return { id, api: createApiClient(world.stack.api.url, String(token)) };
+}
+
+before(async () => {
+  world = await stackForTests();
+  write = writeEstate(world.api);
+  await world.addMaster('salt');
+  await write.collection('web');
+  await write.collection('shop', 'web');
+  await write.collection('db');
+  for (const [id, collections] of Object.entries(MEMBERS)) await write.minion('salt', id, collections);
+  pids.push((await write.pillar(ROOT, 'motd', 'root')).pid);
+  for (const id of ['web', 'shop', 'db'])
+    pids.push(
+      (await write.pillar({ tgt_type: 'collection', collection_id: id }, 'motd', id, id === 'web')).pid,
+    );
+  pids.push((await write.pillar({ tgt_type: 'minion', master: 'salt', minion_id: 'a' }, 'motd', 'own')).pid);
+});
+after(() => world[Symbol.asyncDispose]());
+
+test('a collection counts each minion in or below it once', async () => {
+  assert.deepEqual(await get('/counts'), {
+    minions: 6,
+    masters: [{ id: 'salt', minions: 6 }],
+    collections: [
+      { id: 'db', minions: 3 },
+      { id: 'shop', minions: 4 },
+      { id: 'web', minions: 5 },
+    ],
+  });
+});
+
+test('the impact of each pillar agrees with what the merger explains for every minion', async () => {
+  const explained = await Promise.all(Object.keys(MEMBERS).map((id) => explain(id)));
+  for (const pid of pids) {
+    const won = explained.filter(({ keys }) => keys[0]?.winner.pid === pid).length;
+    const overrides = explained
+      .filter(({ keys }) => keys[0]?.overrode.some((layer) => layer.pid === pid))
+      .map(({ master, minion_id, keys }) => ({ master, minion_id, pillarenv: keys[0]?.winner.pillarenv }));
+    const overridden = overrides.length;
+    assert.deepEqual(await get(`/pillars/${pid}/impact`), {
+      reached: won + overridden,
+      overridden,
+      overrides,
+    });
+  }
+});
+
+test('layers have their value and user, now and in the past, and an overridden secret stays masked', async () => {
+  const { clock } = await explain('a');
+  const { api } = await tokenOf({ sub: 'deploy', roles: ['editor'] });
+  await writeEstate(api).update(pids[0] ?? '', 'later');
+  const layers = async (more: string) =>
+    (await explain('a', more)).keys[0]?.overrode.map(({ value, by }) => `${value} ${by}`);
+  const nearer = ['shop bootstrap-admin', '******* bootstrap-admin'];
+  assert.deepEqual(await layers('&layers=show'), [...nearer, 'later deploy']);
+  assert.deepEqual(await layers(`&layers=show&at=${clock}`), [...nearer, 'root bootstrap-admin']);
+  assert.equal((await layers('&layers=show&values=omit'))?.at(-1), 'undefined deploy');
+  assert.equal((await layers(''))?.at(-1), 'undefined undefined');
+});
+
+test('changes of a minion and versions of a pillar come newest first, with deletions', async () => {
+  const { pid } = await write.pillar(ROOT, 'port', 1n);
+  const { created_at: since } = await get<{ created_at: string }>(`/pillars/${pid}`);
+  await write.update(pid, 2n);
+  await write.pillar({ tgt_type: 'collection', collection_id: 'db' }, 'elsewhere', 1n);
+  await write.remove(pid);
+  const changes = await list<Version>(`/masters/salt/minions/a/changes?since=${since}`);
+  assert.deepEqual(
+    changes.map(({ op, name, previous }) => `${op} ${name} ${previous?.value}`),
+    ['delete port 2', 'update port 1', 'create port undefined'],
+  );
+  const versions = await list<Version>(`/pillars/${pid}/versions?order=newest`);
+  assert.deepEqual(
+    versions.map(({ op }) => op),
+    ['delete', 'update', 'create'],
+  );
+});
+
+test('the audit is searched by user, kind, object and time', async () => {
+  const { api } = await tokenOf({ sub: 'audited', roles: ['editor', 'secret-reader'] });
+  const { pid } = await writeEstate(api).pillar(ROOT, 'pin', 'hidden', true);
+  await api.call('POST', `/pillars/${pid}/reveal`);
+  await api.call('POST', '/scopes/restore', { pillarenv: 'base', at: 1n, dry_run: true });
+  assertProblem(await api.send('GET', '/audit'), 403, 'forbidden');
+  const kinds = async (query: string) => (await list<AuditEntry>(`/audit?${query}`)).map(({ kind }) => kind);
+  await waitFor('the refusal', async () => (await kinds('user=audited&kind=refused')).length, PATIENT);
+  assert.deepEqual(await kinds('user=audited&kind=notable'), ['refused', 'reveal', 'change']);
+  assert.deepEqual(
+    (await list<AuditEntry>('/audit?name=pin&kind=change')).map(({ uid }) => uid),
+    [pid],
+  );
+  assert.deepEqual(await kinds('until=2020-01-01T00:00:00Z'), []);
+  assert.deepEqual(await kinds('cluster=other'), []);
+  const cursor = Buffer.from('c1:other').toString('base64url');
+  assertProblem(await world.api.send('GET', `/audit?cursor=${cursor}`), 422, 'unprocessable');
+});
+
+test('health shows the ends of other tokens only to an admin', async () => {
+  const { id } = await tokenOf({ sub: 'ending', roles: ['viewer'], expires_in_s: 30 * 86_400 });
+  const { api } = await tokenOf({ sub: 'other', roles: ['viewer'], expires_in_s: 3600 });
+  const reports = await Promise.all([get<HealthReport>('/health'), get<HealthReport>('/health', api)]);
+  assert.deepEqual(
+    reports.map(({ ends }) => ends.map(({ name }) => name)),
+    [[id], []],
+  );
+});
+
+test('health names a failed hook and a stopped service', async () => {
+  const shows = (titles: string) =>
+    waitFor(
+      titles,
+      async () => {
+        const { problems } = await get<HealthReport>('/health');
+        assert.equal(problems.map(({ title }) => title).join(), titles);
+        return true;
+      },
+      PATIENT,
+    );
+  await shows('');
+  const hook = path.join(world.stack.hooksDir, 'node-post-acceptance', '20-fail');
+  await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+  await write.minion('salt', 'new', []);
+  await world.stack.sink[Symbol.asyncDispose]();
+  await shows('audit-sink does not answer,The hook 20-fail failed');
+});
+
+test('ends within two weeks, a filling audit stream and a long backlog are problems', () => {
+  const ends = ['01', '08', '30'].map(
+    (day) => ({ kind: 'certificate', name: day, at: `2026-01-${day}` }) as const,
+  );
+  const streams = ['AUDIT', 'EVENTS'].map((name) => ({ name, bytes: 75, maxBytes: 100 }));
+  const readers = [5, 10_000].map((pending) => ({ stream: 'AUDIT', name: 'file', pending }));
+  assert.deepEqual(
+    [...judgeEnds(ends, Date.parse('2026-01-02')), ...judgeStreams(streams, readers)].map(
+      ({ title }) => title,
+    ),
+    [
+      'The certificate 01 has ended',
+      'The certificate 08 ends within 6 days',
+      'The stream AUDIT is 75 % full',
+      '10000 messages of AUDIT wait for file',
+    ],
+  );
+});

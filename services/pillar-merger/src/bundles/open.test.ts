@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { createCipheriv, randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { ColonnadeError, kmsBundle, type kmsRelease, rootTarget, startCall } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import type { z } from 'zod';
+import { createBundleOpener } from './open.ts';
+
+const secret = {
+  ...rootTarget,
+  name: 'a',
+  isSecret: true,
+  value: { $enc: { kid: 'k' } },
+} as unknown as PillarRecord;
+
+/** An opener whose crypto-kms has one key for all bundles. `before` runs ahead of each release. */
+function setUp() {
+  const kms = {
+    key: randomBytes(32),
+    asked: [] as string[],
+    before: async (): Promise<unknown> => undefined,
+  };
+  const request = async (endpoint: unknown, { merges }: z.output<typeof kmsRelease.request>) => {
+    if (endpoint === kmsBundle) {
+      kms.asked.push('bundle');
+      const nonce = randomBytes(12);
+      const cipher = createCipheriv('aes-256-gcm', kms.key, nonce);
+      return {
+        sealed_b64: Buffer.concat([
+          nonce,
+          cipher.update('[["x"]]'),
+          cipher.final(),
+          cipher.getAuthTag(),
+        ]).toString('base64'),
+      };
+    }
+    kms.asked.push(`release ${merges.length}`);
+    await kms.before();
+    return { merges: merges.map(() => ({ ok: true })), keys: [kms.key.toString('base64')] };
+  };
+  const opener = createBundleOpener({ request } as never, 1e6);
+  const open = async (master = 'm1') =>
+    (
+      await opener(
+        [secret],
+        { token: 't', master, minionId: 'web', pillarenv: 'auto', clock: 1 },
+        startCall(60_000),
+      )
+    )?.get(secret);
+  return { kms, open };
+}
+
+test('merges at once share a bundle and a message, and a later one needs the key again', async () => {
+  const { kms, open } = setUp();
+  assert.deepEqual(await Promise.all([open(), open('m2'), open()]), [['x'], ['x'], ['x']]);
+  await open();
+  assert.deepEqual(kms.asked, ['bundle', 'release 3', 'release 1']);
+});
+
+test('a bundle whose key does not fit is made again', async () => {
+  const { kms, open } = setUp();
+  await open();
+  kms.key = randomBytes(32);
+  assert.deepEqual([await open(), await open()], [undefined, ['x']]);
+});
+
+test('an answer that hangs holds up no later merge', async () => {
+  const { kms, open } = setUp();
+  const [reached, hanging] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  kms.before = () => {
+    reached.resolve();
+    return hanging.promise;
+  };
+  const slow = open();
+  await reached.promise;
+  kms.before = async () => undefined;
+  assert.deepEqual(await open('m2'), ['x']);
+  hanging.resolve();
+  assert.deepEqual(await slow, ['x']);
+});
+
+test('a crypto-kms that knows no bundles is not asked at each merge', async () => {
+  const { kms, open } = setUp();
+  kms.before = () => Promise.reject(new ColonnadeError('unavailable', 'no service answers there'));
+  assert.deepEqual([await open(), await open()], [undefined, undefined]);
+  assert.equal(kms.asked.length, 2);
+});

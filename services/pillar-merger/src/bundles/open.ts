@@ -1,0 +1,58 @@
+import type { Bus } from '@colonnade/bus';
+import {
+  type Call,
+  kmsBundle,
+  kmsRelease,
+  remainingMs,
+  restoreOrder,
+  toColonnadeError,
+} from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import { kmsError } from '../open-secrets.ts';
+import { createBundleCache, type Part, partsOf } from './cache.ts';
+import { createGroups, type MergeFacts } from './groups.ts';
+
+/**
+ * Opens the secrets of a merge from their bundles. crypto-kms has then put the merge on record.
+ * @returns undefined if that failed: the caller sends the secrets themselves once, and that answer counts
+ * @throws ColonnadeError `kms_unavailable`: no time is left for that
+ */
+export type OpenFromBundles = (
+  secrets: readonly PillarRecord[],
+  merge: MergeFacts,
+  call: Call,
+) => Promise<ReadonlyMap<PillarRecord, Value> | undefined>;
+
+/** During an upgrade, crypto-kms or the rights in NATS may not know bundles yet. They are asked again after this. */
+const PAUSE_MS = 5000;
+/** A timer may end a little before its deadline. */
+const LEAST_LEFT_MS = 5;
+
+/** @param maxBytes of the sealed bundles that are kept */
+export function createBundleOpener(bus: Pick<Bus, 'request'>, maxBytes: number): OpenFromBundles {
+  const cache = createBundleCache((request, call) => bus.request(kmsBundle, request, call), maxBytes);
+  const openBundles = createGroups((request, call) => bus.request(kmsRelease, request, call));
+  let pausedUntilMs = 0;
+  return async (secrets, merge, call) => {
+    if (performance.now() < pausedUntilMs) return undefined;
+    let parts: Part[] = [];
+    try {
+      parts = partsOf(secrets);
+      const bundles = await Promise.all(parts.map((part) => cache.get(part, merge, call)));
+      const values = await openBundles(merge, bundles.flat(), call);
+      return new Map(
+        parts
+          .flatMap(({ records }) => records)
+          .map((record, i) => [record, restoreOrder(values[i] as Value, record.value)]),
+      );
+    } catch (thrown) {
+      const error = toColonnadeError(thrown);
+      if (remainingMs(call) < LEAST_LEFT_MS) throw kmsError(error);
+      if (error.code === 'decrypt_failed') parts.forEach(cache.forget);
+      if (error.code === 'unavailable' || error.code === 'bus_unavailable')
+        pausedUntilMs = performance.now() + PAUSE_MS;
+      return undefined;
+    }
+  };
+}

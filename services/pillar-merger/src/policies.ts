@@ -1,0 +1,15 @@
+import { foldPolicies, kindOf } from '@colonnade/policies';
+import type { ValueObject } from '@colonnade/value';
+import type { Merged } from './plan.ts';
+
+/** Whether a merge holds a technique, a directive or a rule. */
+export function hasDefinitions(merged: Merged): boolean {
+  for (const name of merged.keys()) if (kindOf(name) !== undefined) return true;
+  return false;
+}
+
+/** The pillar of a merge with its ordered policies. Without definitions it is the same object. */
+export function withPolicies(pillar: ValueObject, merged: Merged, hasBase: boolean): ValueObject {
+  if (!hasDefinitions(merged)) return pillar;
+  return foldPolicies(pillar, { isSecret: (name) => merged.get(name)?.winner.isSecret === true, hasBase });
+}

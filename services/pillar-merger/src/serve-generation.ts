@@ -1,0 +1,110 @@
+import {
+  type Accepted,
+  type Call,
+  ColonnadeError,
+  hasEncMarker,
+  parseEnv,
+  type SecretSources,
+  toColonnadeError,
+} from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { kindOf } from '@colonnade/policies';
+import { entriesOf, type Value, type ValueObject } from '@colonnade/value';
+import type { EstateView } from './estate-view.ts';
+import { type LayeredKey, layeredKeys } from './layers.ts';
+import { type Merged, resolveScopes } from './plan.ts';
+
+/** Masters with `serve: generation` get what the hooks of a minion accepted. Only the pillars of tasks stay live. */
+
+type Minion = { master: string; minionId: string };
+/** Asks hook-runner. */
+export type AskAccepted = (minion: { master: string; minion_id: string }, call: Call) => Promise<Accepted>;
+
+/**
+ * Whether a request for these scopes is answered from a generation. A look at an unregistered id is not.
+ * @throws ColonnadeError `forbidden` if the scopes give a pillar that no hook has seen
+ */
+export function servesGeneration(
+  view: EstateView,
+  { master, minionId }: Minion,
+  scopes: readonly string[],
+): boolean {
+  const minion = view.master(master)?.serve === 'generation' ? view.minion(master, minionId) : undefined;
+  if (minion === undefined || scopes.every(isTask)) return false;
+  const compiled = resolveScopes('auto', minion, view.tree()).scopes;
+  const addsNothing = (scope: string) =>
+    compiled.includes(scope) || isTask(scope) || view.scope(scope).length === 0;
+  if (compiled.every((scope) => scopes.includes(scope)) && scopes.every(addsNothing)) return true;
+  throw new ColonnadeError(
+    'forbidden',
+    'a master with serve: generation answers only for the pillarenv auto, and for tasks',
+  );
+}
+
+/** What a generation keeps so that its secrets still open after the estate has changed. */
+export function secretSources(merged: Merged): SecretSources {
+  return layeredKeys(merged)
+    .filter(({ layers }) => layers.some(({ isSecret }) => isSecret))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, strategy, layers }) => ({
+      ...{ name, strategy },
+      layers: layers.map(({ tgtType, tgtId, pillarenv, value }) => ({
+        tgt_type: tgtType,
+        tgt_id: tgtId,
+        pillarenv,
+        value,
+      })),
+    }));
+}
+
+/**
+ * The keys of a minion's accepted pillar, and over them those of its tasks.
+ * @throws ColonnadeError `forbidden` (nothing is accepted yet) | `unavailable`
+ */
+export async function acceptedKeys(
+  { master, minionId }: Minion,
+  live: Merged,
+  ask: AskAccepted,
+  call: Call,
+): Promise<{ generation: string; keys: LayeredKey[] }> {
+  const accepted = await ask({ master, minion_id: minionId }, call).catch((cause) => {
+    const { code, message } = toColonnadeError(cause);
+    // `unavailable` would open the master's breaker for all its minions.
+    if (code === 'not_found') throw new ColonnadeError('forbidden', message);
+    throw new ColonnadeError('unavailable', `hook-runner does not give the accepted generation: ${code}`, {
+      cause,
+    });
+  });
+  const sources = new Map(accepted.sources?.map((source) => [source.name, source]));
+  const keys = entriesOf(accepted.pillar as ValueObject).map(([name, value]): LayeredKey => {
+    const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
+    return { name, strategy, layers: layers.map((layer) => recordOf(name, layer, live)) };
+  });
+  const ofTasks = [...live]
+    .filter(([name, { winner }]) => isTask(winner.pillarenv) && kindOf(name) === undefined)
+    .map(([name, { winner }]): LayeredKey => ({ name, strategy: 'whole', layers: [winner] }));
+  return { generation: accepted.generation ?? 'unknown', keys: [...keys, ...ofTasks] };
+}
+
+const UNSTORED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
+type Layer = Partial<SecretSources[number]['layers'][number]> & { value: Value };
+
+/** A secret that is still in the estate is taken from there, where a rewrap keeps it under a present key. */
+function recordOf(name: string, layer: Layer, live: Merged): PillarRecord {
+  const { tgt_type: tgtType = 'root', tgt_id: tgtId = '', pillarenv = '', value } = layer;
+  const record = { ...UNSTORED, tgtType, tgtId, pillarenv, name, value, isSecret: hasEncMarker(value) };
+  if (!record.isSecret) return record;
+  const { winner, overrode = [] } = live.get(name) ?? {};
+  const same = [winner, ...overrode].find(
+    (one) => one?.isSecret && ciphertextOf(one.value) === ciphertextOf(value),
+  );
+  return same ?? record;
+}
+
+function ciphertextOf(sealed: Value): Value | undefined {
+  return ((sealed as ValueObject).$enc as ValueObject | undefined)?.ct_b64;
+}
+
+function isTask(scope: string): boolean {
+  return parseEnv(scope).kind === 'task';
+}

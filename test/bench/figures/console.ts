@@ -1,0 +1,107 @@
+import { launchBrowser, openTab, settle, type Tab } from '../../console/browser.ts';
+import { BIG, fillFleet, fillStory, MASTER, writeHook } from '../../console/estate.ts';
+import { stackForTests, type TestStack, writeEstate } from '../../support/stack.ts';
+import type { Figure, Row } from '../figure.ts';
+import { spreadOf } from '../measure.ts';
+
+type Trial = { what: string; goalMs: number; run: (round: number) => Promise<number> };
+
+const LONGEST_FRAME = `(async () => {
+  const frame = () => new Promise(requestAnimationFrame);
+  let longest = 0;
+  for (let count = 0, last = await frame(); count < 120; count += 1) {
+    document.querySelector('.list').scrollTop += 200;
+    const now = await frame();
+    [longest, last] = [Math.max(longest, now - last), now];
+  }
+  return longest;
+})()`;
+
+/** How long a person waits for the console. */
+export const webConsole: Figure = {
+  name: 'console',
+  about: 'the console in Chromium, with 50,000 minions and a minion with 3,000 keys',
+  async measure({ repeats, report }) {
+    await using world = await stackForTests({ exchangePort: 0, syncAlways: true });
+    await fillStory(world);
+    await fillFleet(world);
+    await using browser = await launchBrowser();
+    const tab = await openTab(browser, world.stack.api.url);
+    await tab.signIn(world.stack.secrets.adminToken);
+    await tab.sees(/50,0\d\d/u);
+    const rows: Row[] = [];
+    for (const { what, goalMs, run } of [...readingTrials(tab), ...liveTrials(tab, world)]) {
+      report(what);
+      const ours = spreadOf(await Array.fromAsync({ length: repeats }, (_, round) => run(round)));
+      rows.push({
+        what: `console, ${what}`,
+        unit: 'ms',
+        better: 'lower',
+        ours,
+        goal: { text: `≤ ${goalMs} ms`, met: ours.median <= goalMs },
+      });
+    }
+    return rows;
+  },
+};
+
+function readingTrials(tab: Tab): Trial[] {
+  const filter = (screen: string) => async (round: number) => {
+    await tab.go(screen);
+    await tab.sees(/50,0\d\d/u);
+    await tab.page.getByLabel('Filter by name').focus();
+    return await timeUntil(tab, `node-${9999 - round}.example`, () =>
+      tab.page.keyboard.insertText(`e-${9999 - round}.`),
+    );
+  };
+  const open = async () => {
+    await tab.go('nowhere');
+    const ms = await timeUntil(tab, 'value_0000', () => tab.page.evaluate(`location.hash = '#/${BIG}'`));
+    await settle(tab.page);
+    return ms;
+  };
+  return [
+    { what: 'first rows of 3,000 keys', goalMs: 1000, run: open },
+    {
+      what: 'longest frame while scrolling',
+      goalMs: 50,
+      run: () => open().then(() => tab.page.evaluate<number>(LONGEST_FRAME)),
+    },
+    { what: 'filter of 50,000 minions', goalMs: 300, run: filter('minions') },
+    { what: 'filter of 50,000 members', goalMs: 300, run: filter('collections/fleet') },
+  ];
+}
+
+function liveTrials(tab: Tab, world: TestStack): Trial[] {
+  const write = writeEstate(world.api);
+  const change = async (round: number) => {
+    await tab.go('activity');
+    await settle(tab.page);
+    return await timeUntil(tab, 'Show 1 new', () =>
+      write.pillar({ tgt_type: 'collection', collection_id: 'shops' }, `key_${round}`, 1n),
+    );
+  };
+  const fail = async (round: number) => {
+    await tab.go('health');
+    await writeHook(world, 'exit 1');
+    return await timeUntil(tab, `new-${round}.example`, () =>
+      write.minion(MASTER, `new-${round}.example`, []),
+    );
+  };
+  return [
+    { what: 'a change is announced', goalMs: 2000, run: change },
+    { what: 'a failed hook is named', goalMs: 10_000, run: fail },
+  ];
+}
+
+/** Milliseconds from an act to the first frame that has a text, a minute at most. */
+async function timeUntil({ page }: Tab, text: string, act: () => Promise<unknown>): Promise<number> {
+  const startedMs = performance.now();
+  await act();
+  await page.evaluate(`(async () => {
+    const end = Date.now() + 60000;
+    do await new Promise(requestAnimationFrame);
+    while (Date.now() < end && !document.body.textContent.includes(${JSON.stringify(text)}));
+  })()`);
+  return performance.now() - startedMs;
+}

@@ -1,0 +1,46 @@
+import { writeEstate } from '../../support/stack.ts';
+import type { Figure } from '../figure.ts';
+import { drive, interleave } from '../measure.ts';
+import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
+
+const DIRECTIVES = 250;
+const APPLIED = 25;
+
+export const policies: Figure = {
+  name: 'policies',
+  about: `one merge with ${DIRECTIVES} directives at the root, beside the same merge without any`,
+  async measure({ repeats, trialMs }) {
+    await using owned = new AsyncDisposableStack();
+    const start = async () => {
+      const bench = owned.use(await startBenchStack('sqlite'));
+      const bridge = bench.connect(await bench.addMaster('m1'));
+      await fillBenchEstate(bench.api, 'm1');
+      return {
+        api: bench.api,
+        trial: () => drive({ concurrency: 1, ms: trialMs }, () => askForPillar(bridge)),
+      };
+    };
+    const [ruled, plain] = [await start(), await start()];
+    const put = writeEstate(ruled.api).pillar.bind(null, { tgt_type: 'root' });
+    const ids = Array.from({ length: DIRECTIVES }, (_, at) => `d${at}`);
+    await put('technique/t/1', {
+      instances: 'many',
+      path: 'techniques/c/t/1',
+      files: { 'init.sls': '0'.repeat(64) },
+    });
+    for (const id of ids) await put(`directive/${id}`, { technique: 't/1', parameters: { id } });
+    await put('rule/base', { directives: ids.slice(0, APPLIED) });
+    const { ours, floor } = await interleave(repeats, { ours: ruled.trial, floor: plain.trial });
+    const what = `merge, ${APPLIED} of ${DIRECTIVES} directives applied, p50`;
+    return [
+      {
+        what,
+        unit: 'ms',
+        better: 'lower',
+        ours: ours.p50Ms,
+        floor: floor.p50Ms,
+        floorIs: 'the same merge without rules',
+      },
+    ];
+  },
+};

@@ -1,0 +1,27 @@
+import { readFileSync } from 'node:fs';
+import type { Load } from '../measure.ts';
+
+/** Linux counts in hundredths of a second. */
+const TICK_US = 10_000;
+
+/** Processor time that a process has used, user and system, microseconds. Linux. */
+function processorUs(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    .replace(/^.*\) /su, '')
+    .split(' ');
+  return (Number(fields[11]) + Number(fields[12])) * TICK_US;
+}
+
+/** A load, and the microseconds of processor time that one call cost each named process, and `all` of them. */
+export async function withProcessorTime<Name extends string>(
+  pids: Readonly<Record<Name, number>>,
+  run: () => Promise<Load>,
+): Promise<Load & Record<Name | 'all', number>> {
+  const before = Object.entries<number>(pids).map(([name, pid]) => ({ name, pid, us: processorUs(pid) }));
+  const startedMs = performance.now();
+  const load = await run();
+  const calls = (load.perSecond * (performance.now() - startedMs)) / 1000;
+  const each = before.map(({ name, pid, us }) => [name, (processorUs(pid) - us) / calls] as const);
+  const all = each.reduce((sum, [, us]) => sum + us, 0);
+  return { ...load, ...Object.fromEntries(each), all } as Load & Record<Name | 'all', number>;
+}

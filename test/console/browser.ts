@@ -1,0 +1,76 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { type Browser, chromium, type Page } from 'playwright-core';
+
+const executablePath = (process.env.PATH ?? '')
+  .split(path.delimiter)
+  .flatMap((dir) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => path.join(dir, name)))
+  .find(existsSync);
+
+/** Why tests with a browser are skipped, or false. */
+export const withoutBrowser = executablePath === undefined && 'there is no chromium on PATH';
+
+export const DESKTOP = { width: 1440, height: 900 };
+export const PHONE = { width: 390, height: 844 };
+
+/** Starts a headless Chromium that resolves no host name. */
+export function launchBrowser(): Promise<Browser> {
+  if (withoutBrowser) throw new Error(withoutBrowser);
+  const off = ['gpu', 'quic', 'background-networking', 'component-update', 'sync'].map(
+    (name) => `--disable-${name}`,
+  );
+  const args = [
+    ...off,
+    '--no-first-run',
+    '--no-proxy-server',
+    '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+  ];
+  return chromium.launch({ executablePath, args });
+}
+
+export type Tab = Awaited<ReturnType<typeof openTab>>;
+
+/** A tab for the console of the pillar-api at `url`. `faults` collects script errors, policy violations and foreign requests. */
+export async function openTab(browser: Browser, url: string) {
+  const page = await browser.newPage({ viewport: DESKTOP, timezoneId: 'UTC', reducedMotion: 'reduce' });
+  page.setDefaultTimeout(45_000);
+  const faults: string[] = [];
+  const addresses: string[] = [];
+  page.on('pageerror', (error) => faults.push(error.message));
+  page.on(
+    'console',
+    (message) => /^Failed to load resource|^\[DOM\]/u.test(message.text()) || faults.push(message.text()),
+  );
+  page.on('framenavigated', (frame) => addresses.push(frame.url()));
+  page.on('request', (request) =>
+    (request.url().startsWith(`${url}/`) ? addresses : faults).push(request.url()),
+  );
+  const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true });
+  return {
+    page,
+    faults,
+    addresses,
+    button,
+    /** The row of a list that has this text. */
+    row: (text: string | RegExp) => page.locator('.list [role=option]', { hasText: text }).first(),
+    sees: (text: string | RegExp) => page.getByText(text).filter({ visible: true }).first().waitFor(),
+    /** Opens a screen anew, without reloading. */
+    async go(screen: string) {
+      await page.evaluate("location.hash = '#/nowhere'");
+      await page.getByText('There is no such screen').waitFor();
+      await page.evaluate(`location.hash = ${JSON.stringify(`#/${screen}`)}`);
+    },
+    async signIn(token: string, screen = '') {
+      await page.goto('about:blank');
+      await page.goto(`${url}/console/#/${screen}`);
+      await page.getByLabel('API token').fill(token);
+      await button('Sign in').click();
+    },
+  };
+}
+
+/** Waits until nothing on the page is loading. */
+export async function settle(page: Page): Promise<void> {
+  await page.locator('h1').waitFor();
+  await page.locator('.skeleton, [aria-busy=true]').first().waitFor({ state: 'detached' });
+}

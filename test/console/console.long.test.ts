@@ -1,0 +1,391 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, afterEach, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import { createConsoleLink } from '@colonnade/embedded';
+import { orderedText, parseValue, type ValueObject } from '@colonnade/value';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { DESKTOP, launchBrowser, openTab, PHONE, settle, type Tab, withoutBrowser } from './browser.ts';
+import { addUser, BIG, fillFleet, fillStory, MASTER, SECRET, SHOP, writeHook } from './estate.ts';
+import { scenesOf } from './scenes.ts';
+
+const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const ROOT = { tgt_type: 'root' };
+const PATIENT = { limitMs: 45_000, everyMs: 100 };
+const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
+  .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+  .map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
+const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
+  .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
+
+describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, () => {
+  const owned = new AsyncDisposableStack();
+  let world: TestStack;
+  let write: ReturnType<typeof writeEstate>;
+  let pids: Map<string, string>;
+  let tab: Tab;
+  let link: string;
+
+  before(async () => {
+    const auditPolicyFile = path.join(owned.use(await tempDir('console')).path, 'policy.yaml');
+    await writeFile(
+      auditPolicyFile,
+      'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n',
+    );
+    world = owned.use(
+      await stackForTests({ exchangePort: 0, auditPolicyFile, env: { REQUEST_BUDGET_MS: '30000' } }),
+    );
+    write = writeEstate(world.api);
+    pids = await fillStory(world);
+    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
+    link = await createConsoleLink(world.stack, SHOP);
+    await tab.page.goto(link);
+    await settle(tab.page);
+  });
+  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  after(() => owned.disposeAsync());
+
+  const get = async (url: string) => (await world.api.call('GET', url)).value as ValueObject;
+  const explain = () => get(`/explain?master=${MASTER}&minion_id=shop-1.example`);
+  /** What shop-1 gets, as JSON. */
+  const stored = async (name: string) =>
+    orderedText(((await explain()).keys as ValueObject[]).find((key) => key.name === name)?.value ?? null);
+  const becomes = (name: string, json: string) =>
+    waitFor(`${name} = ${json}`, async () => (await stored(name)) === json, PATIENT);
+  const field = () => tab.page.getByLabel('Value', { exact: true });
+  const press = (key: string) => tab.page.keyboard.press(key);
+  const focused = (text: string) => tab.page.locator('button:focus', { hasText: text }).waitFor();
+  const edit = async (screen: string, text: string) => {
+    await tab.go(screen);
+    await tab.button('Change').click();
+    await field().fill(text);
+  };
+
+  test('the link signs in, loses its code, and shows the wrong value, its author and the value before', async () => {
+    assert.equal(tab.page.url(), link.split('?')[0]);
+    assert.match(
+      (await tab.row('').allInnerTexts()).join(),
+      /^payment_host\s+pay.staging.example\s+was pay-eu-2.example\s+deploy-bot/u,
+    );
+    await tab.row('').getByLabel('from shops over europe over base').waitFor();
+  });
+
+  test('the past shows the old value, marked, and the way back', async () => {
+    await press('[');
+    await tab
+      .row(/pay-eu-2.example\s*is now pay.staging.example/u)
+      .locator('.past')
+      .waitFor();
+    await tab.sees('Memberships are those of now');
+    await tab.button('Back to now').click();
+    await tab.row('was pay-eu-2.example').waitFor();
+  });
+
+  test('three clicks put the old value back, and Undo reverses that', async () => {
+    await tab.row('payment_host').click();
+    await tab.button('Put back pay-eu-2.example').click();
+    await tab.button('Save for 24 minions').click();
+    await becomes('payment_host', '"pay-eu-2.example"');
+    await tab.button('Undo').click();
+    await becomes('payment_host', '"pay.staging.example"');
+    await tab.sees('Undone');
+  });
+
+  test('the keyboard alone does the same', async () => {
+    await tab.go(SHOP);
+    await settle(tab.page);
+    await press('j');
+    await press('j');
+    await tab.sees('Put back 2026.11.2');
+    await press('Enter');
+    await focused('Put back');
+    await press('Enter');
+    await focused('Save');
+    await press('Enter');
+    await becomes('release', '"2026.11.2"');
+  });
+
+  test('putting back removes a new override, and restores a deleted key', async () => {
+    await write.remove(pids.get('europe/cdn_origin') ?? '');
+    for (const [name, value] of [
+      ['log_level', 'debug'],
+      ['cdn_origin', 'cdn-eu.example'],
+    ] as const) {
+      await tab.go(`${SHOP}?key=${name}`);
+      await tab.button(`Put back ${value}`).click();
+      await tab.button(/^Save/u).click();
+      await becomes(name, `"${value}"`);
+      await tab.sees(`${name} is `);
+    }
+  });
+
+  test('putting back does not overwrite a change that came meanwhile', async () => {
+    await tab.go(`${SHOP}?key=release`);
+    await tab.button(/^Put back/u).click();
+    await write.update(pids.get('shops/release') ?? '', 'hotfix');
+    await tab.button(/^Save/u).click();
+    await tab.sees('changed release meanwhile');
+    assert.equal(await stored('release'), '"hotfix"');
+    await tab.button('Something changed. Show it').click();
+    await tab.row('hotfix').waitFor();
+  });
+
+  test('a preview writes nothing, Discard leaves no trace, and saved text stays text', async () => {
+    const { clock } = await explain();
+    await edit(`${SHOP}?key=motd`, '<b>draft</b>');
+    await tab.button('Preview').click();
+    await tab.row('<b>draft</b>').waitFor();
+    await tab.button('Discard').click();
+    await tab.sees('As before');
+    assert.doesNotMatch(await tab.page.content(), /draft/u);
+    assert.equal((await explain()).clock, clock);
+    await edit(`${SHOP}?key=motd`, '1.10');
+    await tab.button('Preview').click();
+    await tab.button('Save all').click();
+    await becomes('motd', '"1.10"');
+  });
+
+  test('a save against a newer version shows both values and overwrites neither', async () => {
+    const pid = pids.get('europe/currency') ?? '';
+    await edit(`pillars/${pid}`, 'CHF');
+    await write.update(pid, 'GBP');
+    await tab.button(/^Save/u).click();
+    await tab.sees('saved another value');
+    assert.deepEqual(await tab.page.locator('.diff > *').allInnerTexts(), ['GBP', 'CHF']);
+    assert.deepEqual([await stored('currency'), await field().inputValue()], ['"GBP"', 'CHF']);
+    await tab.button('Save mine over it').click();
+    await becomes('currency', '"CHF"');
+  });
+
+  test('an edit keeps large integers, floats and the order of keys', async () => {
+    const json = '{"z":9007199254740993,"443":1.0,"22":"old\\r\\n","__proto__":[]}';
+    await tab.go(`pillars/${(await write.pillar(ROOT, 'exact', parseValue(json))).pid}`);
+    await tab.button('Change').click();
+    const text = await field().inputValue();
+    await field().fill(`${text},`);
+    await tab.sees('This is not JSON');
+    await field().fill(text.replace('old', 'new'));
+    await tab.button(/^Save/u).click();
+    await becomes('exact', json.replace('old', 'new'));
+  });
+
+  test('a merged key shows where each part comes from, and a change below the last layer is put back', async () => {
+    await write.pillar(ROOT, 'colonnade_merge', { feature_flags: 'deep' });
+    await write.update(pids.get('canary/feature_flags') ?? '', { new_cart: true, beta: true });
+    await tab.go(`${SHOP}?key=feature_flags`);
+    await tab.row('beta was not set').waitFor();
+    assert.deepEqual(await tab.page.locator('.paths li > *').allTextContents(), [
+      'new_cart',
+      'shops',
+      'beta',
+      'canary',
+    ]);
+    await tab.button(/^Put back/u).click();
+    await tab.button('Save for 3 minions').click();
+    await becomes('feature_flags', '{"new_cart":false}');
+    await tab.sees('feature_flags is put back');
+  });
+
+  test('all keys of a collection go back to a time', async () => {
+    await write.update(pids.get('canary/kernel_reboot') ?? '', 'never');
+    await tab.go('collections/canary');
+    await tab.button('Put all keys back…').click();
+    await tab.page
+      .getByLabel('As they were at')
+      .fill(new Date(Date.now() - 86_400_000).toISOString().slice(0, 16));
+    await tab.button('Save 1 change').click();
+    await becomes('kernel_reboot', '"nightly"');
+    await tab.sees('1 key put back');
+  });
+
+  test('a change from the command line is announced, and what is being read stays in place', async () => {
+    await tab.go('activity');
+    await settle(tab.page);
+    const top = tab.page.locator('.event p').first();
+    const shown = async () => [await top.textContent(), await top.boundingBox()];
+    const earlier = await shown();
+    const env = {
+      COLONNADE_URL: world.stack.api.url,
+      COLONNADE_TOKEN_FILE: world.stack.secrets.adminTokenFile,
+      XDG_CONFIG_HOME: world.stack.dir,
+    };
+    await promisify(execFile)(
+      process.execPath,
+      [CLI, 'pillar', 'create', 'greeting', '--root', '--value', '1'],
+      { env },
+    );
+    await tab.sees(/Show \d new/u);
+    assert.deepEqual(await shown(), earlier);
+    await waitFor(
+      'the record',
+      async () => orderedText(await get('/audit?name=greeting')).includes('create'),
+      PATIENT,
+    );
+    await tab.button(/Show \d new/u).click();
+    await tab.sees('bootstrap-admin created greeting in base');
+  });
+
+  test('Ctrl-K, a name and Enter land there from every screen', async () => {
+    const searches = [
+      ['minions', 'SHOP-2', `minions/${MASTER}/shop-2.example`],
+      [SHOP, 'europe', 'collections/europe'],
+      ['collections', 'kernel_', `pillars/${pids.get('canary/kernel_reboot')}`],
+      ['activity', '=logs.example', `pillars/${pids.get('base/log_target')}`],
+      ['health', 'shop-1', SHOP],
+      [`pillars/${pids.get('base/motd')}`, 'health', 'health'],
+    ] as const;
+    for (const [from, text, to] of searches) {
+      await tab.go(from);
+      await press('Control+k');
+      await tab.page.keyboard.insertText(text);
+      await press('Enter');
+      await tab.page.waitForURL(({ hash }) => hash === `#/${to}`);
+    }
+    assert.doesNotMatch(tab.addresses.join(), /logs\.example/u);
+    await tab.page.keyboard.type('gc');
+    await tab.page.waitForURL(/collections$/u);
+  });
+
+  test('a failed hook is named, and its button runs it again for the same minion', async () => {
+    await tab.go('health');
+    await writeHook(world, 'echo "no route" >&2; exit 1');
+    await write.minion(MASTER, 'db-1.example', ['databases']);
+    await tab.sees('The hook 20-notify-balancer failed');
+    await writeHook(world, 'test "$RUDDER_NODE_ID" = db-1.example');
+    await tab.button('Run the hooks again').click();
+    await tab.button('Run').click();
+    await tab.sees('Nothing needs you');
+  });
+
+  test('axe finds nothing serious in dark and light, and nothing scrolls sideways at 390 px', async () => {
+    const { page } = tab;
+    await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
+    const found: string[] = [];
+    for (const [name, show] of Object.entries(scenesOf(tab, pids))) {
+      await show();
+      for (const [colorScheme, size] of [
+        ['light', DESKTOP],
+        ['dark', DESKTOP],
+        ['dark', PHONE],
+      ] as const) {
+        await page.emulateMedia({ colorScheme });
+        await page.setViewportSize(size);
+        const faults = [
+          ...(await page.evaluate<string[]>(SERIOUS)),
+          ...(await page.evaluate<string[]>(TOO_WIDE)),
+        ];
+        found.push(...faults.map((fault) => `${name}, ${colorScheme}, ${size.width}: ${fault}`));
+      }
+      await page.setViewportSize(DESKTOP);
+      await press('Escape');
+    }
+    assert.deepEqual(found, []);
+  });
+
+  test('a cut connection is shown, and the screen comes back by itself', async () => {
+    await tab.signIn(world.stack.secrets.adminToken, SHOP);
+    await tab.row('payment_host').waitFor();
+    await world.stack.api.kill('SIGKILL');
+    await tab.sees(/Not live since \d\d:\d\d/u);
+    await tab.go('minions');
+    await tab.sees('pillar-api does not answer');
+    await world.stack.api.restart();
+    await tab.row('shop-1.example').waitFor();
+    await tab.sees(/^Live$/u);
+  });
+
+  test('a viewer has no buttons, a missing permission is named, and a revoked token signs out', async () => {
+    await tab.signIn('“wrong”');
+    await tab.sees('This token is not valid');
+    await tab.signIn(
+      (await addUser(world, { sub: 'reader', roles: ['viewer'] })).token,
+      `${SHOP}?key=db_password`,
+    );
+    await tab.sees('All versions');
+    assert.equal(await tab.button(/^(Change|Put back|Reveal)/u).count(), 0);
+    await tab.go('activity');
+    await tab.sees('set payment_host in shops');
+    const scoped = await addUser(world, {
+      sub: 'scoped',
+      scoped_roles: [{ role: 'editor', collections: ['shops'] }],
+    });
+    await tab.signIn(scoped.token, SHOP);
+    for (const text of [
+      'You may not see this minion',
+      'estate:read',
+      'editor for shops',
+      /Request [0-9a-f-]{36}/u,
+    ])
+      await tab.sees(text);
+    await tab.go('collections/shops');
+    await tab.row('payment_host').waitFor();
+    await world.api.call('DELETE', `/tokens/${scoped.id}`);
+    await tab.page.evaluate("location.hash = '#/minions'");
+    await tab.sees('Your token has ended or was revoked');
+  });
+
+  test('with 50,000 minions and 3,000 keys, only the rows in sight exist, and the last one is found', async () => {
+    await fillFleet(world);
+    await tab.signIn(world.stack.secrets.adminToken, BIG);
+    await settle(tab.page);
+    await press('j');
+    await press('End');
+    await tab.row('"port": 2999').waitFor();
+    assert.ok((await tab.page.locator('.key').count()) < 60);
+    for (const screen of ['minions', 'collections/fleet']) {
+      await tab.go(screen);
+      await tab.sees(/50,0\d\d/u);
+      await tab.row('node-0.example').waitFor();
+      const nextPage = tab.page.waitForResponse(/\/minions\?.*cursor=/u);
+      await tab.page.getByRole('listbox', { name: 'Minions' }).press('End');
+      await nextPage;
+      await press('/');
+      await tab.page.keyboard.insertText('e-9999.');
+      await tab.row('node-9999.example').waitFor();
+    }
+  });
+
+  test('a revealed secret goes after 30 s, on leaving, and in a hidden tab; no store, address or log has it', async () => {
+    const { page } = tab;
+    const { dir, auditLog, secrets } = world.stack;
+    await page.clock.install();
+    const ends = [
+      () => page.clock.fastForward(30_000),
+      () => tab.row('db_host').click(),
+      () =>
+        page.evaluate(
+          "Object.defineProperty(document, 'hidden', { value: true }).dispatchEvent(new Event('visibilitychange'))",
+        ),
+    ];
+    for (const end of ends) {
+      await tab.go(`${SHOP}?key=db_password`);
+      await tab.button('Reveal for 30 s').click();
+      await tab.sees(SECRET);
+      await end();
+      assert.ok(!(await page.content()).includes(SECRET));
+    }
+    assert.deepEqual(await page.context().storageState({ indexedDB: true }), { cookies: [], origins: [] });
+    assert.equal(await page.evaluate('sessionStorage.length'), 0);
+    await waitFor(
+      'the records',
+      async () => ((await get('/audit?kind=reveal&limit=3')).items as unknown[]).length === 3,
+      PATIENT,
+    );
+    const files = [
+      auditLog,
+      ...(await readdir(path.join(dir, 'logs'))).map((name) => path.join(dir, 'logs', name)),
+    ];
+    const logs = await Promise.all(files.map((file) => readFile(file, 'utf8')));
+    const traces = [
+      ...logs,
+      ...tab.addresses.filter((address) => address !== link),
+      await page.content(),
+    ].join();
+    for (const hidden of [SECRET, secrets.adminToken, link.split('code=')[1] ?? ''])
+      assert.ok(!traces.includes(hidden));
+  });
+});

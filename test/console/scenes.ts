@@ -1,0 +1,48 @@
+import { settle, type Tab } from './browser.ts';
+import { MASTER, SHOP } from './estate.ts';
+
+/** Every screen of the story's estate, for pictures and for checks of accessibility. */
+export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, string>) {
+  const open = async (screen: string, text: string | RegExp) => {
+    await go(screen);
+    await sees(text);
+    await settle(page);
+  };
+  return {
+    minion: () => open(SHOP, 'As before').then(() => page.locator('.history li').first().waitFor()),
+    past: () => open(`${SHOP}?at=${new Date(Date.now() - 6 * 3_600_000).toISOString()}`, 'Differs from now'),
+    async 'put-back'() {
+      await go(`${SHOP}?key=payment_host`);
+      await button(/^Put back/u).click();
+      await sees('Save for 24 minions');
+    },
+    async edit() {
+      await go(`pillars/${pids.get('shops/nginx')}`);
+      await button('Change').click();
+      const field = page.getByLabel('Value', { exact: true });
+      await field.fill((await field.inputValue()).replace('16', '32'));
+      await sees('Get this value');
+    },
+    policies: () => open(`minions/${MASTER}/desk-1.example?show=policies`, /Legal notice.*Discarded/u),
+    minions: () => open('minions', 'on 1 master'),
+    collections: () => open('collections/shops', '24 minions'),
+    activity: () => open('activity', 'created'),
+    health: () => open('health', 'Last version').then(() => sees('minion.*')),
+    async search() {
+      await open('pillars/unknown', 'Could not find');
+      await page.keyboard.press('Control+k');
+      await page.getByRole('combobox', { name: 'Search' }).fill('d');
+      await sees('db_host');
+    },
+    async account() {
+      await open('pillars/unknown', 'Could not find');
+      await button(/^Account/u).click();
+    },
+    /** The last scene: it signs out. */
+    async 'sign-in'() {
+      await button(/^Account/u).click();
+      await button('Sign out').click();
+      await sees('API token');
+    },
+  };
+}

@@ -1,0 +1,91 @@
+import { execFile } from 'node:child_process';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { type Child, startChild } from '@colonnade/embedded/servers';
+import { startNetwork } from '../support/kube-nodes/network.ts';
+import { IN_OWN_CGROUP, REMOVE_CGROUP } from '../support/kube-nodes/nodes.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { lendPrograms } from './programs.ts';
+
+const run = promisify(execFile);
+const NAMESPACES = ['--uts', '--mount', '--ipc', '--cgroup', '--pid', '--fork', '--kill-child'];
+
+export type Host = {
+  address: string;
+  /** Runs a command over SSH, and returns its output. */
+  sh(command: string): Promise<string>;
+  boot(): Promise<void>;
+  /** Kills every process at once, and erases the disk. */
+  destroy(): Promise<void>;
+};
+
+export type Hosts = AsyncDisposable & {
+  all: readonly [Host, Host, Host];
+  /** The options with which ssh reaches them. */
+  ssh: readonly string[];
+  /** The address of this machine on their network. */
+  gateway: string;
+};
+
+/** Three empty hosts as Linux namespaces, each with systemd, sshd, and the programs that docs/install.md asks for. */
+export async function startHosts(): Promise<Hosts> {
+  await using started = new AsyncDisposableStack();
+  const dir = started.use(await tempDir('hosts')).path;
+  const network = started.use(await startNetwork(3));
+  const [key, programs] = [path.join(dir, 'key'), path.join(dir, 'programs')];
+  const mounts = Object.entries(await lendPrograms(programs)).flatMap(([place, folder]) => [folder, place]);
+  await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
+  await writeFile(`${key}.known`, `* ${await readFile(`${key}.pub`, 'utf8')}`);
+  const ssh = ['-F', 'none', '-i', key, '-o', 'IdentityAgent=none', '-o', `UserKnownHostsFile=${key}.known`];
+  const create = (number: number): Host => {
+    const [address, name, root] = [
+      network.address(number),
+      network.namespace(number),
+      path.join(dir, String(number)),
+    ];
+    const sh = async (command: string) =>
+      (await run('ssh', [...ssh, address, command], { maxBuffer: 2 ** 26 })).stdout;
+    let init: Child | undefined;
+    const boot = async () => {
+      const script = [path.join(import.meta.dirname, 'host-init.sh'), root, programs, key, ...mounts];
+      const args = [
+        '-c',
+        IN_OWN_CGROUP,
+        name,
+        'ip',
+        'netns',
+        'exec',
+        name,
+        'unshare',
+        ...NAMESPACES,
+        'sh',
+        ...script,
+      ];
+      init = await startChild({ command: 'sh', args, logFile: `${root}.log` });
+      await waitFor(`sshd of ${address}`, async () => init?.exit ?? (await sh('echo up')), {
+        limitMs: 60_000,
+        everyMs: 250,
+      });
+      if (init.exit) throw new Error(await readFile(`${root}.log`, 'utf8'));
+    };
+    const destroy = async () => {
+      init?.signal('SIGKILL');
+      await init?.exited;
+      await waitFor(
+        'its processes to end',
+        async () => (await run('ip', ['netns', 'pids', name])).stdout === '',
+        { limitMs: 60_000, everyMs: 250 },
+      );
+      await run('sh', ['-c', REMOVE_CGROUP, name]);
+      await rm(root, { recursive: true, force: true, maxRetries: 5 });
+    };
+    started.defer(destroy);
+    return { address, sh, boot, destroy };
+  };
+  const all = [create(1), create(2), create(3)] as const;
+  for (const host of all) await host.boot();
+  const kept = started.move();
+  return { all, ssh, gateway: network.gateway, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { parse, stringify } from 'yaml';
+import { bundledCli } from '../../packages/cli/test/support.ts';
+import { ensureVenv, readRequirements } from '../support/python.ts';
+import { copyLibrary } from '../support/salt.ts';
+
+export const checkout = path.join(import.meta.dirname, '..', '..');
+
+export type Operator = Awaited<ReturnType<typeof createOperator>>;
+
+/** Somebody with an empty folder, a shell, and the command `colonnade` as one file. */
+export async function createOperator() {
+  const cli = await bundledCli();
+  const at = (name: string) => path.join(cli.dir, name);
+  const prelude = `colonnade() { "${process.execPath}" "${at('colonnade.cjs')}" "$@"; }; [ ! -e cli.env ] || . ./cli.env`;
+  const attempt = (line: string) =>
+    new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
+      const child = execFile(
+        'sh',
+        ['-ec', `${prelude}\n${line}`],
+        { cwd: cli.dir, env: cli.env, maxBuffer: 2 ** 26 },
+        (error, stdout, stderr) => resolve({ code: error ? error.code : 0, stdout, stderr }),
+      );
+      child.stdin?.end();
+    });
+  return {
+    at,
+    attempt,
+    /** Runs a line that must succeed, and returns its standard output. */
+    async run(line: string) {
+      const { code, stdout, stderr } = await attempt(line);
+      assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
+      return stdout;
+    },
+    /** Runs a line that must fail with this message. */
+    async refused(line: string, message: RegExp) {
+      const { code, stdout, stderr } = await attempt(line);
+      assert.match(stdout + stderr, message);
+      assert.notEqual(code, 0);
+    },
+    describe: (description: object) => writeFile(at('colonnade.yaml'), stringify(description)),
+    [Symbol.asyncDispose]: () => cli[Symbol.asyncDispose](),
+  };
+}
+
+/** The pillar of a minion, compiled by a real Salt with the files of `colonnade deploy master`. */
+export async function compileInSalt(
+  { at }: Operator,
+  master: string,
+  minion: string,
+): Promise<Record<string, unknown>> {
+  const python = await ensureVenv(
+    'salt-3008',
+    await readRequirements(path.join(checkout, 'test/salt/requirements-3008.txt')),
+  );
+  const [dir, files] = [at('salt'), at(`secrets/masters/${master}`)];
+  if (await mkdir(dir, { recursive: true })) await copyLibrary(path.join(dir, 'lib'));
+  const given = parse(
+    (await readFile(path.join(files, 'colonnade.conf'), 'utf8')).replaceAll('/etc/salt/colonnade', files),
+  );
+  const own = {
+    root_dir: dir,
+    id: master,
+    module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')],
+    enable_fqdns_grains: false,
+  };
+  await writeFile(path.join(dir, 'master'), stringify({ ...given, ...own }));
+  const compile = `import json, salt.config, salt.pillar
+options = salt.config.master_config('master')
+print(json.dumps(salt.pillar.Pillar(options, {'id': '${minion}'}, '${minion}', 'base').compile_pillar()))`;
+  const { stdout } = await promisify(execFile)(python, ['-c', compile], {
+    cwd: dir,
+    env: { ...process.env, PYTHONPATH: path.join(dir, 'lib') },
+  });
+  return JSON.parse(stdout);
+}

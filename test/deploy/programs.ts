@@ -1,0 +1,35 @@
+import { mkdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { findNatsServer, findOnPath, findRedisServer } from '@colonnade/embedded/servers';
+import { findMongod } from '../support/replica-set.ts';
+
+/** Why the proxy cannot run here, or false. */
+export function skipWithoutProxy(): false | string {
+  return findOnPath('haproxy', process.env).length === 0 && 'no haproxy: apt-get install haproxy';
+}
+
+/**
+ * Writes a folder for the PATH of a simulated host or container, with Node.js and the servers of the tests.
+ * @returns for each path there, the folder of this machine to mount
+ */
+export async function lendPrograms(dir: string): Promise<Record<string, string>> {
+  const quiet = { report: () => {} };
+  const programs = [
+    process.execPath,
+    await findMongod(),
+    (await findNatsServer(quiet)).path,
+    (await findRedisServer(quiet)).path,
+  ];
+  const mounts: Record<string, string> = {};
+  await mkdir(dir);
+  for (const program of programs) {
+    const [name, prefix] = [path.basename(program), path.dirname(path.dirname(program))];
+    mounts[`/opt/${name}`] = prefix;
+    await writeFile(
+      path.join(dir, name),
+      `#!/bin/sh\nexec /opt/${name}/${path.relative(prefix, program)} "$@"\n`,
+      { mode: 0o755 },
+    );
+  }
+  return mounts;
+}

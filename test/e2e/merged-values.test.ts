@@ -1,0 +1,161 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import { promisify } from 'node:util';
+import { BRIDGE_EVENT, bridgeReplyKey, writeBridgeRequest } from '@colonnade/contracts';
+import type { MasterCredentials } from '@colonnade/embedded';
+import { orderedText, parseValue, type ValueObject } from '@colonnade/value';
+import { Redis } from 'ioredis';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+
+const VALUE = '{"zeta":1,"22":2,"*":3,"alpha":{"b":1,"a":2}}';
+const ROOT = { tgt_type: 'root' };
+const WEB = { tgt_type: 'collection', collection_id: 'web' };
+const OWN = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
+
+let world: TestStack;
+let credentials: MasterCredentials;
+let redis: Redis;
+let write: ReturnType<typeof writeEstate>;
+before(async () => {
+  world = await stackForTests();
+  credentials = await world.addMaster('m1', ['dev']);
+  write = writeEstate(world.api);
+  await write.collection('web');
+  await write.minion('m1', 'web-1', ['web']);
+  const { host, port } = world.stack.redis;
+  const { redisUser: username, redisPassword: password } = credentials;
+  redis = new Redis({ host, port, username, password, enableReadyCheck: false });
+});
+after(async () => {
+  redis?.disconnect();
+  await world?.[Symbol.asyncDispose]();
+});
+
+/** One name of the pillar, as the text that the Salt master receives. */
+async function received(name: string, pillarenv = 'auto'): Promise<string> {
+  const { master, token } = credentials;
+  const asked = { v: 1, event: BRIDGE_EVENT, master, minion_id: 'web-1', pillarenv, token } as const;
+  const id = await world.bridge(credentials).sendRaw(writeBridgeRequest({ ...asked, ttl_ms: 10_000 }));
+  const [, text = ''] = (await redis.blpop(bridgeReplyKey(master, id), 10)) ?? [];
+  const { pillar } = parseValue(text) as ValueObject;
+  assert.ok(pillar, text);
+  return orderedText((pillar as ValueObject)[name] ?? null);
+}
+
+async function change(pid: string, action: string, body?: ValueObject): Promise<ValueObject> {
+  const etag = (await world.api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';
+  return (await world.api.call('POST', `/pillars/${pid}/${action}`, body, { 'if-match': etag }))
+    .value as ValueObject;
+}
+
+async function bulk(route: string, body?: string): Promise<string> {
+  const { api, secrets } = world.stack;
+  const answer = await fetch(new URL(route, api.url), {
+    headers: { authorization: `Bearer ${secrets.adminToken}`, 'content-type': 'application/x-ndjson' },
+    ...(body === undefined ? {} : { method: 'POST', body }),
+  });
+  return await answer.text();
+}
+
+async function colonnade(words: string): Promise<string> {
+  const { api, secrets } = world.stack;
+  const main = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+  const env = { ...process.env, COLONNADE_URL: api.url, COLONNADE_TOKEN: secrets.adminToken };
+  return (await promisify(execFile)(process.execPath, [main, ...words.split(' ')], { env })).stdout;
+}
+
+async function explained(name: string, more: ValueObject = {}): Promise<ValueObject> {
+  const { value } = await world.api.call('POST', '/explain/preview', {
+    master: 'm1',
+    minion_id: 'web-1',
+    ...more,
+  });
+  return ((value as ValueObject).keys as ValueObject[]).find((key) => key.name === name) ?? {};
+}
+
+test('a Salt master gets the keys of a mapping in the order of the request that wrote it', async () => {
+  await write.pillar(ROOT, 'mapping', parseValue(VALUE));
+  assert.equal(await received('mapping'), VALUE);
+});
+
+test('a secret keeps its order when it is moved, restored, exported, imported and unsealed', async () => {
+  const { pid } = await write.pillar(ROOT, 'sealed', parseValue(VALUE), true);
+  assert.equal(await received('sealed'), VALUE);
+  const { clock = null } = await change(pid, 'move', WEB);
+  assert.equal(await received('sealed'), VALUE);
+  await change(pid, 'replace', { value: { b: 1n, a: 2n } });
+  assert.equal(await received('sealed'), '{"b":1,"a":2}');
+  await change(pid, 'restore', { tick: clock });
+  assert.equal(await received('sealed'), VALUE);
+  const exported = await bulk('/export?format=json');
+  assert.doesNotMatch(exported, /\$order/u);
+  assert.match(await bulk('/import?dry_run=true', exported), /"acceptable":true.*"diff":\[\]/u);
+  await change(pid, 'replace', { value: 'other' });
+  await bulk('/import?replace_secrets=true', exported);
+  assert.equal(await received('sealed'), VALUE);
+  assert.equal(orderedText((await change(pid, 'unseal')).value ?? null), VALUE);
+});
+
+test('mappings are merged over the scopes where the merge options say so', async () => {
+  await write.pillar(ROOT, 'nginx', parseValue('{"user":"www","ports":[80]}'));
+  const web = await write.pillar(WEB, 'nginx', parseValue('{"ports":[80,443],"8":1}'));
+  assert.equal(await received('nginx'), '{"ports":[80,443],"8":1}');
+  await write.pillar(ROOT, 'colonnade_merge', { nginx: 'deep_append' });
+  assert.equal(await received('nginx'), '{"user":"www","ports":[80,80,443],"8":1}');
+  const options = await write.pillar(WEB, 'colonnade_merge', { nginx: 'deep_unique' });
+  const merged = '{"user":"www","ports":[80,443],"8":1}';
+  assert.equal(await received('nginx'), merged);
+  assert.equal(await received('colonnade_merge'), 'null');
+  const tree = await colonnade('explain web-1 --master m1 --name nginx');
+  assert.ok(tree.includes(merged), tree);
+  assert.match(tree, /user from root\n.*ports from root, collection:web\n.*8 from collection:web/u);
+
+  const changes = [{ op: 'set', ...OWN, name: 'nginx', value: { user: 'app' } }];
+  assert.equal(
+    orderedText((await explained('nginx', { changes })).value ?? null),
+    merged.replace('www', 'app'),
+  );
+  const { clock } = await write.update(options.pid, { nginx: 'deep' });
+  await write.update(web.pid, { key: 'hidden' });
+  assert.equal(
+    orderedText((await explained('nginx', { at: BigInt(Number(clock) - 1) })).value ?? null),
+    merged,
+  );
+
+  await change(web.pid, 'seal');
+  await write.pillar(OWN, 'nginx', { user: 'app' });
+  assert.equal(await received('nginx'), '{"user":"app","ports":[80],"key":"hidden"}');
+  const secret = await explained('nginx');
+  assert.deepEqual([secret.is_secret, secret.value], [true, '*******']);
+  assert.doesNotMatch(orderedText(secret), /hidden|"key"|\$enc/u);
+});
+
+test('wrong merge options are refused on every way in', async () => {
+  const wrong = { nginx: 'recurse' };
+  const refusal = /one of whole, deep/u;
+  await assert.rejects(write.pillar(OWN, 'colonnade_merge', wrong), refusal);
+  const other = await write.pillar(OWN, 'other', wrong);
+  await assert.rejects(change(other.pid, 'rename', { name: 'colonnade_merge' }), refusal);
+  const record = { kind: 'pillar', ...OWN, name: 'colonnade_merge', value: wrong };
+  assert.match(await bulk('/import', JSON.stringify(record)), refusal);
+  const { pid } = await write.pillar(OWN, 'colonnade_merge', {});
+  await assert.rejects(write.update(pid, wrong), refusal);
+  await assert.rejects(change(pid, 'seal'), refusal);
+});
+
+test('pillars and secrets of an environment reach only the minions that are in it', async () => {
+  await colonnade('pillar create stage --env dev --value testing');
+  await assert.rejects(colonnade('pillar get stage --root'), /no pillar of this name/u);
+  await write.pillar(ROOT, 'stage', 'live');
+  const { pid } = await write.pillar({ ...ROOT, env: 'dev' }, 'dev_key', 'k', true);
+  assert.deepEqual([await received('stage'), await received('dev_key')], ['"live"', 'null']);
+  assert.equal(await received('stage', 'auto,dev'), '"testing"');
+  const exported = await bulk('/export?format=json');
+  await write.remove(pid);
+  await bulk('/import', exported);
+  assert.equal(await received('dev_key', 'auto,dev'), '"k"');
+  await assert.rejects(write.pillar({ ...ROOT, env: 'dve' }, 'stage', 'x'), /no master lists/u);
+  await assert.rejects(write.pillar({ ...WEB, env: 'dev' }, 'stage', 'x'), /does not belong/u);
+});

@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import type { Explained } from '@colonnade/contracts';
+import { createApiClient } from '@colonnade/embedded';
+import { fromPlain, orderedText, toPlain } from '@colonnade/value';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const ROOT = { tgt_type: 'root' };
+const SSHD = {
+  ...{ instances: 'one', path: 'techniques/system/sshd/1', files: { 'init.sls': '0'.repeat(64) } },
+  parameters: { type: 'object', properties: { port: { type: 'integer' } } },
+};
+
+let world: TestStack;
+const put = (name: string, value: unknown, isSecret = false) =>
+  writeEstate(world.api).pillar(ROOT, name, fromPlain(value), isSecret);
+async function ask<T = Explained>(method: 'GET' | 'POST', url: string, body?: object): Promise<T> {
+  return toPlain((await world.api.call(method, url, body && fromPlain(body))).value ?? null) as T;
+}
+
+before(async () => {
+  world = await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } });
+  await world.addMaster('live');
+  await writeEstate(world.api).minion('live', 'web-1', []);
+  await put('technique/sshd/1', SSHD);
+  await put('directive/open', { technique: 'sshd/1', parameters: { port: 22 } });
+  await put('rule/base', { directives: ['open', 'strict'] });
+});
+after(() => world[Symbol.asyncDispose]());
+
+test('explain has the policies of now, of the past and of a preview', async () => {
+  const url = '/explain?master=live&minion_id=web-1';
+  const earlier = await ask('GET', url);
+  assert.match(earlier.policies?.order[1]?.error ?? '', /names the directive strict/);
+  const value = { technique: 'sshd/1', priority: 0 };
+  const changes = [{ op: 'set', ...ROOT, name: 'directive/strict', value }];
+  const preview = await ask('POST', '/explain/preview', { master: 'live', minion_id: 'web-1', changes });
+  assert.equal(preview.policies?.order[0]?.discarded[0]?.directive, 'open');
+  await put('directive/strict', value);
+  assert.deepEqual((await ask('GET', url)).policies, preview.policies);
+  assert.deepEqual((await ask('GET', `${url}&at=${earlier.clock}`)).policies, earlier.policies);
+});
+
+test('a write is refused with the field at fault', async () => {
+  await assert.rejects(put('rule/typo', { directive: ['a'] }), /directives: is missing/);
+  await assert.rejects(put('rule/hidden', { directives: [] }, true), /cannot be a secret/);
+  await assert.rejects(put('colonnade_policies', []), /reserved/);
+  await assert.rejects(put('technique/t/1', { ...SSHD, parameters: { type: 'no' } }), /schema/);
+  const wrong = { technique: 'sshd/1', parameters: { port: 'ssh' } };
+  await assert.rejects(put('directive/wrong', wrong), /port must be integer/);
+  const { pid } = await put('directive/right', { technique: 'sshd/1' });
+  await assert.rejects(writeEstate(world.api).update(pid, wrong), /port must be integer/);
+  const load = (name: string, value: unknown) =>
+    world.api.call('POST', '/import?format=json', fromPlain({ kind: 'pillar', ...ROOT, name, value }), {
+      'content-type': 'application/x-ndjson',
+    });
+  await assert.rejects(load('directive/wrong', wrong), /port must be integer/);
+  // An export from before the names were reserved.
+  await load('rule/firewall', { port: 22 });
+  const { policies } = await ask('GET', '/explain?master=live&minion_id=web-1');
+  assert.equal(policies?.ignored[0]?.name, 'rule/firewall');
+});
+
+test('an editor writes rules, but no techniques', async () => {
+  const { token } = await ask<{ token: string }>('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
+  const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
+  await pillar(ROOT, 'rule/empty', { directives: [] });
+  await assert.rejects(pillar(ROOT, 'technique/own/1', SSHD), { code: 'forbidden' });
+});
+
+test('a master with serve: generation gets only what the hooks accepted', async () => {
+  const estate = writeEstate(world.api);
+  const bridge = world.bridge(await world.addMaster('held'));
+  const served = async (minionId = 'web-1', pillarenv = 'auto') => {
+    const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 20_000 });
+    return reply.ok ? orderedText(reply.pillar) : reply.error.code;
+  };
+  const change = async (method: 'PUT' | 'POST', url: string, action: string, body: object) => {
+    const etag = (await world.api.call('GET', url)).headers.get('etag') ?? '';
+    await world.api.call(method, url + action, fromPlain(body), { 'if-match': etag });
+  };
+  const setMaster = (more: object) =>
+    change('PUT', '/masters/held', '', { envs: [], on_unknown_minion: 'register', ...more });
+  const generation = (wanted: RegExp) =>
+    waitFor(`a generation like ${wanted}`, async () => {
+      const found = (await ask('GET', '/explain?master=held&minion_id=web-1')).generation;
+      return wanted.test(JSON.stringify(found)) && found !== undefined && 'id' in found && found.id;
+    });
+  const own = { tgt_type: 'minion', master: 'held', minion_id: 'web-1' };
+  await estate.collection('web');
+  await estate.minion('held', 'web-1', ['web']);
+  await setMaster({ serve: 'generation' });
+  // A client that does not know the field leaves it as it is.
+  await setMaster({});
+  await put('colonnade_merge', { db: 'deep' });
+  await put('db', { host: 'db-1' });
+  const secret = await estate.pillar(own, 'db', { user: 'app', password: 'first' }, true);
+  const motd = await put('motd', 'good');
+  const first = await generation(/"waiting":\[\]/);
+  const accepted = await served();
+  assert.match(accepted, /base\/strict.*"db":{"host":"db-1","user":"app","password":"first"},"motd":"good"/);
+
+  const hook = '#!/bin/sh\n! grep -q forbidden "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"\n';
+  await writeFile(path.join(world.stack.hooksDir, 'policy-generation-node-ready', '20-check'), hook, {
+    mode: 0o755,
+  });
+  await estate.update(motd.pid, 'forbidden');
+  await change('POST', `/pillars/${secret.pid}`, '/replace', { value: { password: 'second' } });
+  assert.equal(await generation(/"waiting":\["db","motd"\],"reason":".*20-check/), first);
+  assert.equal(await served(), accepted);
+  assert.equal(await served('web-1', 'base'), 'forbidden');
+  assert.equal(await served('newcomer'), 'forbidden');
+
+  await ask('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} });
+  const minions = [{ master: 'held', minion_id: 'web-1' }];
+  const task = await ask<{ id: string }>('POST', '/tasks', {
+    tpl_id: 'deploy',
+    minions,
+    pillars: [{ name: 'tag', value: 'v2' }],
+  });
+  assert.equal(await served('web-1', `task:${task.id}`), '{"tag":"v2"}');
+  assert.match(await served('web-1', `auto,task:${task.id}`), /"motd":"good".*"tag":"v2"/);
+
+  await estate.update(motd.pid, 'better');
+  assert.notEqual(await generation(/"waiting":\[\]/), first);
+  assert.match(await served(), /"password":"second"},"motd":"better"/);
+  assert.match(await (await world.api.stream('GET', '/export')).text(), /serve"?: ?"?generation/);
+
+  await estate.update(motd.pid, 'forbidden');
+  await world.stack.hooks.kill('SIGKILL');
+  assert.equal(await served(), 'unavailable');
+  await setMaster({ serve: 'live' });
+  assert.match(await served(), /"motd":"forbidden"/);
+});

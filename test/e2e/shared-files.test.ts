@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
+import { type ApiClient, createApiClient } from '@colonnade/embedded';
+import { fromPlain } from '@colonnade/value';
+import { enrolMaster, provisionSharedFiles } from '../support/shared-files.ts';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const MAC = '0'.repeat(64);
+const PIECE = Buffer.alloc(LIMITS.sharedFilePieceBytes + 16, 1).toString('base64');
+let world: TestStack;
+let east: ApiClient;
+let west: ApiClient;
+
+const post = async (api: ApiClient, url: string, body: object) =>
+  (await api.call('POST', `/shared-files${url}`, fromPlain(body))).value as { id: string; key: string };
+const begin = (name: string, more = {}) =>
+  post(east, '', {
+    ...{
+      source: 'a',
+      target: 'b',
+      target_master: 'west',
+      name,
+      size: LIMITS.sharedFilePieceBytes,
+      ttl_s: 600,
+    },
+    ...{ signed_at_ms: Date.now(), fingerprint: String(Date.now()).padStart(64, '0'), ...more },
+  });
+const put = (id: string, index = 0, more = {}) =>
+  east.call('PUT', `/shared-files/${id}/pieces/${index}`, { source: 'a', data: PIECE, ...more });
+const open = (name: string, api = west, target = 'b') =>
+  post(api, '/open', { source: 'a', source_master: 'east', target, name });
+async function share(name: string, more = {}) {
+  const upload = await begin(name, more);
+  await put(upload.id);
+  await post(east, `/${upload.id}/finish`, { source: 'a', mac: MAC });
+  return upload;
+}
+
+async function addMaster(id: string): Promise<ApiClient> {
+  await world.addMaster(id);
+  for (const minion of ['a', 'b']) await writeEstate(world.api).minion(id, minion, []);
+  return createApiClient(world.stack.api.url, await enrolMaster(world, id));
+}
+
+before(async () => {
+  world = await stackForTests();
+  [east, west] = [await addMaster('east'), await addMaster('west')];
+  await assert.rejects(begin('early'), /SHARED_FILES_MAX_MIB/);
+  await provisionSharedFiles(world, 2);
+});
+after(() => world[Symbol.asyncDispose]());
+
+test('only the master of the target gets a file, and only for the target', async () => {
+  const { id, key } = await share('one');
+  assert.equal((await open('one')).key, key);
+  const url = `/shared-files/${id}/pieces/0?source=a&source_master=east&target=b&name=one`;
+  assert.deepEqual(Object.values((await west.call('GET', url)).value ?? {}), [PIECE]);
+  await assert.rejects(east.call('GET', url), { code: 'not_found' });
+  await assert.rejects(open('one', east), { code: 'not_found' });
+  await assert.rejects(open('one', west, 'a'), { code: 'not_found' });
+  await assert.rejects(begin('one', { target: 'nobody' }), /no such minion/);
+  await assert.rejects(put(id), /no such upload/);
+});
+
+test('a file is replaced only by a whole and newer one, which frees its space', async () => {
+  const earlier = Date.now();
+  for (let version = 0; version < 8; version++) await share('one');
+  const { id: stored } = await open('one');
+  const { id } = await begin('one');
+  await assert.rejects(put(id, 0, { data: PIECE.slice(4) }), /does not fit/);
+  await assert.rejects(put(id, 1), /does not fit/);
+  await assert.rejects(put(id, 0, { source: 'b' }), /no such upload/);
+  await assert.rejects(post(east, `/${id}/finish`, { source: 'a', mac: MAC }), /truncated/);
+  await assert.rejects(begin('one', { signed_at_ms: earlier }), /replayed/);
+  await assert.rejects(begin('new', { signed_at_ms: earlier - LIMITS.sharedFileSignatureMs }), /expired/);
+  assert.equal((await open('one')).id, stored);
+});
+
+test('across a restart of NATS, one file stays and another expires', async () => {
+  await share('brief', { ttl_s: 5 });
+  await world.stack.nats.restart();
+  await waitFor('the lasting file', () => open('one').catch(() => false));
+  await waitFor('the end of the other', () =>
+    open('brief').then(
+      () => false,
+      ({ code }) => code === 'not_found',
+    ),
+  );
+});
+
+test('the quota holds for uploads at the same time, and a full stream drops nothing', async () => {
+  const size = LIMITS.sharedFileBytes;
+  await assert.rejects(begin('huge', { size: size + 1 }), /size: must be/);
+  const tried = await Promise.allSettled(['x', 'y', 'z'].map((name) => begin(name, { size })));
+  const [id = '', ...more] = tried.flatMap((one) => (one.status === 'fulfilled' ? one.value.id : []));
+  assert.deepEqual(more, []);
+  await assert.rejects(async () => {
+    for (let index = 0; index < 8; index++) await put(id, index);
+  }, /no space/);
+  await open('one');
+});

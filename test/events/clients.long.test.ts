@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { readFile, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, test } from 'node:test';
+import { promisify } from 'node:util';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
+import { environmentOf } from '../../packages/cli/test/support.ts';
+import { buildGo, skipWithoutGo } from '../support/go.ts';
+import { ensureVenv } from '../support/python.ts';
+import { stackForTests } from '../support/stack.ts';
+import { eventually } from './patience.ts';
+import { type Host, outsideOf } from './world.ts';
+
+const run = promisify(execFile);
+const here = (file: string) => path.join(import.meta.dirname, file);
+const skip = skipWithoutGo();
+const python = await ensureVenv('events', ['nats-py==2.17.0', 'cloudevents==2.2.0']);
+const world = await stackForTests({
+  exchangePort: 0,
+  env: { DELIVERY_ATTEMPTS_S: Array(30).fill(4).join(), RELAY_LEASE_MS: '4000', EVENTS_PER_MINUTE: '100000' },
+});
+after(() => world[Symbol.asyncDispose]());
+const { stack } = world;
+const exchange = stack.exchange ?? assert.fail();
+const { admin, register } = outsideOf(stack);
+const types = [{ type: 'order.placed' }];
+
+test('the commands of docs/events.md do what their comments say', async () => {
+  const page = await readFile(here('../../docs/events.md'), 'utf8');
+  const blocks = Array.from(page.matchAll(/^```sh\n(.*?)^```$/gmsu), ([, block]) => block);
+  const script = [`colonnade() { node "$CLI" "$@"; }`, ...blocks].join('\n');
+  const env = {
+    ...environmentOf(world),
+    ...{ PATH: `${path.dirname(process.execPath)}:${process.env.PATH}`, HOME: stack.dir },
+    CLI: here('../../packages/cli/src/main.ts'),
+  };
+  const { stdout } = await run('bash', ['-eu', '-o', 'pipefail', '-c', script], { cwd: stack.dir, env });
+  assert.match(stdout, /^false\n42\n.*order\.placed +order-7.*unacknowledged +0/msu);
+});
+
+test('the official SDKs for Python and Go publish in each of their modes', { skip }, async () => {
+  const program = await buildGo(here('sdk/go-sdk'));
+  const host = await register('sdk', { types, subscription: { events: ['sdk:*'] } });
+  const env = { EVENTS_URL: `${stack.api.url}/events`, TOKEN: host.token };
+  await run(python, [here('sdk/publish.py')], { env });
+  await run(program, { env });
+  for (const { id, region, data } of await host.receive(5))
+    assert.deepEqual([region, data], ['west', { total: 42 }], id);
+});
+
+test('the example programs lose nothing when servers and subscribers are killed', { skip }, async (t) => {
+  const programs = {
+    node: [process.execPath, here('examples/orders.mjs')],
+    python: [python, here('examples/orders.py')],
+    go: [await buildGo(here('examples/orders'))],
+  };
+  const start = ([command = '', ...args]: readonly string[], { id, key }: Host, seen?: Set<string>) => {
+    const child = spawn(command, args, {
+      env: { EXCHANGE: exchange.url, SERVICE: id, KEY: key },
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
+    createInterface(child.stdout).on('line', (line) => seen?.add(line));
+    t.after(() => void child.kill('SIGKILL'));
+    return child;
+  };
+  const subscription = { events: Object.keys(programs).map((name) => `${name}:*`) };
+  const clients = await Promise.all(
+    Object.entries(programs).map(async ([name, program]) => {
+      const [host, seen] = [await register(name, { types, subscription }), new Set<string>()];
+      return { program, host, seen, reader: start(program, host, seen) };
+    }),
+  );
+  const killReaders = async () => {
+    for (const client of clients) {
+      client.reader.kill('SIGKILL');
+      client.reader = start(client.program, client.host, client.seen);
+    }
+  };
+  const faults = [exchange, stack.nats, stack.api].map(
+    (server) => () => server.kill('SIGKILL').then(server.restart),
+  );
+  const sent: string[] = [];
+  for (const [round, fault] of [...faults, killReaders].entries()) {
+    const before = sent.length;
+    const publishers = clients.map(({ program, host }) => {
+      const ids = Array.from({ length: 150 }, (_, i) => `${host.id}-${round}-${i}`);
+      sent.push(...ids);
+      return start([...program, ...ids], host);
+    });
+    await eventually('events under way', () => clients.some(({ seen }) => seen.size > before));
+    await fault();
+    await eventually(`the publishers of round ${round}`, () =>
+      publishers.every(({ exitCode }) => exitCode === 0),
+    );
+    for (const { host, seen } of clients)
+      await eventually(`round ${round} at ${host.id}`, () => {
+        assert.equal(sent.filter((id) => !seen.has(id)).length, 0);
+        return true;
+      });
+  }
+  for (const { host } of clients) await admin(`DELETE /services/${host.id}`, undefined, { 'if-match': '*' });
+});
+
+test('an exchange that has lost its disk is filled again, and expired events are told as a gap', async (t) => {
+  const host = await register('late', { types, subscription: { events: ['late:*'] } });
+  const publish = async (id: string) =>
+    assert.equal((await host.call('POST /events', { id, type: 'order.placed' })).status, 201);
+  await publish('expired');
+  await publish('before');
+  await eventually(
+    'both in the inbox',
+    async () => (await admin('GET /services/late/subscription')).waiting === 2,
+  );
+  await exchange.kill('SIGKILL');
+  await publish('meanwhile');
+  assert.equal((await host.call('POST /events/next')).status, 503);
+  const authenticator = nkeyAuthenticator(Buffer.from(stack.secrets.busNkeys.provisioner.seed));
+  const nats = await connect({ servers: stack.nats.url, authenticator, inboxPrefix: '_INBOX.provisioner' });
+  t.after(() => nats.close());
+  const { state } = await (await jetstreamManager(nats, { checkAPI: false })).streams.update(
+    'EVENTS_EXTERNAL',
+    {
+      max_msgs: 2,
+      discard: 'old',
+    },
+  );
+  assert.equal(state.messages, 2);
+  await rm(path.join(stack.dir, 'exchange', 'jetstream'), { recursive: true });
+  await exchange.restart();
+  const [gap, ...rest] = await host.receive(3);
+  assert.deepEqual(
+    [gap?.type, gap?.data?.missed_at_most],
+    ['colonnade.subscription.gap.v1', 1],
+    JSON.stringify([gap, ...rest]),
+  );
+  assert.deepEqual(
+    rest.map(({ id }) => id),
+    ['before', 'meanwhile'],
+  );
+});

@@ -1,0 +1,343 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { text } from 'node:stream/consumers';
+import { after, describe, test } from 'node:test';
+import { connectExchange } from '@colonnade/bus';
+import { jetstream } from '@nats-io/jetstream';
+import { headers } from '@nats-io/transport-node';
+import { CloudEvent, HTTP } from 'cloudevents';
+import { exportJWK, generateKeyPair, SignJWT } from 'jose';
+import { Webhook } from 'standardwebhooks';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { eventually } from './patience.ts';
+import { outsideOf } from './world.ts';
+
+const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
+const ANY = { 'if-match': '*' };
+const platformKeys = await generateKeyPair('RS256');
+const jwks = JSON.stringify({ keys: [await exportJWK(platformKeys.publicKey)] });
+
+/** A webhook and a platform's issuer in one. */
+const hook = {
+  status: 204,
+  requests: [] as { url?: string; headers: Record<string, string>; body: string }[],
+};
+const server = createServer(async (request, response) => {
+  const { url = '', method } = request;
+  if (method === 'GET')
+    return void response.end(
+      url === '/jwks' ? jwks : JSON.stringify({ issuer: origin, jwks_uri: `${origin}/jwks` }),
+    );
+  hook.requests.push({ url, headers: request.headers as Record<string, string>, body: await text(request) });
+  response.writeHead(hook.status, { location: '/elsewhere' }).end();
+}).listen(0, '127.0.0.1');
+await once(server, 'listening');
+const origin: string = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+const world = await stackForTests({
+  exchangePort: 0,
+  env: { DELIVERY_ATTEMPTS_S: '1,2', INBOX_EVENTS: '20', HOOKS_RETRY_MS: '0', WEBHOOK_ORIGINS: origin },
+});
+after(async () => {
+  await world[Symbol.asyncDispose]();
+  server.close();
+});
+const { as, admin, login, register } = outsideOf(world.stack);
+
+/** A service that receives its own events. */
+const echo = (id: string, more: object = {}) =>
+  register(id, {
+    types: [{ type: 'Note' }, { type: 'order', schema: { type: 'object', required: ['total'] } }],
+    subscription: { events: [`${id}:*`], ...more },
+  });
+const note = (id: string) => ({ id, type: 'Note' });
+const idsOf = (events: readonly { id: string }[]) => events.map(({ id }) => id);
+const stateOf = (id: string) => admin(`GET /services/${id}/subscription`);
+
+describe('the exchange', { concurrency: 3 }, () => {
+  test('a webhook gets signed events; what it refuses comes again, becomes a dead letter, and is replayed', async () => {
+    const host = await echo('pushed', { webhook: `${origin}/events` });
+    hook.status = 307;
+    await host.call('POST /events', [note('kept'), note('dropped')]);
+    await eventually('two dead letters', async () => (await stateOf('pushed')).dead_letters === 2);
+    assert.deepEqual(
+      hook.requests.map(({ url }) => url),
+      Array(4).fill('/events'),
+    );
+    const { items } = await admin('GET /services/pushed/dead-letters');
+    const { number } = items.find(({ event }: { event: { id: string } }) => event.id === 'dropped');
+    assert.equal((await admin('POST /services/pushed/dead-letters/discard', { number })).count, 1);
+    assert.equal((await admin('POST /services/pushed/dead-letters/replay', { number })).status, 404);
+    hook.status = 204;
+    assert.equal((await admin('POST /services/pushed/dead-letters/replay')).count, 1);
+    const request = await eventually('the replay', () => hook.requests[4]);
+    new Webhook((await admin('POST /services/pushed/webhook-secret')).secret).verify(
+      request.body,
+      request.headers,
+    );
+    const event = HTTP.toEvent(request) as CloudEvent;
+    assert.deepEqual([event.id, event.validate()], ['kept', true]);
+    await eventually('an empty inbox', async () =>
+      (await stateOf('pushed')).text.includes('"waiting":0,"unacknowledged":0,"dead_letters":0'),
+    );
+  });
+
+  test('CloudEvents arrive with their extensions and data, in every mode', async () => {
+    const host = await echo('modes');
+    const event = (id: string, more: object = {}) =>
+      new CloudEvent<unknown>({ ...note(id), source: '/eu', traceparent: TRACE, data: { n: 1 }, ...more });
+    const bytes = { datacontenttype: 'image/png', data: Buffer.from([0, 255]) };
+    for (const { body, headers: sent } of [
+      HTTP.structured(event('structured')),
+      HTTP.binary(event('binary')),
+      HTTP.binary(event('text', { datacontenttype: 'text/plain', data: '007' })),
+      HTTP.binary(event('bytes', bytes)),
+      HTTP.binary(event('empty', { data: undefined })),
+      {
+        body: [event('twin'), event('twin', { source: '/us' })],
+        headers: { 'content-type': 'application/cloudevents-batch+json' },
+      },
+    ]) {
+      const answer = await host.call('POST /events', body, sent);
+      assert.equal(answer.status, 201, answer.text);
+    }
+    const got = await host.receive(7);
+    assert.deepEqual(
+      got.map(({ data, data_base64 }) => data_base64 ?? data),
+      [{ n: 1 }, { n: 1 }, '007', 'AP8=', null, { n: 1 }, { n: 1 }],
+    );
+    for (const one of got) assert.equal(new CloudEvent(one).traceparent, TRACE);
+    assert.equal(got[0]?.source, 'urn:colonnade:service:modes#/eu');
+    const refused = await host.call('POST /events', [note('good'), event('bad', { clock: '9' })]);
+    assert.deepEqual([refused.status, refused.field], [422, '1.clock']);
+    const first = await admin('GET /events?match=modes:*&limit=4');
+    assert.equal(first.items?.length, 4, first.text);
+    assert.equal((await admin(`GET /events?match=modes:*&cursor=${first.next_cursor}`)).items.length, 3);
+    assert.deepEqual((await admin('GET /events?since=9999-01-01T00:00:00Z')).items, []);
+  });
+
+  test('over NATS a service publishes its own types and reads its inbox, until it is revoked', async () => {
+    const host = await echo('native');
+    const nats = await host.login();
+    const publish = (body: string) => jetstream(nats).publish('colonnade.publish.v1.native', body);
+    const order = '{"id":"1","type":"order","data":{"total":9007199254740993,"a":1.0}}';
+    assert.deepEqual([(await publish(order)).duplicate, (await publish(order)).duplicate], [false, true]);
+    await assert.rejects(publish('{"id":"2","type":"other"}'), /may not publish/u);
+    await assert.rejects(publish('{"id":"2","type":"order","data":{}}'), /total/u);
+    await assert.rejects(publish('{'), /not valid JSON/u);
+    const inbox = await jetstream(nats).consumers.get('INBOX_native', 'native');
+    assert.match(String((await inbox.next())?.string()), /"data":\{"total":9007199254740993,"a":1\.0\}/u);
+    assert.equal((await inbox.next())?.info.deliveryCount, 2);
+    await admin(`DELETE /services/native/enrolments/${host.enrolment}`);
+    await nats.closed();
+    await assert.rejects(host.login(), /Authorization/u);
+    assert.equal((await as(host.key)('POST /identity/token')).status, 401);
+  });
+
+  test('a service can use no subject and no name but its own', async (t) => {
+    const [one, other] = [await echo('one'), await echo('other')];
+    for (const [user, key] of [
+      ['other', one.key],
+      ['one', `${one.key}0`],
+      ['one', one.token],
+      ['', ''],
+    ] as const)
+      await assert.rejects(login(user, key), /Authorization/u);
+    const nats = await one.login();
+    t.after(() => nats.close());
+    for (const subject of [
+      ...[
+        'colonnade.publish.v1.other',
+        'colonnade.inbox.v1.one.event',
+        'colonnade.events.v1.pillar.created',
+        '_INBOX.other.x',
+        'colonnade.inbox-info.v1.INBOX_other.other',
+      ],
+      '$JS.API.CONSUMER.MSG.NEXT.INBOX_other.other',
+      ...['CREATE', 'DELETE'].map((verb) => `$JS.API.CONSUMER.${verb}.INBOX_one.one`),
+      ...['STREAM.INFO', 'STREAM.PURGE', 'STREAM.UPDATE', 'DIRECT.GET'].map(
+        (verb) => `$JS.API.${verb}.INBOX_one`,
+      ),
+      ...['$JS.ACK.INBOX_other.other.1.1.1.1.0', '$SYS.REQ.USER.AUTH', '$SYS.REQ.SERVER.x.KICK'],
+    ])
+      await assert.rejects(nats.request(subject, '', { timeout: 20_000 }), /Permissions Violation/u, subject);
+    for (const subject of ['>', '_INBOX.other.>', 'colonnade.publish.v1.*'])
+      assert.match(String(await nats.subscribe(subject).closed), /Permissions Violation/u, subject);
+    const claimed = headers();
+    claimed.set('Nats-Request-Info', JSON.stringify({ acc: 'OUTSIDE', user: `other/${other.enrolment}` }));
+    await jetstream(nats).publish('colonnade.publish.v1.one', JSON.stringify(note('mine')), {
+      headers: claimed,
+    });
+    await eventually('the event', async () => (await stateOf('one')).waiting === 1);
+    nats.publish('$JS.API.CONSUMER.MSG.NEXT.INBOX_one.one', '1', { reply: 'colonnade.publish.v1.other' });
+    await nats.flush();
+    await other.call('POST /events', note('own'));
+    assert.deepEqual(idsOf(await other.receive(1)), ['own']);
+    assert.equal((await admin('GET /events?match=other:*')).items.length, 1);
+    assert.doesNotMatch((await admin('GET /services')).text, /colk_/u);
+  });
+
+  test("a scope limits Colonnade's events, and none holds a value", async () => {
+    const estate = writeEstate(world.api);
+    await estate.collection('web');
+    await estate.collection('shop', 'web');
+    const scoped = await register('scoped', {
+      subscription: {
+        events: ['pillar.*', 'master.*'],
+        scope: { collections: ['web'], name_prefixes: ['app_'] },
+      },
+    });
+    const whole = await register('whole', { subscription: { events: ['pillar.created'] } });
+    const shop = { tgt_type: 'collection', collection_id: 'shop' };
+    await world.addMaster('east');
+    await estate.pillar({ tgt_type: 'root' }, 'app_root', 'canary');
+    await estate.pillar(shop, 'hidden', 'canary', true);
+    const { pid } = await estate.pillar(shop, 'app_port', 'canary');
+    assert.equal((await admin(`POST /pillars/${pid}/rename`, { name: 'hidden_too' }, ANY)).status, 200);
+    const seen = await scoped.receive(2);
+    assert.deepEqual(
+      seen.map(({ type }) => type),
+      ['colonnade.pillar.created.v1', 'colonnade.pillar.renamed.v1'],
+    );
+    assert.doesNotMatch(JSON.stringify(seen), /hidden|app_root/u);
+    assert.doesNotMatch(JSON.stringify(await whole.receive(3)), /canary/u);
+  });
+
+  test('a full inbox delays nobody else and loses nothing; a new subscription begins empty', async () => {
+    const quick = await echo('quick');
+    const subscription = { events: ['quick:Note'] };
+    const slow = await register('slow', { subscription });
+    const notes = Array.from({ length: 50 }, (_, i) => note(`n${i}`));
+    await quick.call('POST /events', notes);
+    assert.deepEqual(idsOf(await quick.receive(50)), idsOf(notes));
+    await eventually('a full inbox', async () => (await stateOf('slow')).is_full);
+    assert.equal((await stateOf('slow')).waiting, 20);
+    assert.equal((await admin('PUT /services/slow', { types: [] }, ANY)).status, 200);
+    assert.deepEqual(idsOf(await slow.receive(50)), idsOf(notes));
+    await quick.call('POST /events', note('old'));
+    await admin('DELETE /services/slow/subscription', undefined, ANY);
+    assert.equal((await slow.call('POST /events/next')).status, 404);
+    await admin('PUT /services/slow/subscription', subscription, ANY);
+    await quick.call('POST /events', note('new'));
+    assert.deepEqual(idsOf(await slow.receive(1)), ['new']);
+  });
+
+  test("the key of the exchange opens nothing on Colonnade's own NATS", async () => {
+    const key = readFileSync(`${world.stack.dir}/secrets/exchange-key`, 'utf8').trim();
+    const logger = { info() {}, warn() {}, error() {} };
+    const unused = { logger, replicas: 1, attemptsS: [1], admit: async () => undefined, take() {} };
+    await assert.rejects(
+      connectExchange({ servers: world.stack.nats.url, key, ...unused }),
+      /does not accept/u,
+    );
+  });
+
+  test('a subscription is exported and imported with its service', async () => {
+    await echo('exported');
+    const all = await (await world.api.stream('GET', '/export?secrets=omit&format=json', {})).text();
+    const line = all.split('\n').find((one) => one.includes('"exported"')) ?? assert.fail(all);
+    const answer = await admin('POST /import', line.replace('"exported"', '"imported"'), {
+      'content-type': 'application/x-ndjson',
+    });
+    assert.deepEqual((await stateOf('imported')).events, ['exported:*'], answer.text);
+  });
+
+  test('a subscription that cannot work is refused with the reason', async () => {
+    for (const [subscription, why] of [
+      [{ events: ['order.placed'] }, /write SERVICE:TYPE/u],
+      [{ events: ['*.created'] }, /can only end a type/u],
+      [{ events: ['*'], webhook: origin.replace('http', 'https') }, /WEBHOOK_ORIGINS/u],
+      [{ events: ['*'], webhook: origin.replace('//', '//a:b@') }, /user or password/u],
+    ] as const)
+      assert.match((await admin('POST /services', { id: 'never', types: [], subscription })).detail, why);
+  });
+
+  test('only the same host can repeat an enrolment, and its key is good for tokens alone', async () => {
+    await register('patient', {});
+    const enrol = as((await admin('POST /services/patient/enrolments')).token);
+    const secret = 'a'.repeat(32);
+    await enrol('POST /identity/enrol', { secret });
+    const { key } = await enrol('POST /identity/enrol', { secret });
+    for (const body of [{ secret: 'b'.repeat(32) }, undefined])
+      assert.equal((await enrol('POST /identity/enrol', body)).status, 401);
+    assert.equal((await as(key)('GET /identity')).status, 401);
+    const { token } = await as(key)('POST /identity/token');
+    assert.equal((await as(token)('GET /identity')).sub, 'service:patient');
+  });
+
+  test("a trusted platform's token is a key, with given or discovered public keys", async () => {
+    await register('pods', {});
+    const sign = (claims: object, key = platformKeys.privateKey) =>
+      new SignJWT({ iss: origin, sub: 'web', aud: 'colonnade', exp: Date.now() / 1000 + 600, ...claims })
+        .setProtectedHeader({ alg: 'RS256' })
+        .sign(key);
+    const wrong = await Promise.all([
+      ...[{ sub: 'db' }, { aud: 'other' }, { iss: 'other' }, { exp: 1 }, { exp: undefined }].map((claims) =>
+        sign(claims),
+      ),
+      sign({}, (await generateKeyPair('RS256')).privateKey),
+    ]);
+    for (const keys of [{ jwks }, {}]) {
+      const { id, key_prefix: prefix } = await admin('POST /services/pods/trusts', {
+        issuer: origin,
+        subject: 'web',
+        audience: 'colonnade',
+        ...keys,
+      });
+      const key = prefix + (await sign({}));
+      assert.equal((await as(key)('POST /identity/token')).status, 201);
+      await (await login('pods', key)).close();
+      for (const token of wrong) assert.equal((await as(prefix + token)('POST /identity/token')).status, 401);
+      await admin(`DELETE /services/pods/enrolments/${id}`);
+      assert.equal((await as(key)('POST /identity/token')).status, 401);
+    }
+  });
+});
+
+/** Adds a hook that ends as `script` does; `$FLAG` is a file that the test may create. */
+async function addHook(event: string, script: string) {
+  const [file, flag] = [path.join(world.stack.hooksDir, event, '20-test'), path.join(world.stack.dir, event)];
+  await writeFile(file, `#!/bin/sh\nFLAG='${flag}'\n${script}\n`, { mode: 0o755 });
+  return { flag, [Symbol.asyncDispose]: () => rm(file) };
+}
+
+test('a generation shows its progress and its cause, and subscribers hear of its end', async () => {
+  const host = await register('watcher', { subscription: { events: ['generation.finished'] } });
+  await using gate = await addHook(
+    'policy-generation-node-ready',
+    'until [ -e "$FLAG" ]; do sleep 0.1; done',
+  );
+  await world.addMaster('west');
+  await writeEstate(world.api).minion('west', 'web-1', []);
+  const running = await eventually('the hook', async () => {
+    const now = (await admin('GET /generations/current')).running;
+    return now?.step === 'Run node ready hooks' && now;
+  });
+  assert.deepEqual([running.minions, running.done], [1, 0]);
+  await writeFile(gate.flag, '');
+  const ended = await eventually('its event', async () =>
+    (await host.receive(1)).find(({ id }) => id === running.id),
+  );
+  assert.equal(ended.data.updated_count, 1);
+  assert.match((await admin(`GET /generations/${running.id}`)).causes[0], /^\w+\.\w+ \S+ at clock \d+$/u);
+});
+
+test("an admin has the hooks of a service's event run again", async () => {
+  const host = await echo('hooked');
+  await using failing = await addHook(
+    'external-event',
+    '[ "$COLONNADE_EVENT_ID" != h ] || mv "$FLAG" "$FLAG.done"',
+  );
+  await host.call('POST /events', { ...note('h'), specversion: '1.0', source: '/eu', region: 'west' });
+  await eventually('the dead letter', async () =>
+    (await readFile(world.stack.hooks.logFile, 'utf8')).includes('dead letter'),
+  );
+  await writeFile(failing.flag, '');
+  const [{ number }] = (await admin('GET /events?match=hooked:*')).items;
+  assert.equal((await admin(`POST /events/${number}/retry-hooks`)).status, 202);
+  await eventually('the hook', () => existsSync(`${failing.flag}.done`));
+});

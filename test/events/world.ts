@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import type { Stack } from '@colonnade/embedded';
+import { connect } from '@nats-io/transport-node';
+import { eventually } from './patience.ts';
+
+export type Outside = ReturnType<typeof outsideOf>;
+export type Host = Awaited<ReturnType<Outside['register']>>;
+type Received = { id: string; type: string; data: Record<string, unknown> } & Record<string, unknown>;
+
+/** What an admin and outside services do with a stack that has an exchange. */
+export function outsideOf(stack: Stack) {
+  const as =
+    (token: string) =>
+    async (request: string, body?: unknown, headers: object = {}) => {
+      const [method, path] = request.split(' ') as [string, string];
+      const answer = await fetch(stack.api.url + path, {
+        method,
+        headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', ...headers },
+        body: typeof body === 'string' || body instanceof Uint8Array ? body : JSON.stringify(body),
+      });
+      const text = await answer.text();
+      return { ...JSON.parse(text || '{}'), status: answer.status, text };
+    };
+  const admin = as(stack.secrets.adminToken);
+  const login = (user: string, pass: string) =>
+    connect({
+      servers: stack.exchange?.url ?? assert.fail('no exchange'),
+      user,
+      pass,
+      inboxPrefix: `_INBOX.${user}`,
+      reconnect: false,
+      noAsyncTraces: true,
+    });
+  /** Registers a service, and enrols one host with a key. */
+  const register = async (id: string, fields: { types?: object[]; subscription?: object }) => {
+    const made = await admin('POST /services', { id, types: [], ...fields });
+    assert.equal(made.status, 201, made.text);
+    const once = await admin(`POST /services/${id}/enrolments`);
+    const { key, token } = await as(once.token)('POST /identity/enrol', {
+      secret: randomBytes(32).toString('hex'),
+    });
+    const call = as(token);
+    /** Pulls and acknowledges until at least so many different events have come. */
+    const receive = async (count: number) => {
+      const events = new Map<string, Received>();
+      await eventually(`${count} events for ${id}`, async () => {
+        const { items = [] } = await call('POST /events/next', { limit: 100, wait_s: 1 });
+        for (const { event } of items) events.set(`${event.source} ${event.id}`, event);
+        await call('POST /events/ack', {
+          receipts: items.map(({ receipt }: { receipt: string }) => receipt),
+        });
+        return events.size >= count;
+      });
+      return [...events.values()];
+    };
+    return {
+      id,
+      key: String(key),
+      token: String(token),
+      enrolment: String(once.id),
+      call,
+      receive,
+      login: () => login(id, key),
+    };
+  };
+  return { as, admin, login, register };
+}

@@ -1,0 +1,76 @@
+// The estate and the files that the examples of the commands speak of.
+import type { ApiClient } from '@colonnade/embedded';
+import { toPlain, type Value } from '@colonnade/value';
+
+const root = (name: string, value: unknown) => ({ kind: 'pillar', tgt_type: 'root', name, value });
+const ofShop = (name: string, is_secret: boolean) => ({
+  ...root(name, 'one'),
+  tgt_type: 'collection',
+  collection_id: 'shop',
+  is_secret,
+});
+const SCHEMA = { type: 'object', properties: { version: {}, pin: {} } };
+const ESTATE = [
+  ...['shop', 'shop-east', 'linux', 'debian', 'web', 'db'].map((id) => ({
+    kind: 'collection',
+    id,
+    name: id,
+    owner: 'ann',
+  })),
+  ...['salt-east', 'salt-west'].map((id) => ({ kind: 'master', id })),
+  { kind: 'minion', master: 'salt-east', id: 'shop-1.example', collections: ['shop'] },
+  {
+    kind: 'inventory',
+    master: 'salt-east',
+    minion_id: 'shop-1.example',
+    facts: { hostname: 'shop-1.example' },
+  },
+  { kind: 'template', id: 'deploy', name: 'Deploy', schema: SCHEMA },
+  { kind: 'service', id: 'shop', types: [{ type: 'order.placed' }] },
+  ...[root('motd', 'one'), ofShop('vhosts', false)],
+  ...['db_password', 'tls_key', 'db'].map((name) => ofShop(name, true)),
+];
+
+export const FILES: Readonly<Record<string, string>> = {
+  'estate.yaml': JSON.stringify(root('imported', 1)),
+  'estate.jsonl': JSON.stringify(root('imported', 1)),
+  'pillars.csv': 'target,name,value\nroot,imported,1',
+  'changes.yaml': '[{op: set, tgt_type: root, name: motd, value: two}]',
+  'rule.yaml': '{field: os.name, op: eq, value: Debian}',
+  'inventory.yaml': 'os: {name: Debian}',
+  'minions.txt': 'shop-1.example',
+  'minions/web-1.example.yaml': 'port: 80',
+  'srv/pillar/top.sls': "base: {'web*': [web]}",
+  'srv/pillar/web.sls': 'password: one',
+  'vhosts.yaml': '[shop.example]',
+  'db.yaml': 'user: shop',
+  'motd/technique.yaml': '{name: Message, instances: merged}',
+  'motd/init.sls': '{}',
+  'welcome.yaml': 'line: Welcome',
+  '.gitconfig': '[user]\nname = test\nemail = test@example.com',
+  'policy.yaml': 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]',
+  'tls.key': 'key',
+  'order.json': '{"type":"object"}',
+  'deploy.json': JSON.stringify(SCHEMA),
+  'values.yaml': 'version: 1',
+  'defaults.yaml': 'pin: 1',
+  'secrets.yaml': 'pin: 1',
+};
+
+/** Deletes what examples have made, and imports the estate again. */
+export async function resetEstate(api: ApiClient): Promise<void> {
+  const list = async (method: string, path: string, body?: Value) =>
+    (toPlain((await api.call(method, path, body)).value ?? null) as { items: Record<string, string>[] })
+      .items;
+  const remove = (path: string) => api.send('DELETE', path, undefined, { 'if-match': '*' });
+  for (const { pid } of await list('POST', '/pillars/search', {})) await remove(`/pillars/${pid}`);
+  for (const { master, id } of await list('GET', '/minions'))
+    await remove(`/masters/${master}/minions/${id}`);
+  for (const path of ['/services', '/collections']) {
+    for (const { id } of (await list('GET', path)).reverse()) await remove(`${path}/${id}`);
+  }
+  const body = new Blob([ESTATE.map((one) => JSON.stringify(one)).join('\n')]).stream();
+  await (
+    await api.stream('POST', '/import', { body, headers: { 'content-type': 'application/x-ndjson' } })
+  ).text();
+}

@@ -1,0 +1,78 @@
+// What an example takes for granted, as lines of bash in which `c` is `colonnade --json`.
+
+/** An example's made-up ids, hosts and paths, and what stands for them here. */
+export const STAND_INS: readonly (readonly [RegExp, string])[] = [
+  [/0198f2d4-[\w-]+|5f1c9b7e02d4a683(?= --yes)|(?<=generation get )\S+/gu, '"$ID"'],
+  [/(?<=--(?:clock|to|at|since) )42\b|(?<=--from )12\b/gu, '"$(c pillar get motd --root | jq .clock)"'],
+  [/--from-seq \d+ --to-seq \d+/gu, '--from-seq 1 --to-seq 2'],
+  [/https:\/\/pillars\.example:8080|http:\/\/127\.0\.0\.1:8080/gu, '"$URL"'],
+  [/mongodb:\/\/db-1:27017\/(\w+)/gu, '"$MONGO/$1$MONGO_OPTIONS"'],
+  [/\/var\/lib\/colonnade\/estate\.sqlite/gu, '"$STORE"'],
+  [/\/var\/lib\/colonnade/gu, '"$PWD"'],
+  [/\/srv\//gu, '"$PWD"/srv/'],
+  [/(?<=--log |--event )audit\.log/gu, '"$COLONNADE_AUDIT_LOG"'],
+];
+
+const LOGIN =
+  'unset COLONNADE_URL COLONNADE_TOKEN_FILE; c login --profile test --url "$URL" --token-file token';
+const NO_MINION = 'c minion delete salt-east shop-1.example -y';
+const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pillar delete $p --collection shop -y; done`;
+const DEFAULTS = 'c template defaults deploy --values values.yaml';
+const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
+const until = (line: string) => `until ${line}; do sleep 0.2; done`;
+
+/** Every line whose pattern matches runs before the example. */
+export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
+  [/^collection create shop /u, `${NO_SHOP}; c collection delete shop -y`],
+  [/^collection create shop-east/u, 'c collection delete shop-east -y'],
+  [/^collection rule delete/u, 'c collection rule set debian --file rule.yaml'],
+  [/completion/u, 'mkdir -p ~/.zfunc ~/.config/fish/completions'],
+  [/--output-file/u, 'rm estate.yaml tls.key'],
+  [/^generation get/u, until(`ID=$(c generation list | jq -er '.items[0].id')`)],
+  [/^(?:history|pillar \w+) 0198/u, 'ID=$(c pillar get motd --root | jq -r .pid)'],
+  [/^inventory delete/u, `${NO_MINION}; c inventory send salt-east shop-1.example --file inventory.yaml`],
+  [/^key min-version pillars/u, 'c key rotate pillars; c key rewrap pillars --wait'],
+  [/^key min-version identity/u, 'c key rotate identity'],
+  [/login/u, 'unset COLONNADE_URL COLONNADE_TOKEN_FILE'],
+  [/^(?:logout|profile)/u, LOGIN],
+  [/^master create salt-east/u, `${NO_MINION}; c master delete salt-east -y`],
+  [/^master create salt-west/u, 'c master delete salt-west -y'],
+  [
+    /^master token delete/u,
+    `c master token create salt-east; ID=$(c master get salt-east | jq -r '.token_ids[0]')`,
+  ],
+  [/^minion diff|node-ready --master/u, until('c minion diff salt-east shop-1.example')],
+  [/pillar create motd/u, 'c pillar delete motd --root -y'],
+  [/pillar create vhosts/u, 'c pillar delete vhosts --collection shop -y'],
+  [/pillar create db_password/u, 'c pillar delete db_password --collection shop -y'],
+  [/motd --collection shop/u, 'c pillar create motd --collection shop --value one'],
+  [/old_motd/u, 'c pillar rename motd old_motd --root; c pillar delete old_motd --root -y'],
+  [/^pillar seal/u, 'c pillar unseal db_password --collection shop -y'],
+  [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
+  [/^service create/u, 'c service delete shop -y'],
+  [/^service unenrol/u, `c service enrol shop; ID=$(c service get shop | jq -r '.enrolment_ids[0]')`],
+  [/^task \w+ 0198/u, 'ID=$(c task create deploy --minion salt-east/shop-1.example | jq -r .id)'],
+  [/^task (?:token|state \S+ succeeded)/u, 'c task state $ID running'],
+  [/^task delete/u, 'c task state $ID cancelled'],
+  [/--(?:remove|default) version/u, DEFAULTS],
+  [/^template (?:create|delete)/u, END_TASKS],
+  [/^template create/u, 'c template delete deploy -y'],
+  [/^(?:technique (?!init)|directive|rule)/u, 'c technique init --repository srv/policies'],
+  [
+    /^(?:technique (?!init|write)|directive|rule)/u,
+    'c technique write system/motd/1.0 motd --repository srv/policies',
+  ],
+  [/^rule set/u, 'c directive create welcome motd/1.0 --root'],
+  [/^token delete/u, 'ID=$(c token create old --role viewer | jq -r .id)'],
+];
+
+/** Examples that go on until Ctrl-C. */
+export const ENDLESS = /^(?:colonnade )?(?:changes|audit tail)(?!.*--once)/u;
+
+/** Examples that one host cannot run, and why. */
+export const NOT_HERE: readonly (readonly [RegExp, string])[] = [
+  [/^(deploy|doctor|backup)\b/u, 'needs hosts: test/deploy runs these commands'],
+  [/^(?:subscription|events (?!dead$)|service trust)/u, 'needs an exchange and a subscriber'],
+  [/^(?:colonnade )?tls |tls-rotator|^audit import/u, 'needs a Kubernetes cluster'],
+  [/^(?:colonnade )?(?:deploy|doctor|backup|restore)\b/u, 'works on the installation of a host'],
+];

@@ -1,0 +1,103 @@
+import path from 'node:path';
+import { publicKeysOf, renderNatsConfig } from '@colonnade/bus';
+import { mergerAclRules } from '@colonnade/contracts';
+import {
+  type ApiClient,
+  admitMaster,
+  connectBridge,
+  createApiClient,
+  type InstallationSecrets,
+  loadSecrets,
+  registerMaster,
+} from '@colonnade/embedded';
+import { type RunningServer, runCommand } from '@colonnade/embedded/servers';
+import { startNatsCluster } from '../../support/nats-cluster.ts';
+import { type RedisWithSentinels, startRedisWithSentinels } from '../../support/redis-sentinels.ts';
+import { startReplicaSet } from '../../support/replica-set.ts';
+import { tempDir } from '../../support/temp.ts';
+import { type Link, openLink } from '../link.ts';
+import { ELECTION_TIMEOUT_MS, HTTP_LIMIT_MS, type System } from '../system.ts';
+import { connectWitness, withWitness } from '../witness.ts';
+import { createBalancer } from './balancer.ts';
+import { CHECKOUT, provision, startReplicas } from './replicas.ts';
+
+/** Starts three servers each of MongoDB, NATS, Redis and Sentinel, and two processes of each service. `owner` stops them. */
+export async function startCluster(owner: AsyncDisposableStack): Promise<System> {
+  const dir = owner.use(await tempDir('cluster')).path;
+  const secrets = await loadSecrets(path.join(dir, 'secrets'));
+  const { nats, redis, servers, env } = await startServers(dir, secrets, owner);
+  await makeStreams(dir, secrets, nats.urls);
+  const { replicas, auditLog } = await startReplicas(
+    { dir, secrets, root: CHECKOUT, env: (id) => ({ ...env, KMS_STATE_DIR: path.join(dir, id) }) },
+    owner,
+  );
+  const witness = owner.adopt(await connectWitness(nats.urls), (one) => one.close());
+  const links = new Map<string, Link>();
+  const clients = new Map<string, ApiClient>();
+  for (const [id, { name, url }] of replicas) {
+    if (name !== 'pillar-api') continue;
+    const link = owner.use(await openLink(Number(new URL(url).port)));
+    links.set(`operator-${id}`, link);
+    clients.set(
+      id,
+      createApiClient(`http://127.0.0.1:${link.port}`, secrets.adminToken, { timeoutMs: HTTP_LIMIT_MS }),
+    );
+  }
+  const directApi = createApiClient(replicas.get('pillar-api-1')?.url ?? '', secrets.adminToken);
+  const parts = new Map([...servers, ...replicas]);
+  const serverFolders = servers.map(([, { logFile }]) => path.dirname(logFile));
+  return {
+    ...{ dir, auditLog, parts, links, witness, directApi },
+    services: [...replicas.values()],
+    targets: { parts: [...parts.keys()], links: [...links.keys()], lockable: [] },
+    api: createBalancer(clients),
+    addMaster: async (id) => owner.use(await addMaster(directApi, redis, id)),
+    folders: [dir, ...serverFolders.filter((folder) => !folder.startsWith(dir))],
+  };
+}
+
+async function startServers(dir: string, secrets: InstallationSecrets, owner: AsyncDisposableStack) {
+  const mongo = owner.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }));
+  const natsConfig = renderNatsConfig({
+    ...{ host: '127.0.0.1', port: -1, syncAlways: true, maxFileBytes: 4 * 1024 ** 3 },
+    publicKeys: publicKeysOf(secrets.busNkeys),
+  });
+  const nats = owner.use(await startNatsCluster(withWitness(natsConfig)));
+  const merger = `user pillar-merger ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
+  const redis = owner.use(await startRedisWithSentinels(dir, [merger]));
+  const kinds = { store: mongo.members, nats: nats.servers, redis: redis.servers, sentinel: redis.sentinels };
+  const servers = Object.entries(kinds).flatMap(([kind, all]) =>
+    all.map((server, at): [string, RunningServer] => [`${kind}-${at + 1}`, server]),
+  );
+  const env = {
+    KMS_STATE: 'stream',
+    NATS_URL: nats.urls,
+    STORE_URL: mongo.url.replace('/?', '/colonnade?'),
+    REDIS_URL: redis.servers[0]?.url ?? '',
+    REDIS_SENTINELS: redis.sentinels.map(({ host, port }) => `${host}:${port}`).join(','),
+    REDIS_SENTINEL_PASSWORD: redis.password,
+  };
+  return { nats, redis, servers, env };
+}
+
+async function makeStreams(dir: string, secrets: InstallationSecrets, NATS_URL: string): Promise<void> {
+  const sizes = { EVENTS_MAX_MIB: '256', AUDIT_MAX_MIB: '1024' };
+  await provision(CHECKOUT, secrets, { NATS_URL, NATS_REPLICAS: '3', KMS_STATE: 'stream', ...sizes });
+  await runCommand(process.execPath, [path.join(CHECKOUT, 'scripts', 'kms-state.ts'), 'new'], {
+    env: {
+      NATS_URL,
+      NATS_NKEY_SEED_FILE: secrets.busNkeyFiles['crypto-kms'],
+      KMS_ROOT_KEY_FILE: secrets.rootKeyFile,
+      KMS_STATE_DIR: path.join(dir, 'crypto-kms-1'),
+    },
+  });
+}
+
+async function addMaster(api: ApiClient, redis: RedisWithSentinels, id: string) {
+  const credentials = await registerMaster(api, id, []);
+  for (const server of redis.servers) await admitMaster(server, credentials);
+  const { redisUser: username, redisPassword: password, master, token } = credentials;
+  const sentinels = redis.sentinels.map(({ host, port }) => ({ host, port }));
+  const through = { sentinels, name: redis.name, sentinelPassword: redis.password };
+  return connectBridge({ host: '127.0.0.1', port: 0, username, password, master, token, through });
+}

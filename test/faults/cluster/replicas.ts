@@ -1,0 +1,93 @@
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { type InstallationSecrets, type ServiceProcess, startService } from '@colonnade/embedded';
+import { runCommand } from '@colonnade/embedded/servers';
+import { waitFor } from '../../support/wait-for.ts';
+
+/** The folder of this version of Colonnade. */
+export const CHECKOUT = path.resolve(import.meta.dirname, '../../..');
+
+/** In the order of docs/upgrade.md. */
+const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
+/** Of these, one process works. The other one waits, and is not ready. */
+const WITH_STANDBY: ReadonlySet<string> = new Set(['audit-sink', 'hook-runner']);
+
+type Env = Record<string, string>;
+
+type ReplicaOptions = {
+  dir: string;
+  secrets: InstallationSecrets;
+  /** The folder of Colonnade from which they start. */
+  root: string;
+  /** Where a process finds NATS, Redis and the store. `id` is such as `pillar-api-2`. */
+  env(id: string): Env;
+};
+
+/** Starts two processes of each service, and waits until they are ready. `owner` stops them. */
+export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposableStack) {
+  const { dir, secrets, root } = options;
+  await mkdir(path.join(dir, 'logs'));
+  const auditLog = path.join(dir, 'audit', 'audit.log');
+  const replicas = new Map<string, ServiceProcess>();
+  for (const name of SERVICES) {
+    for (const id of [`${name}-1`, `${name}-2`]) {
+      const service = await startService({
+        name,
+        main: path.join(root, 'services', name, 'src', 'main.ts'),
+        portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
+        logFile: path.join(dir, 'logs', `${id}.log`),
+        env: {
+          ...commonEnv(dir, secrets),
+          AUDIT_LOG_PATH: auditLog,
+          NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name],
+          ...options.env(id),
+        },
+      });
+      replicas.set(id, owner.use(service));
+    }
+  }
+  await untilReady([...replicas.values()]);
+  return { replicas, auditLog };
+}
+
+function commonEnv(dir: string, secrets: InstallationSecrets): Env {
+  return {
+    OPS_HOST: '127.0.0.1',
+    HTTP_HOST: '127.0.0.1',
+    BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile,
+    KMS_ROOT_KEY_FILE: secrets.rootKeyFile,
+    KMS_STATE_DIR: path.join(dir, 'kms'),
+    HOOKS_DIR: path.join(dir, 'hooks.d'),
+    HOOKS_STATE_DIR: path.join(dir, 'hooks'),
+    REDIS_USER: 'pillar-merger',
+    REDIS_PASSWORD_FILE: secrets.redisMergerPasswordFile,
+    RELAY_LEASE_MS: '2000',
+  };
+}
+
+/** @throws Error that names a process that is not ready, unless it stands by for one that is */
+export async function checkReady(services: readonly ServiceProcess[]): Promise<true> {
+  const states = await Promise.all(
+    services.map(async ({ name, url }) => {
+      const answer = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(5000) });
+      return { name, ok: answer.ok, text: await answer.text() };
+    }),
+  );
+  for (const { name, ok, text } of states) {
+    const standsBy = WITH_STANDBY.has(name) && states.some((other) => other.name === name && other.ok);
+    if (!ok && !standsBy) throw new Error(`${name}: ${text}`);
+  }
+  return true;
+}
+
+/** Waits up to a minute for `checkReady`. */
+export async function untilReady(services: readonly ServiceProcess[]): Promise<void> {
+  await waitFor('the services to be ready', () => checkReady(services), { limitMs: 60_000, everyMs: 200 });
+}
+
+/** Runs `scripts/provision.ts streams` of the Colonnade in `root`. */
+export async function provision(root: string, secrets: InstallationSecrets, env: Env): Promise<void> {
+  await runCommand(process.execPath, [path.join(root, 'scripts', 'provision.ts'), 'streams'], {
+    env: { NATS_NKEY_SEED_FILE: secrets.busNkeyFiles.provisioner, ...env },
+  });
+}

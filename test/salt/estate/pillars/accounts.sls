@@ -1,0 +1,4 @@
+postgres:
+  roles:
+    shop: {password: password-of-the-shop, createdb: false}
+    '10': {login: false}

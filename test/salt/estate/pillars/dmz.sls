@@ -1,0 +1,4 @@
+firewalld:
+  zone: dmz
+openssh:
+  Port: 2222

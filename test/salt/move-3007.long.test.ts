@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { orderedText } from '@colonnade/value';
+import { type Salt, startSalt } from '../support/salt.ts';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { reasonToSkip } from './full-stack.ts';
+
+/** Grains by minion. These minions run only during a call, so the export finds their grains in the master's cache. */
+const MINIONS = {
+  'web-1': { os_family: 'Debian' },
+  'web-2': { os_family: 'RedHat', site: 'dmz' },
+  'db-1': { os_family: 'Debian' },
+  'reports-1': { os_family: 'RedHat', roles: ['postgres'] },
+};
+const RUNNING = 'mail-1';
+const SECRETS = /hash-of-the-operator|password-of-the-shop/u;
+
+type Report = {
+  summary: string;
+  problems?: string[];
+  warnings: string[];
+  collections: object;
+  secrets: object;
+};
+
+let world: TestStack;
+let salt: Salt;
+const highstates = new Map<string, string>();
+
+const fileOf = (...parts: string[]) => path.join(salt.dir, ...parts);
+const readConfig = async (role: string) => JSON.parse(await readFile(fileOf('etc', role), 'utf8'));
+const stored = async (route: string) => orderedText((await world.api.call('GET', route)).value ?? null);
+
+async function configureMaster(changes: object): Promise<void> {
+  await writeFile(fileOf('etc', 'master'), JSON.stringify({ ...(await readConfig('master')), ...changes }));
+}
+
+/** `salt-call` as a minion with a key of its own. */
+async function callAs(id: string, grains: object, ...args: string[]): Promise<string> {
+  const own = { id, grains, pki_dir: fileOf(id, 'pki'), cachedir: fileOf(id, 'cache') };
+  await mkdir(fileOf(id), { recursive: true });
+  await writeFile(fileOf(id, 'minion'), JSON.stringify({ ...(await readConfig('minion')), ...own }));
+  const { value, text } = await salt.saltCall('-c', fileOf(id), ...args);
+  return JSON.stringify(value) ?? text;
+}
+
+async function run(command: 'export' | 'compare', ...args: string[]) {
+  const token = command === 'export' ? [fileOf('secrets', 'api')] : [];
+  const { code, value, text } = await salt.saltRun(`colonnade.${command}`, ...token, 'workers=2', ...args);
+  assert.doesNotMatch(text, SECRETS);
+  assert.equal(typeof value, 'object', text);
+  return { ...(value as Report), code, text };
+}
+
+async function start(): Promise<void> {
+  world = await stackForTests();
+  const { redisUser: username, redisPassword: password, token } = await world.addMaster('m1');
+  const { api, redis, secrets } = world.stack;
+  salt = await startSalt({
+    ...{ version: '3007', install: 'package', minion: RUNNING, states: {} },
+    secrets: { api: secrets.adminToken },
+    colonnade: () => ({}),
+    masterOptions: {
+      ...{ ext_pillar: [], minion_data_cache: true },
+      nodegroups: { databases: 'db-* or G@roles:postgres' },
+      colonnade: {
+        master: 'm1',
+        port: redis.port,
+        username,
+        password,
+        token,
+        api_url: api.url,
+        budget_ms: 10_000,
+      },
+    },
+  });
+  await cp(path.join(import.meta.dirname, 'estate'), salt.dir, { recursive: true });
+  for (const [id, grains] of Object.entries(MINIONS)) {
+    highstates.set(id, await callAs(id, grains, 'state.show_highstate'));
+    assert.match(highstates.get(id) ?? '', /hash-of-the-operator/u);
+  }
+}
+
+describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, () => {
+  before(start);
+  after(async () => {
+    await salt?.stop();
+    await world?.[Symbol.asyncDispose]();
+  });
+
+  test('what cannot move as it is stops the import, with what to do', async () => {
+    const file = fileOf('pillars', 'dmz.sls');
+    const original = await readFile(file, 'utf8');
+    await writeFile(file, `${original}listen: {80: http}\nnonce: {{ salt['random.rand_int'](1, 10**15) }}\n`);
+    for (const [keep, problem] of [
+      ['nothing', /web-2: listen has a key that is not text.*keep=listen/u],
+      ['listen', /nonce changes with each rendering/u],
+      ['listen,nonce', /add site to the option inventory_grains/u],
+    ] as const) {
+      const { code, problems, text } = await run('export', 'cached=True', 'apply=True', `keep=${keep}`);
+      assert.match(String(problems), problem, text);
+      assert.notEqual(code, 0);
+    }
+    await writeFile(file, original);
+  });
+
+  test('the preview has a collection for each target, points out secrets, and writes nothing', async () => {
+    const inventories = { inventory_grains: ['site'], inventory_token_file: fileOf('secrets', 'api') };
+    await configureMaster({ colonnade: { ...(await readConfig('master')).colonnade, ...inventories } });
+    const { code, text, collections, secrets, warnings } = await run(
+      'export',
+      'cached=True',
+      `skip=${RUNNING}`,
+    );
+    assert.equal(code, 0, text);
+    assert.deepEqual(Object.keys(collections), [
+      ...['m1.00-merge', 'm1.01-all', 'm1.01-all.os_family-debian', 'm1.01-all.os_family-redhat'],
+      ...['m1.02-web', 'm1.03-site-dmz', 'm1.04-databases'],
+    ]);
+    assert.deepEqual(Object.keys(secrets), ['users', 'postgres']);
+    assert.equal(warnings[0], 'a new minion needs its own value for: postgres:cluster_name');
+    assert.match(await stored('/collections'), /"items":\[\]/u);
+  });
+
+  test('the runner sends the inventory of a running minion', async () => {
+    const { value, text } = await salt.saltRun('colonnade.inventory', RUNNING);
+    assert.deepEqual(value, { sent: 1 }, text);
+    assert.match(await stored(`/masters/m1/minions/${RUNNING}/inventory`), /"kernel":"Linux"/u);
+  });
+
+  test('one command imports, seals the secrets and compares every minion', async () => {
+    const { code, text, summary } = await run('export', 'apply=True');
+    assert.equal(code, 0, text);
+    assert.match(summary, /All 5 minions get the same/u);
+    assert.match(text, /rendered 5 of 5 minions/u);
+    assert.doesNotMatch(await stored('/explain?master=m1&minion_id=db-1'), SECRETS);
+  });
+
+  test('the comparison finds a value that differs', async () => {
+    const write = writeEstate(world.api);
+    const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
+    const { pid } = await write.pillar(own, 'nginx', { sample_rate: 1n });
+    const { code, problems } = await run('compare', 'cached=True');
+    await write.remove(pid);
+    assert.deepEqual([code, problems], [1, ['web-1: nginx differs']]);
+  });
+
+  test('without the files, every highstate is what it was', async () => {
+    await writeFile(fileOf('pillars', 'top.sls'), '');
+    await configureMaster({ ext_pillar: [{ colonnade: {} }], minion_data_cache: false });
+    await salt.restartMaster({ library: true });
+    for (const [id, grains] of Object.entries(MINIONS))
+      assert.equal(await callAs(id, grains, 'state.show_highstate'), highstates.get(id));
+  });
+
+  test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {
+    const grains = MINIONS['web-2'];
+    // pillar.raw shows the pillar that the minion got when it started.
+    const pillarOf = async (id: string) =>
+      (await callAs(id, grains, 'pillar.raw')).replace(/"clock":\d+/u, '');
+    const first = await pillarOf('web-3');
+    assert.match(first, /"Port":2222/u);
+    assert.equal(first, await pillarOf('web-2'));
+  });
+});

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { startSalt } from '../support/salt.ts';
+import { startSpanCollector } from '../support/span-collector.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { reasonToSkip } from './full-stack.ts';
+
+test("Salt's compile and its audit record are one trace", { skip: await reasonToSkip() }, async () => {
+  using collector = await startSpanCollector();
+  await using world = await stackForTests({ env: collector.env });
+  const { redis, auditLog } = world.stack;
+  const { redisUser, redisPassword, token } = await world.addMaster('m1');
+  await writeEstate(world.api).pillar({ tgt_type: 'root' }, 'password', 's3cret', true);
+  await using salt = await startSalt({
+    version: '3008',
+    install: 'folder',
+    minion: 'web',
+    states: {},
+    secrets: { token, password: redisPassword },
+    colonnade: (file) => ({
+      master: 'm1',
+      host: redis.host,
+      port: redis.port,
+      username: redisUser,
+      password_file: file('password'),
+      token_file: file('token'),
+    }),
+  });
+  const folder = path.join(salt.dir, 'etc', 'master.d');
+  const tracing = { enabled: true, endpoint: `${collector.env.OTEL_EXPORTER_OTLP_ENDPOINT}/v1/traces` };
+  await mkdir(folder, { recursive: true });
+  await writeFile(path.join(folder, 'tracing.conf'), JSON.stringify({ tracing }));
+  await salt.restartMaster({ library: true });
+  assert.match((await salt.saltCall('pillar.get', 'password', 'unmask=True')).text, /s3cret/u);
+
+  // Salt sends protobuf, which holds the id of a span as its bytes.
+  const isOfSalt = (spanId?: string) =>
+    spanId !== undefined && Buffer.concat(collector.bodies).includes(spanId, 0, 'hex');
+  const { traceId } = await waitFor(
+    'a merge below a span of Salt',
+    async () =>
+      collector.spans.find(
+        ({ name, parentSpanId }) => name === 'pillar-merger: merge' && isOfSalt(parentSpanId),
+      ),
+    { limitMs: 60_000 },
+  );
+  await collector.untilPath(traceId, /^pillar-merger: merge > .*crypto-kms: audit record$/u);
+  await waitFor('its record', async () => (await readFile(auditLog, 'utf8')).includes(traceId));
+});

@@ -1,0 +1,100 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import {
+  type RedisServer,
+  type RunningServer,
+  startChild,
+  startRedis,
+  superviseServer,
+  waitReady,
+} from '@colonnade/embedded/servers';
+import { freePort } from './free-port.ts';
+import { findForTests } from './servers.ts';
+import { waitFor } from './wait-for.ts';
+
+type Sentinel = RunningServer & { host: string; port: number };
+
+export type RedisWithSentinels = AsyncDisposable & {
+  servers: readonly RedisServer[];
+  sentinels: readonly Sentinel[];
+  /** The name of this Redis at the Sentinels, and their password. */
+  name: string;
+  password: string;
+};
+
+const NAME = 'colonnade-bridge';
+const HOST = '127.0.0.1';
+
+/** Starts a primary Redis, two replicas and three Sentinels below `dir`, and waits until a failover would work. */
+export async function startRedisWithSentinels(
+  dir: string,
+  aclUsers: readonly string[],
+): Promise<RedisWithSentinels> {
+  const { path: binary } = await findForTests('redis');
+  const password = randomBytes(12).toString('hex');
+  await using started = new AsyncDisposableStack();
+  const servers: RedisServer[] = [];
+  const sentinels: Sentinel[] = [];
+  for (const number of [1, 2, 3]) {
+    const own = path.join(dir, `redis-${number}`);
+    const server = await startRedis({
+      binary,
+      aclUsers,
+      dir: own,
+      adminPassword: password,
+      get extraConfig() {
+        const replication = [
+          'masteruser colonnade-admin',
+          `masterauth ${password}`,
+          'repl-diskless-sync-delay 0',
+        ];
+        // With `on-empty-db`, a replica that has data writes the primary's data to its disk first.
+        return [...replication, 'repl-diskless-load swapdb', roleOf(own, servers[0])].join('\n');
+      },
+    });
+    servers.push(started.use(server));
+  }
+  for (const number of [1, 2, 3]) {
+    const own = path.join(dir, `sentinel-${number}`);
+    sentinels.push(started.use(await startSentinel(binary, own, servers[0] as RedisServer)));
+  }
+  for (const { logFile } of sentinels) {
+    const knowsAll = async () =>
+      ((await readFile(logFile, 'utf8')).match(/\+(?:slave|sentinel) /gu) ?? []).length >= 4;
+    await waitFor('a Sentinel to know both replicas and both other Sentinels', knowsAll, { limitMs: 60_000 });
+  }
+  const owned = started.move();
+  return { servers, sentinels, name: NAME, password, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+/** After a restart, a server has the role that the Sentinels wrote into its file. */
+function roleOf(dir: string, first: RedisServer | undefined): string {
+  const file = path.join(dir, 'redis.conf');
+  if (existsSync(file)) return /^replicaof .*$/mu.exec(readFileSync(file, 'utf8'))?.[0] ?? '';
+  return first === undefined ? '' : `replicaof ${HOST} ${first.port}`;
+}
+
+async function startSentinel(binary: string, dir: string, primary: RedisServer): Promise<Sentinel> {
+  await mkdir(dir);
+  const port = await freePort();
+  const [file, logFile] = [path.join(dir, 'sentinel.conf'), path.join(dir, 'sentinel.log')];
+  const lines = [
+    ...[`port ${port}`, `bind ${HOST}`, `dir ${dir}`, `requirepass ${primary.adminPassword}`],
+    `sentinel monitor ${NAME} ${HOST} ${primary.port} 2`,
+    `sentinel auth-user ${NAME} ${primary.adminUser}`,
+    `sentinel auth-pass ${NAME} ${primary.adminPassword}`,
+    `sentinel down-after-milliseconds ${NAME} 1500`,
+    `sentinel failover-timeout ${NAME} 5000`,
+  ];
+  await writeFile(file, `${lines.join('\n')}\n`, { mode: 0o600 });
+  const launch = async () => {
+    const from = (await readFile(logFile, 'utf8').catch(() => '')).length;
+    const child = await startChild({ command: binary, args: [file, '--sentinel'], logFile });
+    const isReady = async () => (await readFile(logFile, 'utf8')).includes('+monitor', from) || undefined;
+    await waitReady('Sentinel', child, logFile, isReady);
+    return child;
+  };
+  return Object.assign(superviseServer(await launch(), logFile, launch), { host: HOST, port });
+}

@@ -1,0 +1,23 @@
+import { execFile } from 'node:child_process';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { createApiClient } from '@colonnade/embedded';
+import type { TestStack } from './stack.ts';
+
+/** Gives a stack the stream of shared files, as an operator does. */
+export async function provisionSharedFiles({ stack }: TestStack, mib: number): Promise<void> {
+  const script = path.join(import.meta.dirname, '..', '..', 'scripts', 'provision.ts');
+  const env = {
+    NATS_URL: stack.nats.url,
+    NATS_NKEY_SEED_FILE: stack.secrets.busNkeyFiles.provisioner,
+    SHARED_FILES_MAX_MIB: String(mib),
+  };
+  await promisify(execFile)(process.execPath, [script, 'streams'], { env });
+}
+
+/** The token of a new identity of a master. */
+export async function enrolMaster({ api, stack }: TestStack, master: string): Promise<string> {
+  const tokenOf = ({ value }: { value: unknown }) => (value as { token: string }).token;
+  const once = tokenOf(await api.call('POST', `/masters/${master}/enrolments`, {}));
+  return tokenOf(await createApiClient(stack.api.url, once).call('POST', '/identity/enrol'));
+}

@@ -1,0 +1,83 @@
+import { readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { publicKeysOf, type renderNatsConfig } from '@colonnade/bus';
+import type { mergerAclRules } from '@colonnade/contracts';
+import {
+  admitMaster,
+  connectBridge,
+  createApiClient,
+  type InstallationSecrets,
+  loadSecrets,
+  registerMaster,
+} from '@colonnade/embedded';
+import type { NatsServer } from '@colonnade/embedded/servers';
+import { createBalancer } from '../faults/cluster/balancer.ts';
+import { CHECKOUT, provision, startReplicas } from '../faults/cluster/replicas.ts';
+import type { Observed } from '../faults/system.ts';
+import { connectWitness, withWitness } from '../faults/witness.ts';
+import { natsForTests, redisForTests } from '../support/servers.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+/** Installs the release as its own files say, with two processes of each service. `owner` stops everything. */
+export async function startInstallation(
+  { dir, release, storeUrl }: { dir: string; release: string; storeUrl: string },
+  owner: AsyncDisposableStack,
+) {
+  const secrets = await loadSecrets(path.join(dir, 'secrets'));
+  const nats = owner.use(await natsForTests({ configText: await natsConfigOf(release, secrets) }));
+  const redis = owner.use(await redisForTests({ aclUsers: [await mergerAclOf(release, secrets)] }));
+  await provision(release, secrets, { NATS_URL: nats.url, EVENTS_MAX_MIB: '64', AUDIT_MAX_MIB: '256' });
+  const root = path.join(dir, 'current');
+  await symlink(release, root);
+  // A busy machine must not look like a failed upgrade.
+  const env = { NATS_URL: nats.url, REDIS_URL: redis.url, STORE_URL: storeUrl, REQUEST_BUDGET_MS: '30000' };
+  const { replicas, auditLog } = await startReplicas({ dir, secrets, root, env: () => env }, owner);
+  const clientOf = (id: string) => createApiClient(replicas.get(id)?.url ?? '', secrets.adminToken);
+  const balancer = createBalancer(new Map(['pillar-api-1', 'pillar-api-2'].map((id) => [id, clientOf(id)])));
+  const system: Observed = {
+    ...{ auditLog, api: balancer, directApi: clientOf('pillar-api-1') },
+    witness: owner.adopt(await connectWitness(nats.url), (one) => one.close()),
+    folders: ['logs', 'audit', 'hooks', 'kms'].map((name) => path.join(dir, name)),
+    async addMaster(id) {
+      const credentials = await registerMaster(system.directApi, id, []);
+      await admitMaster(redis, credentials);
+      const { redisUser: username, redisPassword: password, master, token } = credentials;
+      return owner.use(
+        connectBridge({ host: redis.host, port: redis.port, username, password, master, token }),
+      );
+    },
+  };
+  return {
+    ...{ system, replicas, balancer, clientOf },
+    upgradeNats: () => upgradeNats(nats, secrets),
+    /** A process that starts from now on is of the Colonnade in this folder. */
+    async select(version: string): Promise<void> {
+      await rm(root);
+      await symlink(version, root);
+    },
+  };
+}
+
+async function upgradeNats(nats: NatsServer, secrets: InstallationSecrets): Promise<void> {
+  await writeFile(path.join(path.dirname(nats.logFile), 'nats.conf'), await natsConfigOf(CHECKOUT, secrets));
+  await nats.kill('SIGHUP');
+  const isReloaded = async () =>
+    (await readFile(nats.logFile, 'utf8')).includes('Reloaded server configuration');
+  await waitFor('NATS to load its new configuration', isReloaded);
+  await provision(CHECKOUT, secrets, { NATS_URL: nats.url });
+}
+
+async function natsConfigOf(root: string, secrets: InstallationSecrets): Promise<string> {
+  const bus: { renderNatsConfig: typeof renderNatsConfig } = await import(
+    path.join(root, 'packages/bus/src/index.ts')
+  );
+  const options = { host: '127.0.0.1', port: -1, syncAlways: false, maxFileBytes: 4 * 1024 ** 3 };
+  return withWitness(bus.renderNatsConfig({ ...options, publicKeys: publicKeysOf(secrets.busNkeys) }));
+}
+
+async function mergerAclOf(root: string, secrets: InstallationSecrets): Promise<string> {
+  const contracts: { mergerAclRules: typeof mergerAclRules } = await import(
+    path.join(root, 'packages/contracts/src/index.ts')
+  );
+  return `user pillar-merger ${contracts.mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
+}

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { LIMITS } from '@colonnade/contracts';
+import type { ApiClient, BridgeClient } from '@colonnade/embedded';
+import { waitFor } from '../support/wait-for.ts';
+
+/** Reads for which pillar-api asks another service. */
+const READS = [
+  '/explain?master=m1&minion_id=web',
+  '/keys',
+  '/hooks',
+  '/hooks/runs',
+  '/generations',
+  '/.well-known/jwks.json',
+];
+
+/** Uses what the load leaves out. What `one` pillar-api writes, the `other` one reads and deletes. */
+export async function tour(one: ApiClient, other: ApiClient): Promise<void> {
+  for (const where of READS) await one.call('GET', where);
+  const creations = {
+    '/tokens': { sub: 'ann', roles: ['admin'] },
+    '/masters': { id: randomUUID(), envs: [] },
+  };
+  for (const [where, body] of Object.entries(creations)) {
+    const { id } = (await one.call('POST', where, body)).value as { id: string };
+    await other.call('GET', where);
+    await other.call('DELETE', `${where}/${id}`, undefined, { 'if-match': '*' });
+  }
+}
+
+/** Registers a new minion by a merge, and gives it a task with a secret and an identity. */
+export async function runTask(api: ApiClient, bridge: BridgeClient, master: string): Promise<void> {
+  const id = randomUUID();
+  const reply = await bridge.ask({ minionId: id, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
+  assert.partialDeepStrictEqual(reply, { ok: true });
+  await api.call('POST', '/tasks/templates', { id, name: id, schema: { type: 'object' } });
+  const pillars = [{ name: 'password', value: 'correct horse', is_secret: true }];
+  const task = await api.call('POST', '/tasks', {
+    tpl_id: id,
+    minions: [{ master, minion_id: id }],
+    pillars,
+  });
+  await api.call('POST', `/tasks/${(task.value as { id: string }).id}/token`);
+}
+
+type Generation = { id: string; status: string; failed_count: bigint };
+
+/** Asks for a generation, and waits until one has succeeded: hook-runner needs pillar-api and a merger for it. */
+export async function generate(api: ApiClient): Promise<void> {
+  const list = async () => ((await api.call('GET', '/generations')).value as { items: Generation[] }).items;
+  const known = new Set((await list()).map(({ id }) => id));
+  await api.call('POST', '/generations', { all: true });
+  const hasSucceeded = async () => {
+    const newest = (await list()).find(({ id }) => !known.has(id));
+    assert.partialDeepStrictEqual(newest, { status: 'finished', failed_count: 0n });
+    return newest;
+  };
+  const { id } = await waitFor('a generation', hasSucceeded, { limitMs: 90_000, everyMs: 250 });
+  await api.call('GET', `/generations/${id}`);
+}
