@@ -13,7 +13,7 @@ import { confirm, YES_OPTION } from './terminal/prompt.ts';
 export const IF_MATCH_OPTION = {
   'if-match': {
     value: 'ETAG',
-    help: 'only if it still is what was read with this ETag (default: as it is now)',
+    help: 'change it only if it still has this ETag (default: its present ETag)',
   },
 } satisfies Record<string, OptionSpec>;
 

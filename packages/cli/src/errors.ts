@@ -98,8 +98,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   internal: 'the log of the service has the details, under the id of the request',
   unavailable: 'see what runs: colonnade status; then try again',
   kms_unavailable: 'crypto-kms does not answer: colonnade status',
-  audit_unavailable:
-    'NATS or its stream AUDIT takes no record, and without one nothing is done: colonnade status',
+  audit_unavailable: 'NATS is down, or its stream AUDIT is full: see "colonnade status"',
   bus_unavailable: 'check the address of NATS, the nkey of its user "operator", and that it runs',
 };
 

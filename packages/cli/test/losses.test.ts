@@ -15,8 +15,13 @@ const ANSWERS: Answers = {
   'PUT /masters/salt': { body: {} },
   'GET /services/shop': {
     etag,
-    body: { id: 'shop', types: [{ type: 'paid', schema: {} }, { type: 'sent' }] },
+    body: {
+      id: 'shop',
+      types: [{ type: 'paid', schema: {} }, { type: 'sent' }],
+      subscription: { events: ['pillar.*', 'task.*'] },
+    },
   },
+  'PUT /services/shop/subscription': { body: {} },
   'PUT /services/shop': { body: {} },
   'GET /collections/debian': {
     etag,
@@ -43,6 +48,7 @@ const LOSSES: readonly [line: string, says: RegExp][] = [
   ['minion set salt web-1', /web-1 loses linux, shop \(collections: linux, shop -> -\)/u],
   ['master set salt --env prod', /salt loses qa \(environments: prod, qa -> prod\)/u],
   ['service set shop --type paid --type sent', /shop loses paid \(schema\) \(types: /u],
+  ['subscription set shop task.*', /shop loses pillar\.\* /u],
   ['collection rule set debian --file rule.yaml', /debian loses its rule \{.*"a\*"\}, and the members/u],
   [
     'pillar seal 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11',

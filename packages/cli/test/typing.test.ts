@@ -79,7 +79,7 @@ test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {
   for (const text of ['8h', '2026-12-24', '2026-12-24T01:00:00+01:00', 'Thu Dec 24 00:00:00 UTC 2026'])
     assert.equal(time(text), '2026-12-24T00:00:00.000Z', text);
   for (const text of ['8', '01/02/2026', '1.2.2026', '2026-02-30', 'week 1'])
-    assert.throws(() => time(text), /is no time/u, text);
+    assert.throws(() => time(text), /is not a time/u, text);
   const seconds = Number(secondsIfGiven('expires-in', '2999-01-01'));
   assert.ok(Math.abs(Date.now() + seconds * 1000 - Date.parse('2999-01-01')) < 60_000);
   assert.throws(() => secondsIfGiven('expires-in', '2020-01-01'), /in the past/u);

@@ -96,7 +96,7 @@ export const LIMITS = {
   diffChanges: 1000,
   /** Size of the differences shown between two values. */
   diffBytes: 1024 * 1024,
-  /** Minions up to which a master registers new ones by their first request. `MINIONS_PER_MASTER` changes it. */
+  /** Number of minions at which a master stops registering new ones automatically. `MINIONS_PER_MASTER` changes it. */
   minionsPerMaster: 10_000,
   /** New minions of one master in a minute. `MINIONS_PER_MINUTE` changes it. */
   minionsPerMinute: 600,

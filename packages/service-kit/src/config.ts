@@ -102,7 +102,7 @@ export function opsSettings(defaultPort: number, serves = 'health and metrics') 
   return {
     opsHost: setting('OPS_HOST', plainText, { help: `Address of ${serves}`, default: '127.0.0.1' }),
     opsPort: setting('OPS_PORT', portNumber, {
-      help: 'Its port. 0: any free port',
+      help: 'Port of health and metrics. 0: any free port',
       default: String(defaultPort),
     }),
   };

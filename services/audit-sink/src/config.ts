@@ -31,7 +31,7 @@ const webhookSettings = {
     help: 'Audit policy for the webhook alone. Unset: everything',
   }),
   webhookInitialBackoffMs: setting('AUDIT_WEBHOOK_INITIAL_BACKOFF_MS', milliseconds(), {
-    help: 'Pause after the first failure, milliseconds. Each further one is half as long again, up to five minutes',
+    help: 'Pause after the first failure, milliseconds. Each further pause is 1.5 times as long, up to five minutes',
     default: '10000',
   }),
   webhookBatchMaxSize: setting('AUDIT_WEBHOOK_BATCH_MAX_SIZE', wholeNumber({ min: 1, max: 4096 }), {
@@ -39,7 +39,7 @@ const webhookSettings = {
     default: '400',
   }),
   webhookBatchMaxWaitMs: setting('AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS', milliseconds(), {
-    help: 'Time until a request is sent that is not full, milliseconds',
+    help: 'Longest wait before an incomplete batch is sent, milliseconds',
     default: '30000',
   }),
   webhookThrottleQps: setting('AUDIT_WEBHOOK_BATCH_THROTTLE_QPS', positiveNumber, {
@@ -55,7 +55,7 @@ const webhookSettings = {
     default: 'false',
   }),
   webhookMaxEventBytes: setting('AUDIT_WEBHOOK_TRUNCATE_MAX_EVENT_SIZE', byteCount({ min: 1024 }), {
-    help: 'Size of such an event, bytes',
+    help: 'Size above which an event is truncated, bytes',
     default: '102400',
   }),
   webhookMaxBatchBytes: setting(
@@ -81,11 +81,16 @@ const ingestSettings = {
   ingestPort: optionalSetting('INGEST_PORT', portNumber, {
     help: 'HTTPS port for events of a kube-apiserver. 0: any free port. Unset: none',
   }),
-  ingestHost: setting('INGEST_HOST', plainText, { help: 'Address of that port', default: '127.0.0.1' }),
-  ingestCertFile: optionalSetting('INGEST_TLS_CERT_FILE', filePath, {
-    help: 'Certificate of that port, PEM',
+  ingestHost: setting('INGEST_HOST', plainText, {
+    help: 'Address on which `INGEST_PORT` listens',
+    default: '127.0.0.1',
   }),
-  ingestKeyFile: optionalSetting('INGEST_TLS_KEY_FILE', filePath, { help: 'Key of that certificate, PEM' }),
+  ingestCertFile: optionalSetting('INGEST_TLS_CERT_FILE', filePath, {
+    help: 'Server certificate for `INGEST_PORT`, PEM',
+  }),
+  ingestKeyFile: optionalSetting('INGEST_TLS_KEY_FILE', filePath, {
+    help: 'Key of `INGEST_TLS_CERT_FILE`, PEM',
+  }),
   ingestClientCaFile: optionalSetting('INGEST_CLIENT_CA_FILE', filePath, {
     help: 'CA of accepted client certificates',
   }),

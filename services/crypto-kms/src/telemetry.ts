@@ -25,23 +25,23 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   );
   const keyringFaults = metrics.counter(
     'kms_keyring_faults_total',
-    'Turns in which the keyring could not be read or rotated.',
+    'Failed attempts to read or rotate the keyring',
     [],
   );
   const keysUntold = metrics.counter(
     'kms_key_events_faults_total',
-    'Turns in which the bus could not be told what became of a key.',
+    'Failed attempts to publish the events of a key',
     [],
   );
   const encryptionsOf = metrics.gauge(
     'kms_key_encryptions',
-    'Encryptions done with a key, at most, over all replicas; it should be followed by another well before 2^32.',
+    'Upper bound of the encryptions with a key, over all replicas. Rotate well before 2^32',
     ['kid'],
   );
   const warned = new Set<string>();
   const taskFaults = metrics.counter(
     'kms_task_states_faults_total',
-    'Turns in which it could not be read which tasks live.',
+    'Failed attempts to read the states of tasks',
     [],
   );
   const pending = metrics.gauge('kms_audit_pending', 'Audit records taken and not yet acknowledged.', []);

@@ -51,7 +51,9 @@ export const settings = {
   oidcIssuer: optionalSetting('OIDC_ISSUER', urlOf('https:', 'http:'), {
     help: 'OpenID Connect issuer whose tokens are accepted, as in `iss`',
   }),
-  oidcAudience: optionalSetting('OIDC_AUDIENCE', plainText, { help: '`aud` that these tokens must have' }),
+  oidcAudience: optionalSetting('OIDC_AUDIENCE', plainText, {
+    help: '`aud` that OpenID Connect tokens must have',
+  }),
   oidcAlgorithms: setting('OIDC_ALGORITHMS', listOf(oneOf(OIDC_ALGORITHMS), { min: 1 }), {
     default: 'RS256,PS256,ES256,EdDSA',
     help: 'Accepted signatures, separated by commas',
@@ -69,7 +71,7 @@ export const settings = {
   }),
   oidcMaxTokenAgeS: setting('OIDC_MAX_TOKEN_AGE_S', seconds({ min: 60 }), {
     default: '5700',
-    help: 'Greatest age of such a token, whatever its `exp` says, seconds',
+    help: 'Maximum age of an OpenID Connect token, whatever its `exp` says, seconds',
   }),
   requestsPerMinute: setting('REQUESTS_PER_MINUTE', wholeNumber({ min: 1 }), {
     default: '30000',
@@ -132,7 +134,7 @@ export const settings = {
   }),
   minionsPerMaster: setting('MINIONS_PER_MASTER', wholeNumber(), {
     default: String(LIMITS.minionsPerMaster),
-    help: 'Minions up to which a master registers new ones by their first request',
+    help: 'Number of minions at which a master stops registering new ones automatically',
   }),
   minionsPerMinute: setting('MINIONS_PER_MINUTE', wholeNumber({ min: 1 }), {
     default: String(LIMITS.minionsPerMinute),

@@ -28,7 +28,7 @@ export const mergerSettings = {
     default: 'on',
   }),
   cacheBytes: setting('CACHE_BYTES', byteCount(), {
-    help: 'Memory for the cache, about',
+    help: 'Approximate memory for the cache, bytes',
     default: '134217728',
   }),
   pillarenvPolicy: setting('PILLARENV_POLICY', oneOf(PILLARENV_POLICIES), {
@@ -43,7 +43,7 @@ export const mergerSettings = {
     help: 'Sentinels, `host:port`, separated by commas. They replace host and port of `REDIS_URL`',
   }),
   redisSentinelName: setting('REDIS_SENTINEL_NAME', plainText, {
-    help: 'Name of that Redis at the Sentinels',
+    help: 'Name under which the Sentinels monitor Redis',
     default: 'colonnade-bridge',
   }),
   redisSentinelUser: optionalSetting('REDIS_SENTINEL_USER', plainText, { help: 'User at the Sentinels' }),

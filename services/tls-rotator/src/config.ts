@@ -57,7 +57,7 @@ export const tlsRotatorSettings = {
     default: '150000',
   }),
   nodePollMs: setting('NODE_POLL_MS', pause, {
-    help: 'Pause between two looks at a node, milliseconds',
+    help: 'Interval between checks of a node, milliseconds',
     default: '2000',
   }),
   writers: setting('SECRET_WRITERS', wholeNumber({ min: 1, max: 256 }), {

@@ -43,7 +43,11 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
   const failures = metrics.counter('audit_failures_total', 'Audit records not acknowledged', ['stage']);
   const lost = metrics.counter('audit_dropped_total', 'Audit records given up', []);
   const waiting = metrics.gauge('audit_waiting', 'Audit records that wait to be sent', []);
-  const refused = metrics.counter('audit_rejected_total', 'Requests refused for want of a record', []);
+  const refused = metrics.counter(
+    'audit_rejected_total',
+    'Requests refused because their audit record could not be stored',
+    [],
+  );
   const reloads = metrics.counter('audit_policy_loads_total', 'Audit policies read', ['outcome']);
   // What an alert looks at is there before it happens: a series that begins at 1 has not risen.
   for (const stage of [...AUDIT_STAGES, 'batch']) failures.inc({ stage }, 0);

@@ -33,12 +33,12 @@ export const auditReplay = defineCommand({
   path: 'audit replay',
   summary: 'send records of the audit log to the webhook again',
   details:
-    'For what the webhook missed, such as the range a gap record names: its colonnade/gap-from and colonnade/gap-to are --from-seq and --to-seq, which the journal beside the log maps to lines. In the order of the log, at least once; a record may come there a second time. What the policy of the webhook leaves out or takes off is left out and taken off here too. Gives up after --tries failures in a row, says which record came last, and can be repeated from there.',
+    'Use it for records that the webhook missed. For a gap record, give colonnade/gap-from as --from-seq, and colonnade/gap-to as --to-seq. Records are sent in order, and may arrive twice. The policy of the webhook applies. After --tries failures in a row, the command stops and names the last record sent.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
-    'from-seq': { value: 'N', help: 'from this sequence of the stream on, as a gap record names it' },
-    'to-seq': { value: 'N', help: 'up to this one' },
+    'from-seq': { value: 'N', help: 'the first sequence number, as a gap record names it' },
+    'to-seq': { value: 'N', help: 'the last sequence number' },
     'webhook-config': {
       value: 'FILE',
       required: true,
@@ -62,7 +62,7 @@ export const auditReplay = defineCommand({
       'audit replay --log audit.log --webhook-config webhook.yaml --since 2026-01-31T12:00:00Z --until 2026-01-31T13:00:00Z',
       'one hour',
     ],
-    ['audit replay --log audit.log --webhook-config webhook.yaml --since 7d --dry-run', 'how many they are'],
+    ['audit replay --log audit.log --webhook-config webhook.yaml --since 7d --dry-run', 'count the records'],
   ],
   async run({ out, env, json, signal }, { options }) {
     const tries = countOf('tries', options.tries ?? '5');

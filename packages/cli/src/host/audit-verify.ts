@@ -11,7 +11,7 @@ export const auditVerify = defineCommand({
   path: 'audit verify',
   summary: 'check that nobody has changed the audit log',
   details:
-    'Names the first line that was changed, removed, added or moved, a file that is gone, numbers that do not run on, and an anchor the log does not have: exit code 8; 0: whole, 3: there is no log. It says where the log begins and ends: older files may be gone only where a record of the sink says that it removed them. The anchors come from the stream AUDIT_ANCHORS, as the NATS user "operator"; without the bus whoever owns the host could have made the chain anew, and the result says so.',
+    'It names the first line that was changed, removed, added or moved. It also finds missing files, sequence numbers and anchors. An old file may be missing only if audit-sink recorded its removal. It reads the anchors from the stream AUDIT_ANCHORS, as the NATS user "operator". Without anchors, it cannot detect a log that was rewritten as a whole. Exit code 0 if the log is intact, 8 if it is not, 3 if there is no log.',
   options: { ...LOG_OPTION, offline: { help: 'do not ask the bus for the anchors' } },
   examples: [
     ['audit verify --log audit.log', 'with the anchors of the bus'],

@@ -10,15 +10,15 @@ type Creds = { user: BusUser; file: string; publicKey: string; made: boolean };
 export const busCreds = defineCommand({
   path: 'bus creds',
   summary: 'create the keys of the NATS users, and the file with their public keys for nats-server',
-  details: `Writes USER.nk (0600, the secret seed) for each user that has none in the folder, and nkeys.conf, which infra/nats/colonnade.conf includes. What is there is kept; with --new it is made again: give the service its new file, let nats-server read its configuration anew (SIGHUP), restart the service. Users: ${BUS_USERS.join(', ')}.`,
+  details: `Writes USER.nk (0600, the secret seed) for each user that has none in the folder, and nkeys.conf, which infra/nats/colonnade.conf includes. Existing keys stay, unless you give --new. After --new, copy the key to its service, reload nats-server (SIGHUP), and restart the service. Users: ${BUS_USERS.join(', ')}.`,
   args: { user: { help: 'a NATS user; all of them when none is named', optional: true, repeat: true } },
   options: {
     dir: { value: 'DIR', required: true, help: 'folder of the nkeys; made with mode 0700' },
-    new: { help: 'make the named users new nkeys, though they have one' },
+    new: { help: 'replace the keys of the named users' },
   },
   examples: [
     ['bus creds --dir nats', 'everything a new installation needs'],
-    ['bus creds hook-runner --new --dir nats', 'a stolen seed is worth nothing from then on'],
+    ['bus creds hook-runner --new --dir nats', 'replace a stolen key'],
   ],
   async run({ out, json }, { args, options }) {
     const { publicKeysText } = await import('@colonnade/bus');
@@ -49,7 +49,7 @@ export const busCreds = defineCommand({
 function usersOf(names: readonly string[]): BusUser[] {
   for (const name of names) {
     if (!(BUS_USERS as readonly string[]).includes(name))
-      throw usageError(`"${name}" is no NATS user; there are ${BUS_USERS.join(', ')}`);
+      throw usageError(`"${name}" is not a NATS user; the users are ${BUS_USERS.join(', ')}`);
   }
   return [...new Set(names)] as BusUser[];
 }

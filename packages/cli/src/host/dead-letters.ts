@@ -13,9 +13,13 @@ export const DEAD_LETTERS = [
     path: 'audit dead',
     summary: 'show audit records that a backend refused, with the reason',
     details:
-      'The dead letters of the stream AUDIT_DEAD, oldest first, as the NATS user "operator": when, which backend, why, the sequence in AUDIT, and the Audit-ID where the record has one. With --json the record itself is there too, in base64. Nothing removes them: when the stream is full, the file stops at the next one.',
+      'It reads the stream AUDIT_DEAD as the NATS user "operator", oldest first. A line has the time, backend, reason, sequence number in AUDIT, and Audit-ID. --json adds the record in base64. Dead letters do not expire. If their stream is full, the log file stops at the next refused record.',
     options: {
-      backend: { value: 'NAME', choices: ['file', 'webhook', 'ingest'], help: 'only of this one' },
+      backend: {
+        value: 'NAME',
+        choices: ['file', 'webhook', 'ingest'],
+        help: 'only records that this backend refused',
+      },
     },
     examples: [
       ['audit dead', 'all of them'],

@@ -23,7 +23,7 @@ export const PROFILES = [
     path: 'login',
     summary: 'save an address and a token in a profile',
     details:
-      'The token is asked for and not shown, or read from standard input or a file; it is tried, then kept in a file of mode 0600. An address that is kept already need not be given again.',
+      'The token comes from a hidden prompt, standard input or --token-file. The command checks it, and saves it in a file with mode 0600. You can leave out --url if the profile has an address.',
     options: {
       'token-file': { value: 'FILE', help: 'file (0600) that holds the token' },
       'ca-file': { value: 'FILE', help: 'CA of pillar-api, PEM, where the system does not know it' },
@@ -163,7 +163,7 @@ async function tokenFrom(file: string | undefined): Promise<string> {
   if (trimmed === '')
     throw usageError('there is no token: type it, or give it on standard input or with --token-file');
   if (/[^\x21-\x7e]/u.test(trimmed))
-    throw usageError('what was given is no token: it holds blanks or other characters');
+    throw usageError('this is not a token: it contains blanks or other characters');
   return trimmed;
 }
 

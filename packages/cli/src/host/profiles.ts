@@ -98,14 +98,14 @@ export function readPrivate(file: string, what: string): string | undefined {
 export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_URL: 'address of pillar-api',
   COLONNADE_TOKEN_FILE: 'file (0600) with the token; `COLONNADE_TOKEN` holds the token itself',
-  COLONNADE_TOKEN: 'the token, where no file can be had; other processes of the user can see it',
+  COLONNADE_TOKEN: 'the token itself, if you cannot use a file; other processes of the user can see it',
   COLONNADE_CA_FILE: 'CA of pillar-api, PEM, where the system does not know it',
   COLONNADE_PROFILE: 'profile to use, as `--profile`',
   COLONNADE_NATS_URL: 'NATS servers, for `status`, `audit verify`, `audit dead` and `tls`',
   COLONNADE_NATS_NKEY_FILE: 'file (0600) with the nkey seed of the NATS user `operator`',
   COLONNADE_NATS_CA_FILE: 'CA of the NATS servers',
   COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, as `--log`',
-  COLONNADE_EXPECT: 'services beside the usual ones that `status` misses when they are away, as `--expect`',
+  COLONNADE_EXPECT: 'optional services that `status` requires, as `--expect`',
   EDITOR: 'editor of `pillar edit`; `VISUAL` beats it',
   NO_COLOR: 'set to anything: no bold text',
 };
@@ -191,10 +191,10 @@ function tokenOf(env: NodeJS.ProcessEnv): string | undefined {
 export function checkUrl(text: string): URL {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/u.test(url.protocol)) {
-    throw usageError(`"${text}" is no address of pillar-api: it begins with https:// or http://`);
+    throw usageError(`"${text}" is not a URL of pillar-api: it must begin with https:// or http://`);
   }
   if (url.username !== '' || url.password !== '') {
-    throw usageError('an address with a user or a password in it is not taken: log in with a token');
+    throw usageError('the URL must not contain a user or a password: log in with a token');
   }
   return url;
 }

@@ -15,15 +15,17 @@ const OPTIONS = {
   user: { value: 'NAME', help: 'user of MongoDB' },
   'password-file': { value: 'FILE', help: 'file (0600) with its password' },
   'auth-database': { value: 'NAME', help: 'database that knows the user (default: admin)' },
-  'ca-file': { value: 'FILE', help: 'CA of MongoDB; with it TLS is spoken' },
-  by: { value: 'USER', required: true, help: 'who adopts: stands where a document does not say who made it' },
+  'ca-file': { value: 'FILE', help: 'CA of MongoDB; turns on TLS' },
+  by: { value: 'USER', required: true, help: 'the user to record for documents that name no creator' },
   'source-database': {
     value: 'NAME',
     help: 'database of the collection to adopt (default: the estate’s own)',
   },
   'source-collection': { value: 'NAME', help: 'the collection to adopt (default: pillars)' },
-  fields: { value: 'FILE', help: 'JSON object: our field names to theirs, where they differ' },
-  'leave-out': { help: 'adopt what fits and leave out the rest; not in place' },
+  fields: { value: 'FILE', help: 'JSON object that maps Colonnade’s field names to those of the source' },
+  'leave-out': {
+    help: 'skip documents that do not fit; needs a source other than the estate’s own collection',
+  },
   'dry-run': { help: 'show the plan and change nothing' },
   confirm: { value: 'WORD', help: 'confirm exactly this plan, as --dry-run printed it' },
   ...YES_OPTION,
@@ -34,11 +36,11 @@ export const STORES = [
     path: 'adopt',
     summary: 'take over the pillars of Salt.Box 0.2.0',
     details:
-      'Shows a plan first: what fits, what does not and why, and which masters, minions and collections will be made. Nothing is changed until that plan is confirmed, and nothing if the collection is another by then. It works on the store itself: no event and no audit record tells of it, so ask for a generation afterwards (generation run --all). Exit code 8 when a dry run finds documents that do not fit.',
+      'It first shows which documents fit, and which masters, minions and collections it will create. It changes nothing until you confirm, or if the source has changed since. It writes to the store directly, without events or audit records. Afterwards, run "generation run --all". Exit code 8 if a dry run finds documents that do not fit.',
     options: OPTIONS,
     examples: [
       ['adopt --store mongodb://db-1:27017/saltbox --by ann --dry-run', 'the plan'],
-      ['adopt --store mongodb://db-1:27017/saltbox --by ann --yes', 'the plan, and what it says'],
+      ['adopt --store mongodb://db-1:27017/saltbox --by ann --yes', 'show the plan, and apply it'],
     ],
     async run(session, { options }) {
       const place = await readPlace('store', options.store, options);
@@ -71,20 +73,20 @@ export const STORES = [
     path: 'store copy',
     summary: 'copy a whole store into an empty file or database',
     details:
-      'Works on the stores themselves: stop what writes to the estate first; that it was written to meanwhile is noticed. A copy that is cut short leaves an empty file, or a database that no service opens: begin again before anything is started on it.',
+      'Stop pillar-api first: the command works on the stores directly, and detects writes during the copy. An interrupted copy leaves an empty file, or a database that no service opens. Repeat the copy before you start a service on it.',
     options: {
       from: {
         value: 'URL',
         required: true,
         help: 'the estate: sqlite:///path or mongodb://host:port/database',
       },
-      to: { value: 'URL', required: true, help: 'the empty place' },
+      to: { value: 'URL', required: true, help: 'the empty file or database, in the same notation' },
       'from-user': { value: 'NAME', help: 'user of MongoDB there' },
       'from-password-file': { value: 'FILE', help: 'file (0600) with its password' },
       'to-user': { value: 'NAME', help: 'user of MongoDB there' },
       'to-password-file': { value: 'FILE', help: 'file (0600) with its password' },
       'auth-database': { value: 'NAME', help: 'database that knows the users (default: admin)' },
-      'ca-file': { value: 'FILE', help: 'CA of MongoDB; with it TLS is spoken' },
+      'ca-file': { value: 'FILE', help: 'CA of MongoDB; turns on TLS' },
     },
     examples: [
       [

@@ -21,10 +21,10 @@ export const TLS = [
     path: 'tls plan',
     summary: 'show what tls-rotator would do for an IngressTLS now',
     details:
-      'As the NATS user "operator". The rotator reads the source and looks at every node; it writes nothing. Of one that is paused it shows what would be done without that. Exit code 8 when something stands in the way.',
+      'It needs the key of the NATS user "operator": see "login --help". tls-rotator reads the source and every node, and changes nothing. A paused IngressTLS is planned as if it were not paused. Exit code 8 if something blocks the plan.',
     args: { name: { help: 'name of an IngressTLS' } },
     examples: [
-      ['tls plan common-tls', 'before `paused` is taken away'],
+      ['tls plan common-tls', 'before you resume a paused IngressTLS'],
       ['colonnade tls plan common-tls --json | jq .steps', 'for a program'],
     ],
     async run(session, { args: { name } }) {
@@ -54,7 +54,7 @@ export const TLS = [
     path: 'tls status',
     summary: 'show the state of every IngressTLS, or of one with its nodes',
     details:
-      'As the NATS user "operator". Exit code 8 when one of them is not Ready, or nobody leads, so that nothing is done.',
+      'It needs the key of the NATS user "operator": see "login --help". Exit code 8 if an IngressTLS is not Ready, or no tls-rotator is the leader.',
     args: { name: { help: 'name of an IngressTLS', optional: true } },
     examples: [
       ['tls status', 'all of them, one line each'],
@@ -106,11 +106,11 @@ async function showAll(out: Output, items: readonly TlsReport[]): Promise<void> 
     { title: 'EXPIRES', of: ({ source }) => source.not_after ?? '-' },
     { title: 'SECRETS', of: countsOf },
     { title: 'NODES', of: ({ nodes }) => nodesOf(nodes) },
+    { title: 'MESSAGE', of: (one) => readyOf(one)?.message || '-' },
     {
       title: 'SERVED',
       of: ({ conditions }) => conditions.find(({ type }) => type === 'Served')?.status ?? '-',
     },
-    { title: 'MESSAGE', of: (one) => readyOf(one)?.message || '-' },
   ]);
   await table.add(items);
 }
@@ -146,12 +146,12 @@ async function showOne(out: Output, one: TlsReport): Promise<void> {
     { title: 'PHASE', of: ({ phase }) => phase },
     { title: 'FINISHED', of: ({ finished_at }) => finished_at || '-' },
     { title: 'CA', of: ({ ca_hash }) => ca_hash.slice(0, 12) || '-' },
+    { title: 'MESSAGE', of: ({ message }) => message || '-' },
     {
       title: 'SERVES',
       of: ({ name }) =>
         one.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
     },
-    { title: 'MESSAGE', of: ({ message }) => message || '-' },
   ]);
   await table.add(one.nodes);
 }

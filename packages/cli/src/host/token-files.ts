@@ -57,7 +57,7 @@ export const ENROL_OPTIONS = {
   ...SAVE_OPTION,
   'expires-in': {
     value: 'SPAN',
-    help: 'how long it waits for the host: seconds, or 90m, 8h, 7d (default: an hour; at most a week)',
+    help: 'how long the token is valid: seconds, or 90m, 8h, 7d (default: an hour; at most a week)',
   },
 } as const;
 

@@ -12,10 +12,10 @@ export const changes = defineCommand({
   path: 'changes',
   summary: 'follow changes of the estate',
   details:
-    'What is to be read again, not what it is now, nor who did it: that is in the history and in the audit log. When the connection is lost it goes on where it was. The estate names its last 10,000 changes; whoever begins before those is told to read everything. With --json each event is a line; its id is what --since takes.',
+    'It names what changed. For values and users, see "history" and "audit find". It resumes after a lost connection. The estate keeps its last 10,000 changes; a reader that is further behind is told to read everything again. --json prints one event a line, with an id for --since.',
   options: {
-    since: { value: 'CLOCK', help: 'first what changed after this clock, or after the event with this id' },
-    once: { help: 'end then, instead of waiting for more' },
+    since: { value: 'CLOCK', help: 'start after this clock, or after the event with this id' },
+    once: { help: 'exit instead of waiting for more' },
   },
   examples: [
     ['changes', 'from now on, until Ctrl-C'],
@@ -60,11 +60,12 @@ async function* listen({ api }: Session, last: string | undefined, once: boolean
 /** An event's id; a clock alone is taken to be of the estate as it is. @throws ColonnadeError `misconfigured` */
 async function idOf(session: Session, since: string): Promise<string> {
   if (/^[\w-]{1,64}\.\d{1,15}$/u.test(since)) return since;
-  if (!/^\d{1,15}$/u.test(since)) throw usageError(`--since: "${since}" is no clock, nor the id of an event`);
+  if (!/^\d{1,15}$/u.test(since))
+    throw usageError(`--since: "${since}" is neither a clock nor the id of an event`);
   for await (const { name, id } of listen(session, undefined, true)) {
     if (name === 'ready') return `${id.slice(0, id.lastIndexOf('.'))}.${since}`;
   }
-  throw new ColonnadeError('internal', 'the stream of changes does not begin as it should');
+  throw new ColonnadeError('internal', 'the stream of changes begins with an unexpected event');
 }
 
 function createPrinter({ out, json }: Session, once: boolean) {

@@ -1,6 +1,7 @@
-import type { ValueObject } from '@colonnade/value';
+import { canonicalText, type ValueObject } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
-import { asObject, type Columns, textOf } from '../terminal/answers.ts';
+import { asList, asObject, type Columns, textOf } from '../terminal/answers.ts';
+import { listChange } from '../terminal/losses.ts';
 import { countOf, given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
@@ -96,6 +97,14 @@ export const EVENTS = [
       ],
     ],
     calls: 'PUT /services/:id/subscription',
+    effect({ subscription }, { args: { service } }, body) {
+      const partsOf = ({ events, webhook, scope }: ValueObject) =>
+        [...asList(events), webhook, scope]
+          .filter((one) => one !== undefined)
+          .map((one) => (typeof one === 'string' ? one : canonicalText(one)));
+      if (!subscription) return undefined;
+      return listChange([service, 'settings'], partsOf(asObject(subscription)), partsOf(body as ValueObject));
+    },
     body({ args: { pattern }, options }) {
       const scope = given({
         collections: listIfGiven(options.collection),

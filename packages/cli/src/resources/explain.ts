@@ -12,21 +12,23 @@ export const explain = defineCommand({
   path: 'explain',
   summary: 'show what a minion gets, and from which scope',
   details:
-    'Asked of a merger, as the master’s own request would be. Secrets are masked. With --with or --collection it shows what the minion would get: nothing is saved. FILE holds a list of changes, each with op (set or delete), the target and the name as the API has them, value and is_secret; the value of a secret is not sent. With --at the pillars are those of that moment; memberships, collections and tasks have no history, and are those of now, or those of --collection.',
+    'A merger answers, as it would answer the master. Secrets are masked. --with and --collection preview changes, and save nothing. FILE is a list of changes, each with op (set or delete), the API’s fields for target and name, value and is_secret. Values of secrets are not sent. --at uses the pillars of that moment, but the present memberships, collections and tasks.',
   args: { minion: { help: 'minion' } },
   options: {
     master: { value: 'ID', help: 'its logical master; needed only if several have this minion' },
     pillarenv: { value: 'ENVS', help: 'environments, separated by commas (default: auto)' },
     name: { value: 'NAME', help: 'only this key' },
     at: { value: 'WHEN', help: 'as it was at a clock, or a time: 8h, 2026-12-24 or RFC 3339' },
-    with: { value: 'FILE', help: 'suppose these changes, YAML or JSON; "-": from standard input' },
+    with: { value: 'FILE', help: 'preview these changes, YAML or JSON; "-": standard input' },
     collection: {
       value: 'ID',
       repeat: true,
-      help: 'suppose it is a member of this collection, and of no other; several times, in order',
+      help: 'preview it as a member of only these collections; repeatable, in order',
     },
     layers: { help: 'also the value, user and time of each scope' },
-    'omit-values': { help: 'no values: then a pillar with large ones fits an answer, up to some 20000 keys' },
+    'omit-values': {
+      help: 'leave out the values, so that a large pillar of up to about 20,000 keys fits the answer',
+    },
   },
   examples: [
     ['explain shop-1.example', 'as a tree'],

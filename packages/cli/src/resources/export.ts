@@ -12,7 +12,7 @@ export const exportCommand = defineCommand({
   path: 'export',
   summary: 'export the whole estate as YAML or JSON',
   details:
-    'Secrets leave it sealed, for which the token must be allowed to reveal, or not at all. An export that is cut off ends with an error; with --output-file it then leaves no file.',
+    'Secrets are exported encrypted, which needs the permission secret:reveal. --secrets omit leaves them out. An interrupted export fails, and leaves no --output-file.',
   options: {
     format: {
       value: 'FORMAT',
@@ -20,7 +20,7 @@ export const exportCommand = defineCommand({
       help: 'yaml, or json: one record a line (default: by the name of --output-file, else yaml)',
     },
     secrets: { value: 'HOW', choices: ['sealed', 'omit'], help: 'sealed (default), or omit' },
-    'output-file': { value: 'FILE', help: 'into a new file of mode 0600, whole or not at all' },
+    'output-file': { value: 'FILE', help: 'write to a new file with mode 0600' },
   },
   examples: [
     ['export --output-file estate.yaml', 'into a private file'],

@@ -43,7 +43,7 @@ export const HISTORY = [
   }),
   defineCommand({
     path: 'history',
-    summary: 'show what a pillar was, oldest first',
+    summary: 'list the versions of a pillar, oldest first',
     details: 'It also takes a deleted pillar. Secrets are masked; what was purged is gone.',
     args: PILLAR_ARGUMENT,
     options: {
@@ -67,7 +67,7 @@ export const HISTORY = [
   apiCommand('pillar purge', {
     ...PILLAR,
     summary: 'remove a pillar with all its history, for good',
-    details: 'Also one that was deleted, by its pid.',
+    details: 'For a deleted pillar, give its pid.',
     examples: [['pillar purge 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
     asks: ({ pillar }, pid) => `remove pillar ${pillar} (${pid}) with its history, for good`,
     calls: 'POST /pillars/:pid/purge',
@@ -77,7 +77,7 @@ export const HISTORY = [
     ...PILLAR,
     summary: 'remove the values of a pillar’s past versions for good',
     details:
-      'Also of a deleted pillar, by its pid. For a secret that was once stored as plain. Answers when the store holds nothing of them any more; backups made before do.',
+      'Use it when a secret was stored as a plain value. For a deleted pillar, give its pid. The command returns when the values are erased from the store. Earlier backups still have them.',
     examples: [['pillar purge-history db_password --collection shop --yes', 'without asking']],
     asks: ({ pillar }, pid) => `empty the past versions of ${pillar} (${pid}), for good`,
     calls: 'POST /pillars/:pid/purge-history',

@@ -33,15 +33,15 @@ export const importCommand = defineCommand({
     collection: {
       value: 'TARGET=ID',
       repeat: true,
-      help: 'a target of top.sls that stands for a collection; may be given several times',
+      help: 'a target of top.sls that stands for a collection; repeatable',
     },
     secret: {
       value: 'GLOB',
       repeat: true,
-      help: 'seal pillars with such names, of --salt-tree and --minion-yaml; may be given several times',
+      help: 'with --salt-tree or --minion-yaml: encrypt the pillars whose names match; repeatable',
     },
     'dry-run': { help: 'only show what would change and what is refused' },
-    'replace-secrets': { help: 'a secret that is there gets the value in the file, sealed anew' },
+    'replace-secrets': { help: 'replace existing secrets with the values in the file' },
     ...YES_OPTION,
   },
   examples: [
@@ -139,7 +139,7 @@ async function showReport(
       `${textOf(kind)}: ${textOf(created)} new, ${textOf(updated)} changed, ${textOf(unchanged)} as they are`,
     );
   }
-  if (counted.length + problems.length === 0) out.note('it holds nothing of an estate');
+  if (counted.length + problems.length === 0) out.note('the file has no records to import');
 }
 
 function lacksKind({ field, detail }: ValueObject): boolean {

@@ -19,7 +19,7 @@ export const KEYS = [
   apiCommand('key list', {
     summary: 'list the keys of the KMS and their versions',
     details:
-      '`pillars` seals what is secret: the active version seals, retired ones only open. `identity` signs identities of workloads: the active version signs, retired ones only verify. VALUES counts what is stored under each, with all its history; ENCRYPTIONS is at most how often it was used, of 2^32. Empty where crypto-kms has no keyring.',
+      'The key "pillars" encrypts secrets; its retired versions only decrypt. The key "identity" signs tokens of workloads; its retired versions only verify. VALUES counts the stored secrets of a version, with their history. ENCRYPTIONS is an upper bound of its uses, which must stay below 2^32. The list is empty if crypto-kms has no keyring.',
     examples: [['key list', 'all versions']],
     calls: 'GET /keys',
     columns: {
@@ -31,10 +31,10 @@ export const KEYS = [
   apiCommand('key rotate', {
     summary: 'make the next version of a key',
     details:
-      'It seals or signs after a minute, when every replica knows it. What older versions of `pillars` sealed still opens, and is brought under the new version in the background; tokens signed with older versions of `identity` are good until they expire. Back up the state folder of crypto-kms afterwards.',
+      'The new version is used after a minute, when every replica has it. Existing secrets stay readable, and are rewrapped in the background. Existing tokens stay valid until they expire. Back up the state folder of crypto-kms afterwards.',
     args,
     examples: [
-      ['key rotate pillars', 'a new key for what is sealed from now on'],
+      ['key rotate pillars', 'a new key for secrets'],
       ['key rotate identity', 'a new key for the identities of workloads'],
     ],
     calls: 'POST /keys/:name/rotate',
@@ -43,11 +43,11 @@ export const KEYS = [
     path: 'key rewrap',
     summary: 'encrypt all stored secrets under the active version of a key',
     details:
-      'Only what wraps a value changes: no version, no event, no ETag, and no minion is refreshed. It goes on in the background, and by itself after a rotation. Exit code 8 when something is left that does not open.',
+      'A rewrap changes only the encryption. It causes no new version, event, ETag or refresh. It runs in the background, and starts by itself after a rotation. Exit code 8 if a secret cannot be decrypted.',
     args: { name: { help: 'key: pillars' } },
     options: {
-      wait: { help: 'until it has ended, showing how far it is' },
-      status: { help: 'only say how far it is' },
+      wait: { help: 'wait for the end, and show the progress' },
+      status: { help: 'only show the progress' },
     },
     examples: [
       ['key rewrap pillars --wait', 'until nothing is left under older versions'],
@@ -64,11 +64,11 @@ export const KEYS = [
   apiCommand('key min-version', {
     summary: 'bar older versions of a key, or allow them again',
     details:
-      'Refused while a value is stored under one of them: rewrap first. What lies elsewhere, such as a backup of the store or an export, does not open either until it is lowered again. Of `identity`: tokens signed with older versions are refused within a minute, and their hosts enrol anew.',
-    args: { ...args, version: { help: 'the oldest version that opens' } },
+      'It is refused while a stored secret uses an older version: run "key rewrap" first. Secrets in older backups and exports cannot be decrypted until you lower the minimum again. For the key "identity", older tokens are refused within a minute, and their hosts must enrol again.',
+    args: { ...args, version: { help: 'the oldest version to allow' } },
     examples: [
-      ['key min-version pillars 3 --yes', 'versions 1 and 2 open nothing'],
-      ['key min-version identity 3 --yes', 'whatever versions 1 and 2 have signed is refused'],
+      ['key min-version pillars 3 --yes', 'versions 1 and 2 no longer decrypt'],
+      ['key min-version identity 3 --yes', 'refuse tokens that versions 1 and 2 signed'],
     ],
     asks: (of) => `let versions of ${of.name} below ${of.version} open nothing, and those from it on open`,
     calls: 'POST /keys/:name/min-version',
@@ -79,7 +79,7 @@ export const KEYS = [
   apiCommand('key destroy', {
     summary: 'destroy a version of a key; it is erased a week later',
     details:
-      'Only one below the least version, under which nothing is stored. Until it is erased, `key undestroy` takes it back. After that no backup of the store made while it was in use opens without a backup of the keyring.',
+      'The version must be below the minimum version, and no stored secret may use it. "key undestroy" restores it until it is erased. After that, backups that use this version need a backup of the keyring.',
     args: { ...args, version },
     examples: [['key destroy pillars 1 --yes', 'without asking']],
     asks: (of) => `destroy version ${of.version} of ${of.name}: backups from its time will not open`,
@@ -88,9 +88,9 @@ export const KEYS = [
   }),
   apiCommand('key undestroy', {
     summary: 'restore a destroyed version of a key that is not erased yet',
-    details: 'It still opens nothing until the least version is lowered to it.',
+    details: 'The version stays barred until you lower the minimum with "key min-version".',
     args: { ...args, version },
-    examples: [['key undestroy pillars 1', 'as long as it is there']],
+    examples: [['key undestroy pillars 1', 'before it is erased']],
     calls: 'POST /keys/:name/undestroy',
     body: versionBody,
   }),

@@ -12,7 +12,7 @@ const options = {
     value: 'NAME',
     repeat: true,
     orArgument: true,
-    help: 'an environment its minions may ask for beside base; several times',
+    help: 'an environment its minions may ask for beside base; repeatable',
   },
   serve: {
     value: 'WHAT',
@@ -22,7 +22,7 @@ const options = {
   'on-unknown-minion': {
     value: 'WHAT',
     choices: ['register', 'refuse'],
-    help: 'what becomes of a minion that asks for the first time: register or refuse',
+    help: 'what to do when an unknown minion asks: register or refuse',
   },
 } as const;
 const LIFETIME_OPTION = {
@@ -37,7 +37,7 @@ export const MASTERS = [
     path: 'master create',
     summary: 'register a logical master',
     details:
-      'Its token and its Redis password are shown this once. With --save they go into new files of mode 0600 instead: token, redis-password, users.acl.',
+      'Its token and its Redis password are shown only once. With --save they go into new files of mode 0600 instead: token, redis-password, users.acl.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: {
       ...options,
@@ -68,7 +68,7 @@ export const MASTERS = [
         session.out.note(`token, redis-password and users.acl are in ${save}`);
         return await show(session, { ...master, redis_user: user }, allFields);
       }
-      session.out.note('the token and the password are shown this once: keep them now');
+      session.out.note('the token and the password are shown only once: save them now');
       await show(session, value, () => [
         ...allFields(master),
         ['token', textOf(asObject(token).token)],
@@ -90,7 +90,7 @@ export const MASTERS = [
   apiCommand('master enrol', {
     summary: 'create a one-time token, with which a host of a master gets an identity',
     details:
-      "Bring it to the host; the engine colonnade_identity uses it up. Delete its id among the master's tokens to take the identity back.",
+      'Copy the token to the host, where the engine colonnade_identity exchanges it. To revoke the identity, give its id to "master token delete".',
     args,
     options: ENROL_OPTIONS,
     examples: [['master enrol salt-east --save enrol', 'into a file']],
@@ -113,7 +113,7 @@ export const MASTERS = [
   defineCommand({
     path: 'master set',
     summary: 'change the environments of a master, and what happens to unknown minions',
-    details: 'What is not given stays. The environments given are all it has from then on.',
+    details: 'Settings that you leave out stay as they are. --env replaces all environments.',
     args,
     options: {
       ...options,
@@ -142,7 +142,7 @@ export const MASTERS = [
   }),
   apiCommand('master token create', {
     summary: 'create another token for a master',
-    details: 'It is shown this once. The one before goes on until it ends or is deleted.',
+    details: 'The token is shown only once. Earlier tokens stay valid until they expire or are deleted.',
     args,
     options: LIFETIME_OPTION,
     examples: [['master token create salt-east --save renewed', 'into a file']],

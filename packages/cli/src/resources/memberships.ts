@@ -17,7 +17,7 @@ const ARGS = {
   id: { help: 'minions or globs; "-" reads them from standard input, one a line', repeat: true },
 } as const;
 const OPTIONS = {
-  collection: { value: 'ID', repeat: true, required: true, help: 'a collection; may be given several times' },
+  collection: { value: 'ID', repeat: true, required: true, help: 'a collection; repeatable' },
   'dry-run': { help: 'only show what would change' },
   ...LOSS_OPTION,
 } as const;

@@ -26,7 +26,7 @@ export const MINIONS = [
   apiCommand('inventory get', {
     summary: 'show the inventory of a minion',
     args,
-    examples: [['inventory get salt-east shop-1.example', 'what it tells of itself']],
+    examples: [['inventory get salt-east shop-1.example', 'the facts that the minion reported']],
     calls: 'GET /masters/:master/minions/:id/inventory',
   }),
   apiCommand('inventory list', {
@@ -37,7 +37,7 @@ export const MINIONS = [
       master: { value: 'ID', orArgument: true, help: 'only minions of this master' },
       state: { value: 'STATE', choices: INVENTORY_STATES, help: INVENTORY_STATES.join(' or ') },
     },
-    examples: [['inventory list --state pending', 'whom to accept or refuse']],
+    examples: [['inventory list --state pending', 'the minions that wait for acceptance']],
     calls: 'GET /inventories',
     columns: {
       ...{ MASTER: 'master', MINION: 'minion_id', STATE: 'state', RECEIVED: 'received_at', FACTS: 'facts' },
@@ -46,7 +46,7 @@ export const MINIONS = [
   apiCommand('inventory send', {
     summary: 'store the inventory of a minion; an unknown minion becomes pending',
     details:
-      'YAML or JSON with some of hostname, os (name, version, service_pack, string), ips, agent_type, roles and properties. It replaces the one before, and settles of which collections with a rule the minion is a member.',
+      'YAML or JSON with some of hostname, os (name, version, service_pack, string), ips, agent_type, roles and properties. It replaces the previous inventory, and updates the minion’s memberships by rule.',
     args,
     options: { file: { value: 'FILE', required: true, help: 'the inventory; "-": standard input' } },
     examples: [['inventory send salt-east shop-1.example --file inventory.yaml', 'from a file']],
@@ -54,7 +54,7 @@ export const MINIONS = [
     async body({ args: { master, id }, options: { file } }) {
       const facts = await readDocument(file);
       if (typeof facts !== 'object' || facts === null || Array.isArray(facts))
-        throw usageError(`${file} holds no inventory: it is no object`);
+        throw usageError(`${file} is not an inventory: it must hold a mapping`);
       return { ...asObject(facts), master, minion_id: id };
     },
   }),
@@ -111,14 +111,14 @@ export const MINIONS = [
   apiCommand('minion set', {
     summary: 'register a minion, or set its collections',
     details:
-      'The collections given are all it has from then on, in this order: a later one wins. Before it loses one, a terminal asks and a script is warned. "minion add" and "minion remove" leave the others as they are.',
+      '--collection replaces all collections of the minion. A later collection wins. Before the minion loses a collection, a terminal asks and a script is warned. "minion add" and "minion remove" leave the others as they are.',
     args,
     options: {
       collection: {
         value: 'ID',
         repeat: true,
         orArgument: true,
-        help: 'a collection it is a member of; several times, in order',
+        help: 'a collection it is a member of; repeatable, in order',
       },
     },
     examples: [

@@ -50,7 +50,7 @@ export const OVERVIEW = [
   apiCommand('health', {
     summary: 'show what needs attention, asked over HTTP',
     examples: [
-      ['health', 'problems, services, readers and ends'],
+      ['health', 'problems, services, readers and expiry dates'],
       ['colonnade health --json | jq .problems', 'for a program'],
     ],
     calls: 'GET /health',

@@ -17,12 +17,12 @@ export const pillarEdit = defineCommand({
   path: 'pillar edit',
   summary: 'edit the value of a plain pillar in $EDITOR',
   details:
-    'As YAML, in a private temporary file. When somebody changed the pillar meanwhile, nothing is overwritten: what they changed is shown, and your text is kept.',
+    'You edit YAML in a private temporary file. If somebody changes the pillar meanwhile, the command overwrites nothing. It shows their change, and keeps your text.',
   args: PILLAR_ARGUMENT,
   options: TARGET_OPTIONS,
   examples: [
     ['pillar edit vhosts --collection shop', 'with $VISUAL or $EDITOR'],
-    ['EDITOR="code --wait" colonnade pillar edit motd --root', 'with an editor of its own window'],
+    ['EDITOR="code --wait" colonnade pillar edit motd --root', 'with a graphical editor'],
   ],
   async run(session, given) {
     const api = session.api();
@@ -82,7 +82,7 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         const again = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (again.trim().toLowerCase().startsWith('y')) continue;
         kept = true;
-        throw usageError(`not YAML that can be kept; the text is in ${file}`);
+        throw usageError(`the YAML is not a valid value; your text is in ${file}`);
       }
     },
     keep() {

@@ -22,7 +22,7 @@ export const PILLAR_VALUES = [
     args: { name: { help: 'its key in the minions’ pillar' } },
     options: {
       ...TARGET_OPTIONS,
-      secret: { help: 'seal it before it is stored' },
+      secret: { help: 'encrypt the value before it is stored' },
       ...PLAIN_VALUE_OPTION,
       ...VALUE_OPTIONS,
     },
@@ -61,8 +61,8 @@ export const PILLAR_VALUES = [
   }),
   defineCommand({
     path: 'pillar replace',
-    summary: 'give a secret another value, without a gap',
-    details: `Same pid and place, a key of its own. ${VALUE_DETAILS}`,
+    summary: 'replace the value of a secret in one step',
+    details: `The secret keeps its pid and target. ${VALUE_DETAILS}`,
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...VALUE_OPTIONS, ...IF_MATCH_OPTION },
     examples: [
@@ -86,7 +86,7 @@ export const PILLAR_VALUES = [
     ...PILLAR,
     summary: 'show the value of a secret',
     details:
-      'The act is on record. A text is printed as it is, in a pipe without a line end of ours; anything else as JSON.',
+      'The audit log records every reveal. Text is printed as it is, and a pipe gets no added newline. Other values are printed as JSON.',
     options: {
       ...TARGET_OPTIONS,
       'output-file': { value: 'FILE', help: 'write it to a new file of mode 0600 instead' },

@@ -44,7 +44,7 @@ export const PILLARS = [
       pillarenv: { value: 'TEXT', help: 'the environment itself, instead of --user' },
     },
     examples: [
-      ['pillar for-target collection shop --user ann', 'of a collection of hers'],
+      ['pillar for-target collection shop --user ann', 'of a collection that ann owns'],
       ['pillar for-target root root --pillarenv base', 'of the root'],
     ],
     calls: 'GET /pillars/for-target',
@@ -113,7 +113,7 @@ export const PILLARS = [
     ...PILLAR,
     summary: 'list the minions a pillar reaches',
     details:
-      'By the tree, the memberships and the tasks as they are now. Whether another scope overrides it for one of them, "explain" says.',
+      'It uses the present collections, memberships and tasks. "explain" shows whether another scope overrides the pillar for a minion.',
     examples: [
       ['pillar reach motd --collection shop', 'the members of shop and of all below it'],
       ['colonnade pillar reach motd --root --json | jq .items[].minion_id', 'for a program'],
@@ -146,19 +146,22 @@ export const PILLARS = [
   defineCommand({
     path: 'pillar search',
     summary: 'find pillars across all scopes',
-    details: 'All that is given must hold. Values of secrets are never looked at.',
+    details: 'A pillar must match all options. Values of secrets are not searched.',
     options: {
       name: { value: 'NAME', orArgument: true, help: 'of exactly this name' },
-      'name-prefix': { value: 'TEXT', help: 'whose name begins so' },
-      value: { value: 'TEXT', help: 'whose plain value, as canonical JSON, holds this text' },
-      scope: { value: 'PILLARENV', repeat: true, help: 'in this scope; several times' },
+      'name-prefix': { value: 'TEXT', help: 'only names with this prefix' },
+      value: {
+        value: 'TEXT',
+        help: 'only plain values whose JSON contains this text (keys sorted, no blanks)',
+      },
+      scope: { value: 'PILLARENV', repeat: true, help: 'in this scope; repeatable' },
       'tgt-type': {
         value: 'TYPE',
         choices: ['root', 'collection', 'minion', 'task_tpl', 'task'],
         help: 'on this kind of target',
       },
-      'created-by': { value: 'USER', help: 'made by' },
-      'updated-by': { value: 'USER', help: 'changed last by' },
+      'created-by': { value: 'USER', help: 'only pillars that this user created' },
+      'updated-by': { value: 'USER', help: 'only pillars that this user changed last' },
       ...TIME_OPTIONS,
       ...LIMIT_OPTION,
     },
@@ -180,7 +183,7 @@ export const PILLARS = [
   apiCommand('pillar unseal', {
     ...PILLAR,
     summary: 'make a secret a plain pillar',
-    details: 'Whoever may read the estate sees it from then on; needs the right to reveal.',
+    details: 'Every reader of the estate can then see the value. It needs the permission secret:reveal.',
     examples: [['pillar unseal db_password --collection shop --yes', 'by name and target']],
     asks: ({ pillar }) => `show the secret ${pillar} to all who may read the estate`,
     calls: 'POST /pillars/:pid/unseal',

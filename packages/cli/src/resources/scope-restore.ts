@@ -11,7 +11,7 @@ export const scopeRestore = defineCommand({
   path: 'scope restore',
   summary: 'restore a whole scope to a point in time, after showing the changes',
   details:
-    'While something stands in the way nothing is restored, and the exit code is 8; --pid leaves the rest out. Up to 200 pillars are one transaction; a larger scope is restored in such parts. Cut in between, the same command with the clock that it showed goes on: what is as it was already is no change.',
+    'If a pillar cannot be restored, nothing is restored and the exit code is 8. Use --pid to choose the other pillars. Each transaction restores up to 200 pillars. After an interruption, repeat the command with the clock that it showed.',
   args: { pillarenv: { help: 'the scope: base, or as pillars show it' } },
   options: {
     at: {
@@ -19,7 +19,7 @@ export const scopeRestore = defineCommand({
       required: true,
       help: 'a clock, or a time: RFC 3339, or a span such as 90m, 12h, 7d',
     },
-    pid: { value: 'PID', repeat: true, help: 'only this pillar; several times' },
+    pid: { value: 'PID', repeat: true, help: 'only this pillar; repeatable' },
     'dry-run': { help: 'only show it' },
     ...YES_OPTION,
   },

@@ -16,17 +16,22 @@ export const TASKS = [
     summary: 'create a task with its pillars',
     args: { template: { help: 'task template' } },
     options: {
-      minion: { value: 'MASTER/ID', repeat: true, orArgument: true, help: 'whose task it is; several times' },
+      minion: {
+        value: 'MASTER/ID',
+        repeat: true,
+        orArgument: true,
+        help: 'a minion of the task; repeatable',
+      },
       collection: {
         value: 'ID',
         repeat: true,
-        help: 'and its members, and those below it; several times',
+        help: 'add the members of this collection and of those below it; repeatable',
       },
       ...NAMED_VALUES_OPTIONS,
       default: {
         value: 'NAME',
         repeat: true,
-        help: 'your default of this name as it is, secrets too; several times',
+        help: 'use your saved default with this name, plain or secret; repeatable',
       },
       save: { value: 'DIR', help: 'write its identity to the file "token" there, mode 0600' },
       'save-as-defaults': { help: 'also save the values as your defaults' },
@@ -81,7 +86,7 @@ export const TASKS = [
   apiCommand('task list', {
     summary: 'list tasks, the oldest first',
     options: {
-      state: { value: 'STATE', choices: ['created', ...STATES], help: 'only those in it' },
+      state: { value: 'STATE', choices: ['created', ...STATES], help: 'only tasks in this state' },
       template: { value: 'ID', help: 'only those of this template' },
     },
     examples: [
@@ -98,10 +103,10 @@ export const TASKS = [
   apiCommand('task state', {
     summary: 'report that a task runs, or has ended',
     args: { ...args, state: { help: 'running, succeeded, failed or cancelled' } },
-    options: { 'if-match': { value: 'ETAG', help: 'only if it still is what was read with this ETag' } },
+    options: { 'if-match': { value: 'ETAG', help: 'change it only if it still has this ETag' } },
     examples: [
       ['task state 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 running', 'it has begun'],
-      ['task state 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 succeeded', 'its minions get its pillars no more'],
+      ['task state 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 succeeded', 'its minions no longer get its pillars'],
     ],
     calls: 'POST /tasks/:task_id/state',
     body({ args: { state } }) {
@@ -111,9 +116,9 @@ export const TASKS = [
     },
   }),
   apiCommand('task token', {
-    summary: 'create another token of a living task',
+    summary: 'create another token for a task that has not ended',
     details:
-      "It reads the task's pillars, secrets too, and what you saved of its template. It lives for a quarter of an hour, and no longer than the task.",
+      'The token can read the task’s pillars with their secrets, and your saved defaults of its template. It expires after 15 minutes, or when the task ends.',
     args,
     examples: [['task token 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --save run', 'into a file']],
     calls: 'POST /tasks/:task_id/token',

@@ -29,7 +29,7 @@ export const TEMPLATES = [
     args,
     options: {
       ...NAMED_VALUES_OPTIONS,
-      remove: { value: 'NAME', repeat: true, help: 'a default that goes; several times' },
+      remove: { value: 'NAME', repeat: true, help: 'remove this default; repeatable' },
     },
     examples: [
       ['template defaults deploy', 'what you saved'],
@@ -58,7 +58,7 @@ export const TEMPLATES = [
     summary: 'show a task template with its JSON Schema',
     args,
     options: {
-      'with-defaults': { help: 'what you saved stands as defaults in the schema; secrets are only named' },
+      'with-defaults': { help: 'put your saved defaults into the schema; secrets are only named' },
     },
     examples: [
       ['template get deploy', 'as it is'],

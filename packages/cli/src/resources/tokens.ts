@@ -19,7 +19,7 @@ export const TOKENS = [
       jti: { value: 'ID', help: 'the token of this id; not the token itself' },
     },
     examples: [
-      ['revocation create --user ann', 'all she was given up to now'],
+      ['revocation create --user ann', 'all present tokens of one user'],
       ['revocation create --jti 5f1c9b7e02d4a683', 'one token'],
     ],
     calls: 'POST /revocations',
@@ -43,20 +43,20 @@ export const TOKENS = [
   }),
   apiCommand('token create', {
     summary: 'create an API token for a person or a program',
-    details: 'It is shown this once; only its hash is kept.',
-    args: { user: { help: 'whose it is: the name on every record' } },
+    details: 'It is shown only once; only its hash is kept.',
+    args: { user: { help: 'its user, as audit records will name it' } },
     options: {
       role: {
         value: 'ROLE',
         repeat: true,
         orArgument: true,
         choices: ROLES,
-        help: `${ROLES.join(', ')}; several times`,
+        help: `${ROLES.join(', ')}; repeatable`,
       },
       scope: {
         value: 'SCOPE',
         repeat: true,
-        help: 'a role for a part: ROLE:tgt_types=…;collections=…;name_prefixes=…, lists with commas; several times',
+        help: 'a role for a part: ROLE:tgt_types=…;collections=…;name_prefixes=…, lists with commas; repeatable',
       },
       'expires-in': {
         value: 'SPAN',

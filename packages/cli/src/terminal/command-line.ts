@@ -2,10 +2,17 @@ import { Argument, Command as Commander, CommanderError, Option } from 'commande
 import type { Command, Given, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { closest } from './closest.ts';
+import { forLocale } from './escape.ts';
 
 /** A command with what was given to it. */
 export type Parsed = { command: Command; given: Given; globals: Globals };
 export type Globals = { json: boolean; csv: boolean; profile: string | undefined; url: string | undefined };
+
+/** The parser prints only help. Its errors are thrown. */
+const HELP_OUTPUT = {
+  writeOut: (text: string) => process.stdout.write(forLocale(process.stdout, text)),
+  writeErr: () => {},
+};
 
 /** Options of every command. */
 export const GLOBAL_OPTIONS = {
@@ -19,12 +26,12 @@ export const GLOBAL_OPTIONS = {
 export const GROUPS: Readonly<Record<string, string>> = {
   pillar: 'values of the estate, plain and secret',
   collection: 'named groups of minions, in a tree',
-  'collection rule': 'members by what their inventory says',
+  'collection rule': 'membership by the facts of an inventory',
   minion: 'minions of a master and their collections',
-  inventory: 'what minions tell of themselves, and who is pending',
+  inventory: 'facts that minions report, and pending minions',
   master: 'logical Salt masters',
   'master token': 'tokens of a master',
-  service: 'programs outside that publish events',
+  service: 'outside programs that publish or receive events',
   events: 'stored events and dead letters',
   subscription: 'which events an outside service receives',
   token: 'API tokens of people and programs',
@@ -33,7 +40,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   scope: 'whole scopes of the estate',
   retention: 'how much of the history is kept',
   key: 'keys of crypto-kms',
-  revocation: 'OpenID Connect tokens that are taken no more',
+  revocation: 'revoked OpenID Connect tokens',
   store: 'the database or file of the estate',
   'audit policy': 'try an audit policy before it is rolled out',
   audit: 'the audit log on this host',
@@ -41,8 +48,8 @@ export const GROUPS: Readonly<Record<string, string>> = {
   directive: 'techniques with parameters',
   rule: 'which minions run which directives',
   hooks: 'executables that run for events',
-  generation: 'policies compiled anew',
-  tls: 'the rotation of a Kubernetes ingress’ certificate, asked over NATS',
+  generation: 'runs that compile the policies of minions',
+  tls: 'rotation of ingress certificates in Kubernetes',
   deploy: 'a whole installation, from colonnade.yaml',
   backup: 'all data of that installation',
   bus: 'the users of NATS',
@@ -107,7 +114,7 @@ function configure(command: Commander, summary: string): Commander {
     .helpOption('-h, --help', 'this text')
     .helpCommand(false)
     .configureHelp({ sortSubcommands: true, showGlobalOptions: false })
-    .configureOutput({ writeErr: () => {} })
+    .configureOutput(HELP_OUTPUT)
     .action((_options, self: Commander) => {
       const [word] = self.args;
       const path = fullName(self);
@@ -130,7 +137,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     .description([command.summary, command.details].filter((text) => text !== undefined).join('\n\n'))
     .exitOverride()
     .helpOption('-h, --help', 'this text')
-    .configureOutput({ writeErr: () => {} })
+    .configureOutput(HELP_OUTPUT)
     // Commander only counts them; refuseExtra also says what was probably meant.
     .allowExcessArguments();
   for (const [name, spec] of Object.entries(command.args)) {

@@ -22,6 +22,7 @@ const DRAWN: Readonly<Record<string, string>> = {
   '│': '|',
   '└': '`',
   '─': '-',
+  '–': '-',
   '…': '~',
   '’': "'",
 };

@@ -18,7 +18,7 @@ export const VALUE_OPTIONS = {
   as: {
     value: 'FORMAT',
     choices: FORMATS,
-    help: 'what the input is: json, yaml or text (default: by the file’s name; without one, text for a secret; for others json, or text if it is none)',
+    help: 'format of the input (default: by the file’s ending; else text for a secret, and JSON or text for a plain pillar)',
   },
 } satisfies Record<string, OptionSpec>;
 
@@ -31,7 +31,7 @@ export const PLAIN_VALUE_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 export const VALUE_DETAILS =
-  'The value comes from --value, --value-file or standard input; on a terminal it is asked for, and what is typed of a secret is not shown. One line end at the end of text is left out.';
+  'The value comes from --value, --value-file or standard input. Otherwise a terminal asks for it, and hides a secret. One trailing newline is removed from text.';
 
 type ValueOptions = { value?: string | undefined; 'value-file': string | undefined; as: string | undefined };
 

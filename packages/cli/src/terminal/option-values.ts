@@ -27,7 +27,7 @@ export function timeOf(option: string, text: string | undefined, nowMs: number):
   const [, count, unit] = /^(\d{1,6})([smhdw])$/u.exec(text) ?? [];
   const ms = count === undefined ? instantOf(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
   if (!Number.isNaN(ms)) return new Date(ms).toISOString();
-  throw usageError(`--${option}: "${text}" is no time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z`);
+  throw usageError(`--${option}: "${text}" is not a time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z`);
 }
 
 /** A clock, or a time as timeOf reads it; as the API takes it. @throws ColonnadeError `misconfigured` */
@@ -42,7 +42,8 @@ export const TIME_OPTIONS = {
 
 /** @throws ColonnadeError `misconfigured` */
 export function countOf(option: string, text: string): number {
-  if (!/^[1-9][0-9]{0,8}$/u.test(text)) throw usageError(`--${option}: "${text}" is no number from 1`);
+  if (!/^[1-9][0-9]{0,8}$/u.test(text))
+    throw usageError(`--${option}: "${text}" is not a whole number of 1 or more`);
   return Number(text);
 }
 

@@ -186,7 +186,7 @@ export const ESTATE_STEPS: readonly Step[] = [
     args: (m) => ['pillars', '1', ...yesIn(m)],
     types: YES,
     code: 5,
-    shows: /may still open|is active/,
+    shows: /can still decrypt|is active/,
     json: 'none',
   },
   { command: 'key undestroy', args: () => ['pillars', '1'], code: 5, shows: /not destroyed/, json: 'none' },

@@ -109,7 +109,7 @@ export const EXPLAIN_OPERATIONS = [
     moreExamples: [{ query: { master: 'salt-west', minion_id: 'web-1.example', at: '1' } }],
   }),
   operation('POST /explain/preview', {
-    summary: 'The same with unsaved changes, or other memberships. Writes nothing',
+    summary: 'Shows what a minion would get with unsaved changes, or other memberships. Writes nothing',
     permission: 'estate:read',
     scope: 'estate',
     audited: { verb: 'get', resource: 'minions', subresource: 'explain' },

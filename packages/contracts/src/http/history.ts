@@ -223,7 +223,7 @@ export const HISTORY_OPERATIONS = [
     answer: zScopeRestored,
     fields: {
       pillarenv: 'The scope, as pillars show it.',
-      limit: 'Changes in one part.',
+      limit: 'Maximum number of changes in one transaction.',
     },
     example: { body: { pillarenv: 'base', at: '2026-01-31T12:00:00.000Z', dry_run: true } },
   }),

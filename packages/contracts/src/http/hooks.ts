@@ -60,7 +60,7 @@ export const HOOK_OPERATIONS = [
     answer: zGenerationProgress,
   }),
   operation('GET /generations/:id', {
-    summary: 'Shows one generation: whom it updated, and who keeps the old policies',
+    summary: 'Shows one generation, with the minions that it updated and those that failed',
     permission: 'estate:read',
     scope: 'estate',
     params: zGenerationPath,

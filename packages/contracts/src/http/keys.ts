@@ -80,7 +80,7 @@ export const KEY_OPERATIONS = [
     example: { params: { name: 'pillars' } },
   }),
   operation('POST /keys/:name/rewrap', {
-    summary: 'Brings all stored secrets under the active version, in the background',
+    summary: 'Rewraps all stored secrets with the active version of a key, in the background',
     permission: 'key:write',
     scope: 'estate',
     answer: zRewrapView,
@@ -104,7 +104,7 @@ export const KEY_OPERATIONS = [
     example: { params: { name: 'pillars' }, body: { version: 1 }, refused: 409 },
   }),
   operation('POST /keys/:name/undestroy', {
-    summary: 'Undoes that, until the version is erased',
+    summary: 'Restores a destroyed version of a key that is not erased yet',
     permission: 'key:write',
     scope: 'estate',
     body: zKeyVersionAsk,

@@ -120,7 +120,7 @@ export const TASK_OPERATIONS = [
     example: { params: { task_id: '$task' }, keep: { task_pillar: 'pillars.0.pid' } },
   }),
   operation('POST /tasks/:task_id/state', {
-    summary: 'Says that a task runs, or has ended',
+    summary: 'Sets the state of a task',
     permission: 'pillar:write',
     scope: 'target',
     body: zTaskStateChange,
@@ -138,7 +138,7 @@ export const TASK_OPERATIONS = [
     example: { params: { task_id: '$task' }, ifMatch: '/tasks/$task' },
   }),
   operation('POST /tasks/:task_id/token', {
-    summary: 'Creates another token of a living task. Needs `pillar:write` too',
+    summary: 'Creates another token for a task that has not ended. Needs `pillar:write` too',
     permission: 'secret:reveal',
     scope: 'target',
     idempotency: 'refused',

@@ -69,7 +69,7 @@ export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, kno
       throw new ColonnadeError(
         'conflict',
         known.state === 'retired'
-          ? `version ${version} may still open: raise the least version above it first`
+          ? `version ${version} can still decrypt: raise the minimum version above it first`
           : `version ${version} is ${known.state}`,
       );
     case 'undestroy':

@@ -57,7 +57,7 @@ test('a version that seals or will seal is never barred or given up, nor one the
   await refused(world.ring.setMinVersion(3), 'bad_request', /version 2 seals/u);
   await refused(world.ring.setMinVersion(9), 'not_found', /no such version/u);
   for (const [version, why] of [
-    [1, /may still open/u],
+    [1, /can still decrypt/u],
     [2, /is active/u],
     [3, /is prepublished/u],
   ] as const)

@@ -53,7 +53,7 @@ export function startRetention(settings: RetentionSettings, deps: Deps): History
     while (!signal.aborted) {
       const lease = await deps.store.acquireLease(RETENTION_LEASE, deps.holder, LEASE_MS);
       if (lease === undefined)
-        throw new ColonnadeError('conflict', 'another process removes old versions just now');
+        throw new ColonnadeError('conflict', 'another process is removing old versions; try again later');
       const batch = await deps.store.trimHistory(retentionOf(settings), { after });
       removed += batch.removed;
       after = batch.next;

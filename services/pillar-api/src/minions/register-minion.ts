@@ -48,7 +48,7 @@ export function registerMinionRoute(parts: {
     checkClaims(claims, master);
     if ((await estate.store.getMinion(masterId, id)) !== undefined) return {};
     if (master.onUnknownMinion === 'refuse') {
-      throw new ColonnadeError('unknown_minion', 'the master takes no minions that are not registered');
+      throw new ColonnadeError('unknown_minion', 'the master refuses unregistered minions');
     }
     const facts = await lifecycle.factsOf(masterId, id);
     const collections = [...(await findRuled(estate.store, { master: masterId, id, facts }))];

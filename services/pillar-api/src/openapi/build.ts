@@ -107,8 +107,15 @@ function parametersOf(operation: Operation): Json[] {
   }));
   const headers = [
     conditionsOf(operation),
-    idempotency === 'kept' ? header('Idempotency-Key', 'The same answer to the same request.') : [],
-    answers?.includes('text/event-stream') ? header('Last-Event-ID', 'Goes on after this event.') : [],
+    idempotency === 'kept'
+      ? header(
+          'Idempotency-Key',
+          'A unique text. A repeated request with this key gets the first answer, and changes nothing.',
+        )
+      : [],
+    answers?.includes('text/event-stream')
+      ? header('Last-Event-ID', 'Resume after the event with this id.')
+      : [],
   ];
   return [...inPath, ...inQuery, ...headers.flat()];
 }

@@ -63,7 +63,7 @@ export function identityRoutes({ estate, kms }: Parts): readonly Route[] {
 /** The caller's identity and its token. @throws ColonnadeError `forbidden` for a person */
 export function requireIdentity({ workload }: Principal): { identity: WorkloadIdentity; token: string } {
   if (workload?.kind === 'identity') return workload;
-  throw new ColonnadeError('forbidden', 'this is for workloads, with an identity of their own');
+  throw new ColonnadeError('forbidden', 'this operation needs the identity token of a workload');
 }
 
 function masterOf(workload: Workload): string {

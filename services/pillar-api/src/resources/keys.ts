@@ -80,7 +80,7 @@ async function checkUnused(
 ): Promise<void> {
   if (values > 0) throw new ColonnadeError('conflict', `${values} values are stored under ${kid}`);
   if ((await store.readClosedKids()).includes(kid)) return;
-  const why = `version ${version} may still open: raise the least version above it first`;
+  const why = `version ${version} can still decrypt: raise the minimum version above it first`;
   throw new ColonnadeError('conflict', why);
 }
 

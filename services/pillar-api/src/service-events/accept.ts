@@ -29,7 +29,7 @@ export type Sender = { service: ServiceRecord; enrolment: string; rateKey: strin
 export async function callingService(estate: Estate, { workload, rateKey }: Principal): Promise<Sender> {
   const identity = workload?.kind === 'identity' ? workload.identity : undefined;
   if (identity?.workload.kind !== 'service')
-    throw new ColonnadeError('forbidden', 'this is for services, with an identity of their own');
+    throw new ColonnadeError('forbidden', 'this operation needs the identity token of a service');
   const service = await estate.store.getService(identity.workload.service);
   if (identity.sid === undefined || !service?.enrolmentIds.includes(identity.sid))
     throw new ColonnadeError('unauthorized', 'the enrolment was revoked');

@@ -51,7 +51,7 @@ export async function settleMinion(estate: Estate, master: string, id: string, b
     const change = changeOf(minion, inventory, ruling);
     if (change === undefined || (await write(estate, [change], by))) seen = now;
   }
-  throw new ColonnadeError('conflict', 'memberships by rule changed all the time; try again');
+  throw new ColonnadeError('conflict', 'memberships by rule kept changing; try again');
 }
 
 /**
@@ -71,7 +71,7 @@ export async function settleAll(estate: Estate, by: string): Promise<number> {
       else for (const one of some) await settleMinion(estate, one.minion.master, one.minion.id, by);
     }
   }
-  throw new ColonnadeError('conflict', 'memberships by rule changed all the time; try again');
+  throw new ColonnadeError('conflict', 'memberships by rule kept changing; try again');
 }
 
 async function findChanges(store: Store): Promise<Change[]> {

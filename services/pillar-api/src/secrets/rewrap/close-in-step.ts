@@ -68,9 +68,8 @@ function asBusy(thrown: unknown): never {
 function asUnknown(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   const { code, message } = thrown;
-  const why =
-    'whether the versions are barred is not known, and no write brings anything under them meanwhile';
-  return new ColonnadeError(code, `${message}; ${why}: ask again, or lower the least version`, {
+  const why = 'the versions may or may not be barred, and writes do not use them meanwhile';
+  return new ColonnadeError(code, `${message}; ${why}: ask again, or lower the minimum version`, {
     cause: thrown,
   });
 }
