@@ -8,6 +8,7 @@ const valuesOf = (text: string) => recordsFromCsv(text).records.map(({ record })
 test('separators, line ends, title rows, empty rows and the case of titles do not matter', () => {
   for (const text of [
     'target,name,value\nroot,a,80\nroot,b,"x,y"',
+    '```csv\ntarget, name, value\nroot, a, 80\nroot, b, "x,y"\n```',
     'Our pillars\r\n\r\n Name ;TARGET;Value;\r\na;root;80;\r\n;;;\r\nb;Root;x,y;\r\n',
     'target\tname\tvalue\tcomment\rroot\ta\t80\tthe port\rroot\tb\tx,y',
   ])
@@ -22,7 +23,7 @@ test('a formula leaves with an apostrophe and comes back as the same text', () =
 });
 
 test('a value with two readings is refused with its line, unless its type is given', () => {
-  for (const cell of ['1.10', '1,5', 'TRUE', '', '#REF!', ' x', '[1', '1E+11']) {
+  for (const cell of ['1.10', '1,5', 'TRUE', '', '#REF!', ' x', '[1', '1E+11', '−5', '(5)', '5-', '５']) {
     const { problems } = recordsFromCsv(`target;name;value\n\nroot;a;${cell}`);
     assert.deepEqual(
       problems.map(({ line }) => line),
@@ -37,4 +38,12 @@ test('a secret is text, a masked one is skipped, and a slip cannot make it plain
   assert.deepEqual(valuesOf('target,name,value,secret\nroot,a,1234,Yes\nroot,b,*******,yes'), ['1234']);
   assert.throws(() => valuesOf('target,name,value,secrte\nroot,a,b,yes'), /did you mean "secret"/u);
   assert.equal(recordsFromCsv('target,name,value,secret\nroot,a,b,ja\nroot,a,b,,yes').problems.length, 2);
+});
+
+test('a number that may be a date of a spreadsheet gets a warning', () => {
+  const rows = ['target,name,value,type', 'root,renewal,46380,', 'root,port,46380,', 'root,a,46380,json'];
+  assert.deepEqual(
+    recordsFromCsv(rows.join('\n')).notes.map(({ line }) => line),
+    [2],
+  );
 });

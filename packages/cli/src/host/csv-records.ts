@@ -78,7 +78,9 @@ export function recordsFromCsv(text: string) {
   }));
   for (const { line, cells } of table.rows) {
     try {
-      const record = kind.recordOf(byTitle(titles, cells));
+      const row = byTitle(titles, cells);
+      const record = kind.recordOf(row);
+      if (mayBeDate(row)) notes.push({ line, reason: DATE_WARNING });
       if (record === undefined) notes.push({ line, reason: 'skipped: the secret is masked' });
       else records.push({ line, record });
     } catch (thrown) {
@@ -87,6 +89,15 @@ export function recordsFromCsv(text: string) {
     }
   }
   return { records, problems, notes };
+}
+
+const DATE_WARNING =
+  'warning: the value may be a date that the spreadsheet saved as a number; write it as 2026-12-24, or write json in a column "type"';
+
+/** Spreadsheets count days from 1900. These numbers are the years 1982 to 2064. */
+function mayBeDate({ name = '', value = '', type }: Cells): boolean {
+  const isQuantity = /(?:port|[ug]id|size|bytes|count|timeout|seconds|_m?s)$|^max|max$/iu.test(name);
+  return !type && !isQuantity && /^[345]\d{4}(?:\.\d+)?$/u.test(value.trim());
 }
 
 const invalid = (why: string) => new ColonnadeError('value_invalid', why);
@@ -149,6 +160,8 @@ const DOUBTS: readonly (readonly [RegExp, string])[] = [
     /^-?\d[\d.]*(?:[,'’\s]\d+)+(?:\.\d+)?$/u,
     'is a number only with a decimal point and without groups of digits',
   ],
+  [/^(?:[−–][\d.,]+|\([\d.,]+\)|[\d.,]+-)$/u, 'is a negative number only with a plain "-" in front'],
+  [/^－?[０-９][０-９．]*$/u, 'is a number only with the digits 0 to 9'],
   [/^#(?:N\/A|[A-Z/0]+[!?])$/u, 'is an error of the spreadsheet'],
 ];
 

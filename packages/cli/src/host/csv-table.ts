@@ -6,6 +6,7 @@ type Row = { line: number; cells: string[] };
 /** Titles are in lower case, with underscores for blanks. */
 export type CsvTable = { head: Row; rows: Row[]; above: Row[] };
 
+const EMPTY_OR_FENCE = /^(?:```\w*)?$/u;
 const DELIMITERS = [',', ';', '\t', '|'];
 /** The header is looked for in so many rows. */
 const TOP_ROWS = 20;
@@ -33,8 +34,11 @@ export function readCsvTable(
       relax_quotes: true,
       skip_records_with_error: true,
     });
-    if (!top.some((row) => isHeader(titlesOf(row)))) continue;
-    const rows = readRows(text, { delimiter });
+    const header = top.find((row) => isHeader(titlesOf(row)));
+    if (header === undefined) continue;
+    // In "a, b, c" the blank belongs to the separator.
+    const isSpaced = header.cells.slice(1).every((cell) => cell.startsWith(' '));
+    const rows = readRows(text, { delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter });
     const at = rows.findIndex((row) => isHeader(titlesOf(row)));
     const head = rows[at];
     if (head !== undefined)
@@ -45,7 +49,7 @@ export function readCsvTable(
 
 function readRows(
   text: string,
-  options: { delimiter: string; to?: number; relax_quotes?: true; skip_records_with_error?: true },
+  options: { delimiter: string | string[]; to?: number; relax_quotes?: true; skip_records_with_error?: true },
 ): Row[] {
   const rows: Row[] = [];
   let line = 1;
@@ -54,7 +58,7 @@ function readRows(
       ...options,
       relax_column_count: true,
       on_record(cells, { lines }) {
-        if (cells.some((cell) => cell.trim() !== '')) rows.push({ line, cells: cells.map(unguard) });
+        if (!EMPTY_OR_FENCE.test(cells.join('').trim())) rows.push({ line, cells: cells.map(unguard) });
         line = lines + 1;
         return cells;
       },
