@@ -4,6 +4,7 @@ import { type Bus, route } from '@colonnade/bus';
 import {
   auditSubject,
   ColonnadeError,
+  hooksGenerate,
   kmsIssueMaster,
   kmsJwks,
   kmsMac,
@@ -48,6 +49,31 @@ describe('a service on the bus', () => {
 
   test('answers a request', async () => {
     assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(1000)), { mac_hex: HEX });
+  });
+
+  test('a request waits for a hook-runner that takes over, and arrives once', async () => {
+    const runner = await bus.as('hook-runner');
+    const waiting = api.request(hooksGenerate, { all: true }, startCall(30_000));
+    // NATS answers in order, so it has refused the first request too.
+    await assert.rejects(api.request(hooksGenerate, { all: false }, startCall(1000)), {
+      code: 'unavailable',
+    });
+    const arrived: unknown[] = [];
+    await using _served = await runner.serve({ name: 'hook-runner', version: '0.1.0', description: 'test' }, [
+      route(hooksGenerate, async (asked) => {
+        arrived.push(asked.all);
+        return {};
+      }),
+    ]);
+    await waiting;
+    assert.deepEqual(arrived, [true]);
+  });
+
+  test('requests stop waiting for a hook-runner that stays away', async () => {
+    const ask = () => api.request(hooksGenerate, { all: true }, startCall(60_000));
+    await assert.rejects(ask(), /no service answers/u);
+    const later = () => api.request(kmsJwks, {}, startCall(30_000));
+    await assert.rejects(Promise.race([ask(), later().then(later)]), /no service answers/u);
   });
 
   test('an error keeps its code; an unexpected one says nothing of its cause', async () => {

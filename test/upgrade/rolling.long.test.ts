@@ -15,7 +15,7 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startInstallation } from './installation.ts';
 import { installRelease } from './release.ts';
-import { generate, runTask, tour } from './tour.ts';
+import { askDuring, generate, runTask, tour } from './tour.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
@@ -64,14 +64,11 @@ async function upgradeAndGoBack(store: StoreKind): Promise<void> {
     await select(version);
     for (const [id, replica] of order) {
       process.stderr.write(`starting ${id} from ${version}\n`);
-      await balancer.without(id, async () => {
+      const replacing = balancer.without(id, async () => {
         await replica.restart();
         await untilReady([...replicas.values()]);
       });
-      // A hook-runner is ready while it stands by.
-      await waitFor('a hook-runner to lead', () => system.directApi.call('GET', '/hooks'), {
-        limitMs: 60_000,
-      });
+      await (replica.name === 'hook-runner' ? askDuring(replacing, system.directApi) : replacing);
       const apis = [clientOf('pillar-api-1'), clientOf('pillar-api-2')] as const;
       await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), checkLoad(history)]);
       // When both processes of a service are replaced.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
 import { LIMITS } from '@colonnade/contracts';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
 import { waitFor } from '../support/wait-for.ts';
@@ -25,6 +26,16 @@ export async function tour(one: ApiClient, other: ApiClient): Promise<void> {
     const { id } = (await one.call('POST', where, body)).value as { id: string };
     await other.call('GET', where);
     await other.call('DELETE', `${where}/${id}`, undefined, { 'if-match': '*' });
+  }
+}
+
+/** Keeps asking for what only the leading hook-runner knows, until `handover` has ended. Every request must succeed. */
+export async function askDuring(handover: Promise<void>, api: ApiClient): Promise<void> {
+  const ended = handover.then(() => true);
+  try {
+    while (!(await Promise.race([ended, delay(50, false)]))) await api.call('GET', '/generations?limit=1');
+  } finally {
+    await ended;
   }
 }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PubAck } from '@nats-io/jetstream';
-import { errors } from '@nats-io/transport-node';
+import { isNoResponders, isTimeout } from './wire-error.ts';
 
 /** A cluster takes seconds to choose another leader of a stream. */
 const PAUSE_MIN_MS = 100;
@@ -46,11 +46,7 @@ export async function publishUntilAnswered(
   }
 }
 
-function isTimeout(thrown: unknown): boolean {
-  return [thrown, (thrown as Error).cause].some((error) => error instanceof errors.TimeoutError);
-}
-
 function isPassing(thrown: unknown): boolean {
   const { code, cause } = thrown as { code?: unknown; cause?: unknown };
-  return code === SUBJECT_IN_FLIGHT || (cause instanceof errors.RequestError && cause.isNoResponders());
+  return code === SUBJECT_IN_FLIGHT || isNoResponders(cause);
 }

@@ -55,19 +55,29 @@ export function readWireError(headers: MsgHdrs | undefined, data: Uint8Array): C
   }
 }
 
+/** Whether NATS found no subscriber. No process has seen the message then, so sending it again is safe. */
+export function isNoResponders(thrown: unknown): boolean {
+  return (
+    thrown instanceof errors.NoRespondersError ||
+    (thrown instanceof errors.RequestError && thrown.isNoResponders())
+  );
+}
+
+/** Whether the answer came too late, or never. The message may have arrived. */
+export function isTimeout(thrown: unknown): boolean {
+  return (
+    thrown instanceof errors.TimeoutError ||
+    (thrown instanceof Error && thrown.cause instanceof errors.TimeoutError)
+  );
+}
+
 /** Turns what the NATS client throws into our errors: total, everything unknown is `bus_unavailable`. */
 export function fromNatsError(thrown: unknown, what: string): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
-  if (thrown instanceof errors.RequestError && thrown.isNoResponders()) {
+  if (isNoResponders(thrown)) {
     return new ColonnadeError('unavailable', `${what}: no service answers there`, { cause: thrown });
   }
-  if (thrown instanceof errors.NoRespondersError) {
-    return new ColonnadeError('unavailable', `${what}: no service answers there`, { cause: thrown });
-  }
-  if (
-    thrown instanceof errors.TimeoutError ||
-    (thrown instanceof Error && thrown.cause instanceof errors.TimeoutError)
-  ) {
+  if (isTimeout(thrown)) {
     return new ColonnadeError('unavailable', `${what}: no answer within the time budget`, { cause: thrown });
   }
   return new ColonnadeError('bus_unavailable', `${what}: the bus does not carry the message`, {
