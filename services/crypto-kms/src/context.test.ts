@@ -24,7 +24,7 @@ function codeOf(check: () => void): string {
 /** Seal, open for the API, merge for web1 of m1. */
 const table: [Row, seal: boolean, open: boolean, merge: boolean][] = [
   [['root', 'root', 'base'], true, true, true],
-  [['root', 'root', 'prod'], false, true, true],
+  [['root', 'root', 'prod'], true, true, true],
   [['root', '', 'base'], false, true, true],
   [['root', 'x:base', 'base'], false, true, false],
   [['root', 'root', 'minion_id:web1;master:m1'], false, false, false],

@@ -9,6 +9,7 @@ import { canonicalText, parseValue } from '@colonnade/value';
 import { BSON, type Db, type Document, MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo } from '../../../../test/support/mongo.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
+import { ADDITIONS } from '../../src/sqlite/schema.ts';
 import { dump, fill } from './fill.ts';
 
 /**
@@ -49,13 +50,18 @@ function rowsOf(file: string): Record<string, string[]> {
   return Object.fromEntries(
     tables.map(({ name, sql }) => {
       const rows = db.prepare(`SELECT * FROM ${name}`).all();
-      const texts = rows.map(
-        ({ incarnation: _, touched_at_ms: __, schema_version: ___, serve = null, ...row }) =>
-          JSON.stringify({ ...row, key_order: row.key_order ?? null, serve }),
+      // A column that was added since must be empty.
+      const texts = rows.map(({ incarnation: _, touched_at_ms: __, schema_version: ___, ...row }) =>
+        JSON.stringify(row, (_column, value) => value ?? undefined),
       );
-      return [String(name), [String(sql).replace(/, (?:key_order|serve) TEXT/u, ''), ...texts.sort()]];
+      return [String(name), [withoutAdditions(String(sql)), ...texts.sort()]];
     }),
   );
+}
+
+function withoutAdditions(sql: string): string {
+  const columns = Object.values(ADDITIONS).flatMap((addition) => addition.split(' ADD COLUMN ').slice(1));
+  return columns.reduce((rest, column) => rest.replace(`, ${column}`, ''), sql);
 }
 
 const skip = await skipWithoutMongo();
