@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import ssh2 from 'ssh2';
+import { connectSsh } from './connect.ts';
+import { parseKnownHosts } from './known-hosts.ts';
+
+test('a node without a common key exchange is refused with the setting that mends it', async (t) => {
+  const key = ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 });
+  const server = new ssh2.Server(
+    { hostKeys: [key.private], algorithms: { kex: ['diffie-hellman-group1-sha1'] } },
+    (client) => client.on('error', () => {}),
+  );
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const knownHosts = parseKnownHosts(`[127.0.0.1]:${port} ${key.public}`);
+  await assert.rejects(
+    connectSsh({ host: '127.0.0.1', port, user: 'root', privateKey: key.private, knownHosts }),
+    {
+      code: 'unavailable',
+      message: /add curve25519-sha256 to KexAlgorithms/u,
+    },
+  );
+});
