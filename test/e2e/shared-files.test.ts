@@ -45,7 +45,7 @@ async function addMaster(id: string): Promise<ApiClient> {
 }
 
 before(async () => {
-  world = await stackForTests();
+  world = await stackForTests({ env: { KMS_KEY_PREPUBLISH_S: '1' } });
   [east, west] = [await addMaster('east'), await addMaster('west')];
   await assert.rejects(begin('early'), /SHARED_FILES_MAX_MIB/);
   await provisionSharedFiles(world, 2);
@@ -76,6 +76,20 @@ test('a file is replaced only by a whole and newer one, which frees its space', 
   await assert.rejects(begin('one', { signed_at_ms: earlier }), /replayed/);
   await assert.rejects(begin('new', { signed_at_ms: earlier - LIMITS.sharedFileSignatureMs }), /expired/);
   assert.equal((await open('one')).id, stored);
+});
+
+test('an unchanged file is uploaded again after a rotation, and then outlives the old key', async () => {
+  const same = { fingerprint: MAC };
+  await share('one', same);
+  assert.equal((await begin('one', same)).key, undefined);
+  await world.api.call('POST', '/keys/pillars/rotate');
+  await waitFor('a new upload', async () => (await begin('one', same)).key !== undefined);
+  await open('one');
+  await world.api.call('POST', '/keys/pillars/min-version', { version: 2n });
+  await world.api.call('POST', '/keys/pillars/destroy', { version: 1n });
+  await assert.rejects(open('one'), /send it again from its source/);
+  const { key } = await share('one', same);
+  assert.equal((await open('one')).key, key);
 });
 
 test('across a restart of NATS, one file stays and another expires', async () => {

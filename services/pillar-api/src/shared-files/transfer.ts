@@ -8,6 +8,7 @@ import {
   minionTarget,
   type WantedFile,
 } from '@colonnade/contracts';
+import type { ValueObject } from '@colonnade/value';
 import type { Kms } from '../secrets/kms.ts';
 import { toWire } from '../secrets/kms-check.ts';
 import { changeFiles, isLive, isSameFile, type Minion, readFiles, type SharedFile } from './file-list.ts';
@@ -20,6 +21,7 @@ const TAG_BYTES = 16;
 
 /**
  * Makes room and a key for a file. There is no key if the same file is there, with more than half of its time left.
+ * After a rotation the file is uploaded again: a rewrap would keep a file key that may have leaked.
  * @throws ColonnadeError `unprocessable` (expired) | `conflict` (replayed, over the quota)
  */
 export async function beginUpload(
@@ -41,9 +43,10 @@ export async function beginUpload(
     throw new ColonnadeError('unprocessable', 'the request has expired: check the clock of the minion');
   const there = (await readFiles(stream, minion)).find((one) => isSameFile(one, draft) && isFinished(one));
   const isSame = there?.fingerprint === fingerprint && there.expiresAtMs - there.signedAtMs === ttlMs;
-  if (isSame && there.expiresAtMs - Date.now() > ttlMs / 2) return { file: there };
   const key = randomBytes(32).toString('base64');
   const file = { ...draft, key: await kms.seal(keyContext(minion, draft), key, call) };
+  const isFresh = isSame && there.expiresAtMs - Date.now() > ttlMs / 2;
+  if (isFresh && kidOf(there) === kidOf(file)) return { file: there };
   await changeFiles(stream, minion, (files) => {
     if (files.some((one) => isSameFile(one, file) && one.signedAtMs >= signedAtMs))
       throw new ColonnadeError('conflict', 'the request is replayed, or older than the stored file');
@@ -98,7 +101,7 @@ export async function openFile(transfer: Transfer, wanted: WantedFile) {
   const items = [{ context: toWire(keyContext(source, file)), enc: file.key }];
   const [opened] = (await kms.openForWorkload({ token, items }, call)).items;
   if (opened?.ok) return { id: file.id, size: file.size, mac: file.mac, key: String(opened.result) };
-  const why = `crypto-kms does not open the key of the file (${opened?.error.code}): share it again with another ttl`;
+  const why = `crypto-kms does not open the key of the file (${opened?.error.code}): send it again from its source`;
   throw new ColonnadeError('kms_refused', why);
 }
 
@@ -133,6 +136,10 @@ function findUpload(files: readonly SharedFile[], id: string): SharedFile {
     'not_found',
     'this minion has no such upload: it is finished, replaced or expired',
   );
+}
+
+function kidOf({ key }: SharedFile) {
+  return ((key as ValueObject).$enc as ValueObject).kid;
 }
 
 function isFinished(file: SharedFile): file is SharedFile & { mac: string } {
