@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
-import { toPlain, type Value } from '@colonnade/value';
+import { orderedText, parseValue, toPlain, type Value } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
 import { mongoForTests, nameDatabase, skipWithoutMongo, skipWithoutMongod } from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
@@ -108,6 +110,56 @@ describe('the whole line on MongoDB', () => {
     const tick = BigInt(Math.min(...items.map(({ clock }) => clock)));
     await api.call('POST', `/pillars/${kept.pid}/restore`, { tick }, { 'if-match': now });
     assert.deepEqual(await merged(bridge), { kept: 'first' });
+  });
+
+  test('an accepted generation keeps the order of merged secrets, also when their old key is destroyed', {
+    skip,
+  }, async () => {
+    await using mongo = await mongoForTests();
+    const fast = { KMS_KEY_PREPUBLISH_S: '1', GENERATION_DEBOUNCE_MS: '50' };
+    await using world = await stackForTests({ env: { ...storeEnv(mongo, mongo.freshDatabase()), ...fast } });
+    const { api } = world;
+    const [bridge, write] = [world.bridge(await world.addMaster('m1')), writeEstate(api)];
+    const change = async (method: 'PUT' | 'POST', url: string, action: string, body: Value) =>
+      api.call(method, url + action, body, {
+        'if-match': (await api.call('GET', url)).headers.get('etag') ?? '',
+      });
+    const serves = (text: string) =>
+      waitFor(text, async () => {
+        const reply = await ask(bridge);
+        return reply.ok && orderedText(reply.pillar).includes(text);
+      });
+    await write.collection('all');
+    await write.minion('m1', 'web', ['all']);
+    await change('PUT', '/masters/m1', '', { envs: [], on_unknown_minion: 'register', serve: 'generation' });
+    await write.pillar(root, 'colonnade_merge', { db: 'deep' });
+    await write.pillar(root, 'db', parseValue('{"z":{"80":1,"22":2}}'), true);
+    await write.pillar({ tgt_type: 'collection', collection_id: 'all' }, 'db', parseValue('{"9":0,"1":0}'));
+    const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
+    const secret = await write.pillar(own, 'db', parseValue('{"z":{"3":3,"4":4}}'), true);
+    const plain = await write.pillar(root, 'ports', parseValue('{"22":1,"80":1}'));
+    await serves('"db":{"z":{"80":1,"22":2,"3":3,"4":4},"9":0,"1":0},"ports":{"22":1,"80":1}');
+    // Only the order changes.
+    await write.update(plain.pid, parseValue('{"80":1,"22":1}'));
+    await serves('"ports":{"80":1,"22":1}');
+    await change('POST', `/pillars/${secret.pid}`, '/replace', parseValue('{"value":{"z":{"4":4,"3":3}}}'));
+    const accepted = '"db":{"z":{"80":1,"22":2,"4":4,"3":3},"9":0,"1":0},"ports":{"80":1,"22":1}';
+    await serves(accepted);
+
+    const hook = path.join(world.stack.hooksDir, 'policy-generation-node-ready', '20-refuse');
+    await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+    await write.update(plain.pid, 'refused');
+    await api.call('POST', '/keys/pillars/rotate');
+    await waitFor(
+      'the rewrap',
+      async () => {
+        await api.send('POST', '/keys/pillars/rewrap');
+        return await api.call('POST', '/keys/pillars/min-version', { version: 2n });
+      },
+      { limitMs: 60_000 },
+    );
+    await api.call('POST', '/keys/pillars/destroy', { version: 1n });
+    await serves(accepted);
   });
 
   test('with CACHE=off a merge returns what another program wrote beside us', {
