@@ -58,7 +58,7 @@ export type Command = {
 
 type Definition<A extends Record<string, ArgumentSpec>, O extends Record<string, OptionSpec>> = Pick<
   Command,
-  'summary' | 'details' | 'examples'
+  'summary' | 'details' | 'examples' | 'calls'
 > & {
   path: string;
   args?: A;

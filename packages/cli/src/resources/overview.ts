@@ -1,18 +1,40 @@
 import { AUDIT_KINDS } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
+import { defineCommand } from '../command.ts';
+import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
-import { asList, asObject, targetText, textOf, valueText } from '../terminal/answers.ts';
-import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import {
+  asList,
+  asObject,
+  LIMIT_OPTION,
+  showPages,
+  targetText,
+  textOf,
+  valueText,
+} from '../terminal/answers.ts';
+import { queryOf, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { PILLAR } from './target.ts';
 
 type Row = readonly [string, string];
 
+const AUDIT_COLUMNS = {
+  TIME: 'at',
+  USER: 'user',
+  VERB: 'verb',
+  RESOURCE: 'resource',
+  NAMESPACE: 'namespace',
+  NAME: 'name',
+  STATUS: 'status',
+};
+
 /** Commands that sum up the estate and the installation. */
 export const OVERVIEW = [
-  apiCommand('audit list', {
+  defineCommand({
+    path: 'audit list',
     summary: 'list finished requests of the audit log over HTTP, the newest first',
-    details: 'It needs the role admin, and no access to the log file. "audit find" shows whole records.',
+    details:
+      'It needs the role admin, and no access to the log file. "audit find" shows whole records. Exit code 8 if it left out lines that do not fit the hash chain.',
     options: {
       ...QUERY_OPTIONS,
       kind: {
@@ -20,31 +42,24 @@ export const OVERVIEW = [
         choices: [...AUDIT_KINDS, 'notable'],
         help: 'the outcome; notable: all but read',
       },
+      ...LIMIT_OPTION,
     },
     examples: [['audit list --kind change --since 12h', 'who changed what']],
     calls: 'GET /audit',
-    query: ({ options }) => {
-      const { user, verb, resource, namespace, name, cluster, kind } = options;
-      return {
-        user,
-        verb,
-        resource,
-        namespace,
-        name,
-        kind,
-        cluster,
-        audit_id: options['audit-id'],
-        ...spanOf(options),
-      };
-    },
-    columns: {
-      TIME: 'at',
-      USER: 'user',
-      VERB: 'verb',
-      RESOURCE: 'resource',
-      NAMESPACE: 'namespace',
-      NAME: 'name',
-      STATUS: 'status',
+    async run(session, { options }) {
+      const { user, verb, resource, namespace, name, cluster, kind, 'audit-id': audit_id } = options;
+      const filter = { user, verb, resource, namespace, name, cluster, kind, audit_id, ...spanOf(options) };
+      let unverified = 0;
+      await showPages(session, options.limit, AUDIT_COLUMNS, async (page) => {
+        const { value } = await session.api().call('GET', `/audit${queryOf({ ...filter, ...page })}`);
+        unverified += Number(asObject(value).unverified);
+        return value;
+      });
+      if (unverified === 0) return EXIT.ok;
+      session.out.note(
+        `warning: lines that do not fit the hash chain were left out: ${unverified}. Run "colonnade audit verify".`,
+      );
+      return EXIT.differs;
     },
   }),
   apiCommand('health', {
