@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -10,7 +10,19 @@ import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts'
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { DESKTOP, launchBrowser, openTab, PHONE, settle, type Tab, withoutBrowser } from './browser.ts';
-import { addUser, BIG, fillFleet, fillStory, MASTER, SECRET, SHOP, writeHook } from './estate.ts';
+import {
+  addUser,
+  BIG,
+  fillFleet,
+  fillStory,
+  GATE,
+  holdBackValue,
+  MASTER,
+  SECRET,
+  SHOP,
+  VAULT,
+  writeHook,
+} from './estate.ts';
 import { scenesOf } from './scenes.ts';
 
 const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
@@ -56,6 +68,15 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     orderedText(((await explain()).keys as ValueObject[]).find((key) => key.name === name)?.value ?? null);
   const becomes = (name: string, json: string) =>
     waitFor(`${name} = ${json}`, async () => (await stored(name)) === json, PATIENT);
+  const colonnade = (...words: string[]) => {
+    const { api, secrets, dir } = world.stack;
+    const env = {
+      COLONNADE_URL: api.url,
+      COLONNADE_TOKEN_FILE: secrets.adminTokenFile,
+      XDG_CONFIG_HOME: dir,
+    };
+    return promisify(execFile)(process.execPath, [CLI, ...words], { env });
+  };
   const field = () => tab.page.getByLabel('Value', { exact: true });
   const press = (key: string) => tab.page.keyboard.press(key);
   const focused = (text: string) => tab.page.locator('button:focus', { hasText: text }).waitFor();
@@ -83,6 +104,15 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('Memberships are those of now');
     await tab.button('Back to now').click();
     await tab.row('was pay-eu-2.example').waitFor();
+  });
+
+  test('the history of a mapping shows the keys that differ', async () => {
+    await tab.row('nginx').click();
+    await tab.sees('timeout_s: 5');
+    assert.deepEqual(await tab.page.locator('.history .mono').allTextContents(), [
+      'timeout_s: 5',
+      'timeout_s: 30',
+    ]);
   });
 
   test('three clicks put the old value back, and Undo reverses that', async () => {
@@ -208,16 +238,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     const top = tab.page.locator('.event p').first();
     const shown = async () => [await top.textContent(), await top.boundingBox()];
     const earlier = await shown();
-    const env = {
-      COLONNADE_URL: world.stack.api.url,
-      COLONNADE_TOKEN_FILE: world.stack.secrets.adminTokenFile,
-      XDG_CONFIG_HOME: world.stack.dir,
-    };
-    await promisify(execFile)(
-      process.execPath,
-      [CLI, 'pillar', 'create', 'greeting', '--root', '--value', '1'],
-      { env },
-    );
+    await colonnade('pillar', 'create', 'greeting', '--root', '--value', '1');
     await tab.sees(/Show \d new/u);
     assert.deepEqual(await shown(), earlier);
     await waitFor(
@@ -261,6 +282,15 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('Nothing needs you');
   });
 
+  test('a value that a hook holds back is marked, with the cause', async () => {
+    await holdBackValue(world);
+    await tab.go(VAULT);
+    await tab.sees(/1 key not accepted yet.*10-check/u);
+    await tab.button('Waiting 1').click();
+    assert.deepEqual(await tab.page.locator('.list .name > *').allTextContents(), ['motd', 'waits']);
+    assert.doesNotMatch((await tab.page.textContent('.strata')) ?? '', /in force/u);
+  });
+
   test('axe finds nothing serious in dark and light, and nothing scrolls sideways at 390 px', async () => {
     const { page } = tab;
     await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
@@ -284,6 +314,19 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       await press('Escape');
     }
     assert.deepEqual(found, []);
+  });
+
+  test('the mark goes by itself when a generation accepts the value', async () => {
+    await tab.signIn(world.stack.secrets.adminToken, VAULT);
+    await tab.row('waits').waitFor();
+    await writeHook(world, 'exit 0', GATE);
+    await write.pillar(
+      { tgt_type: 'minion', master: 'salt-west', minion_id: 'vault-1.example' },
+      'freeze',
+      false,
+    );
+    await tab.sees('No key waits');
+    await tab.sees('in force');
   });
 
   test('a cut connection is shown, and the screen comes back by itself', async () => {
@@ -326,6 +369,17 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await world.api.call('DELETE', `/tokens/${scoped.id}`);
     await tab.page.evaluate("location.hash = '#/minions'");
     await tab.sees('Your token has ended or was revoked');
+  });
+
+  test('the activity and `audit list` say that they left out an altered line of the log', async () => {
+    await using log = await open(world.stack.auditLog, 'r+');
+    await log.write('G', (await log.readFile()).indexOf('greeting'));
+    await assert.rejects(colonnade('audit', 'list', '--name', 'greeting'), {
+      code: 8,
+      stderr: /hash chain.*: 1\. .*audit verify/u,
+    });
+    await tab.signIn(world.stack.secrets.adminToken, 'activity?name=greeting');
+    await tab.sees('left out 1 line');
   });
 
   test('with 50,000 minions and 3,000 keys, only the rows in sight exist, and the last one is found', async () => {

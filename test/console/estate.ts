@@ -4,13 +4,15 @@ import path from 'node:path';
 import { BOOTSTRAP_SUB, collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { fromPlain, type Value } from '@colonnade/value';
+import { fromPlain, orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 export const MASTER = 'salt-east';
 export const SHOP = `minions/${MASTER}/shop-1.example`;
 export const BIG = `minions/${MASTER}/big.example`;
+export const VAULT = 'minions/salt-west/vault-1.example';
+export const GATE = 'policy-generation-node-ready/10-check';
 export const SECRET = 'sample-db-password';
 
 const HOUR_MS = 3_600_000;
@@ -155,6 +157,27 @@ export async function fillFleet({ stack }: TestStack): Promise<void> {
   });
 }
 
+/** Adds a minion whose master serves generations, and a value of `motd` that the hook GATE refuses. */
+export async function holdBackValue(world: TestStack): Promise<void> {
+  const write = writeEstate(world.api);
+  const minion = { master: 'salt-west', minion_id: 'vault-1.example' };
+  const until = (pattern: RegExp) =>
+    waitFor(
+      `a generation like ${pattern}`,
+      async () => {
+        const { value } = await world.api.call('GET', `/explain?${new URLSearchParams(minion)}`);
+        return pattern.test(orderedText((value as ValueObject).generation ?? null));
+      },
+      { limitMs: 90_000, everyMs: 300 },
+    );
+  await world.api.call('POST', '/masters', { id: minion.master, serve: 'generation' });
+  await write.minion(minion.master, minion.minion_id, []);
+  await until(/"waiting":\[\]/u);
+  await writeHook(world, 'echo "change freeze until Monday" >&2; exit 1', GATE);
+  await write.pillar({ tgt_type: 'minion', ...minion }, 'motd', 'Closed for repairs');
+  await until(/"reason"/u);
+}
+
 /** A new token, and a client that has it. */
 export async function addUser({ api, stack }: TestStack, request: object) {
   const { token, id } = (await api.call('POST', '/tokens', fromPlain(request))).value as Record<
@@ -164,9 +187,13 @@ export async function addUser({ api, stack }: TestStack, request: object) {
   return { id, token, api: createApiClient(stack.api.url, token) };
 }
 
-/** Gives the event `node-post-acceptance` a hook with this shell code. */
-export function writeHook({ stack }: TestStack, code: string, name = '20-notify-balancer'): Promise<void> {
-  return writeFile(path.join(stack.hooksDir, 'node-post-acceptance', name), `#!/bin/sh\n${code}\n`, {
+/** Writes a hook with this shell code. `file` is `EVENT/NAME`. */
+export function writeHook(
+  { stack }: TestStack,
+  code: string,
+  file = 'node-post-acceptance/20-notify-balancer',
+): Promise<void> {
+  return writeFile(path.join(stack.hooksDir, file), `#!/bin/sh\n${code}\n`, {
     mode: 0o755,
   });
 }

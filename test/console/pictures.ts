@@ -2,13 +2,14 @@
 import path from 'node:path';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { DESKTOP, launchBrowser, openTab, PHONE } from './browser.ts';
-import { addUser, fillStory, MASTER, writeHook } from './estate.ts';
+import { addUser, fillStory, holdBackValue, MASTER, writeHook } from './estate.ts';
 import { scenesOf } from './scenes.ts';
 
 const [dir = path.join('.colonnade', 'pictures'), ...wanted] = process.argv.slice(2);
 
 await using world = await stackForTests({ exchangePort: 0 });
 const pids = await fillStory(world);
+await holdBackValue(world);
 const { api } = await addUser(world, {
   sub: 'on-call',
   roles: ['editor', 'secret-reader'],

@@ -1,7 +1,7 @@
 import { settle, type Tab } from './browser.ts';
-import { MASTER, SHOP } from './estate.ts';
+import { MASTER, SHOP, VAULT } from './estate.ts';
 
-/** Every screen of the story's estate, for pictures and for checks of accessibility. */
+/** Every screen of the story's estate after `holdBackValue`, for pictures and for checks of accessibility. */
 export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, string>) {
   const open = async (screen: string, text: string | RegExp) => {
     await go(screen);
@@ -24,7 +24,8 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
       await sees('Get this value');
     },
     policies: () => open(`minions/${MASTER}/desk-1.example?show=policies`, /Legal notice.*Discarded/u),
-    minions: () => open('minions', 'on 1 master'),
+    waiting: () => open(VAULT, 'not accepted yet'),
+    minions: () => open('minions', 'on 2 masters'),
     collections: () => open('collections/shops', '24 minions'),
     activity: () => open('activity', 'created'),
     health: () => open('health', 'Last version').then(() => sees('minion.*')),

@@ -112,7 +112,7 @@ function withNumbers(tree: Value): unknown {
   if (typeof tree === 'bigint') return Number(tree);
   if (typeof tree !== 'object' || tree === null) return tree;
   if (Array.isArray(tree)) return tree.map(withNumbers);
-  return Object.fromEntries(
-    Object.entries(tree).map(([key, one]) => [key, EXACT.has(key) ? one : withNumbers(one)]),
-  );
+  const fields: Record<string, unknown> = { ...tree };
+  for (const key in fields) if (!EXACT.has(key)) fields[key] = withNumbers(fields[key] as Value);
+  return fields;
 }

@@ -46,13 +46,27 @@ export function contrast(shown: Holder, verb: string, other: Holder): string {
   if (other.is_secret) return `${verb} another secret`;
   const [ours, theirs] = [shown.value, other.value];
   if (isMapping(ours) && isMapping(theirs)) {
-    const [key, ...more] = Object.keys({ ...ours, ...theirs }).filter(
-      (one) => !isSame(ours[one], theirs[one]),
-    );
-    if (key !== undefined && more.length === 0)
-      return `${key} ${verb} ${theirs[key] === undefined ? 'not set' : showBriefly({ value: theirs[key] })}`;
+    const [key, ...more] = differingKeys(ours, theirs);
+    if (key !== undefined && more.length === 0) return `${key} ${verb} ${showKey(theirs, key)}`;
   }
   return `${verb} ${showBriefly(other)}`;
+}
+
+/** A line for one of some versions, the newest first. Of a mapping it shows the keys that differ from the version beside it. */
+export function showVersion(versions: readonly Holder[], index: number): string {
+  const version = versions[index] ?? {};
+  const [ours, theirs] = [version.value, (versions[index + 1] ?? versions[index - 1])?.value];
+  if (version.op === 'delete' || !isMapping(ours) || !isMapping(theirs)) return showBriefly(version);
+  const parts = differingKeys(ours, theirs).map((key) => `${key}: ${showKey(ours, key)}`);
+  return parts.join(', ').slice(0, LINE_CHARS) || showBriefly(version);
+}
+
+function differingKeys(ours: ValueObject, theirs: ValueObject): string[] {
+  return Object.keys({ ...ours, ...theirs }).filter((key) => !isSame(ours[key], theirs[key]));
+}
+
+function showKey(mapping: ValueObject, key: string): string {
+  return Object.hasOwn(mapping, key) ? showBriefly({ value: mapping[key] }) : 'not set';
 }
 
 /** Whether two values are both there and identical, the order of keys included. */

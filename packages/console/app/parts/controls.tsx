@@ -17,10 +17,11 @@ export function Button({ label, onClick, ...rest }: ButtonProps) {
 }
 
 /** A filter whose text is `q` of the address. Enter or the down arrow goes to the list. */
-export function Filter({ label }: { label: string }) {
+export function Filter({ label, isOff }: { label: string; isOff?: boolean }) {
   return (
     <input
       type="search"
+      disabled={isOff}
       aria-label={label}
       placeholder={label}
       autocomplete="off"

@@ -1,8 +1,9 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 
 const SPARE_ROWS = 6;
+const ROW_PX = { desktop: 34, oneLine: 40, twoLines: 60 };
 const STEPS: Record<string, number> = {
   ArrowDown: 1,
   j: 1,
@@ -15,9 +16,9 @@ const STEPS: Record<string, number> = {
 };
 
 const phone = matchMedia('(max-width: 700px)');
-const rowHeight = signal(phone.matches ? 60 : 34);
+const isPhone = signal(phone.matches);
 phone.addEventListener('change', () => {
-  rowHeight.value = phone.matches ? 60 : 34;
+  isPhone.value = phone.matches;
 });
 
 type ListProps<T> = {
@@ -28,6 +29,8 @@ type ListProps<T> = {
   onOpen: (row: T, byKeyboard: boolean) => void;
   /** The list that the keys of the screen go to. */
   isPrimary?: boolean;
+  /** How tall a row is on a phone. */
+  onPhone?: 'oneLine' | 'twoLines';
   isHeading?: (row: T) => boolean;
   /** For a list whose selection is kept elsewhere. */
   selection?: { index: number; set: (row: T) => void };
@@ -42,6 +45,7 @@ export function List<T>({
   children,
   onOpen,
   isPrimary,
+  onPhone = 'twoLines',
   isHeading,
   selection,
   more,
@@ -49,7 +53,8 @@ export function List<T>({
   const id = useId();
   const [own, setOwn] = useState(0);
   const selected = selection?.index ?? Math.min(own, rows.length - 1);
-  const { ref, from, to, measure } = useWindow(selected);
+  const rowPx = ROW_PX[isPhone.value ? onPhone : 'desktop'];
+  const { ref, from, to, measure } = useWindow(selected, rowPx);
   useEffect(() => {
     if (to >= rows.length) more?.();
   }, [to, rows]);
@@ -72,7 +77,7 @@ export function List<T>({
     };
     return { ...place, id: `${id}-${index}`, role: 'option' as const, onClick: () => onOpen(row, false) };
   };
-  const px = (count: number) => `${count * rowHeight.value}px`;
+  const px = (count: number) => `${count * rowPx}px`;
   return (
     <div
       ref={ref}
@@ -87,7 +92,7 @@ export function List<T>({
       <div class="pad" style={{ height: px(rows.length) }}>
         {rows.slice(from, to).map((row, i) => (
           <div key={from + i} style={{ top: px(from + i), height: px(1) }} {...propsOf(row, from + i)}>
-            {children(row)}
+            <Row row={row} draw={children} />
           </div>
         ))}
       </div>
@@ -95,27 +100,32 @@ export function List<T>({
   );
 }
 
+/** Scrolling draws only the rows that come into sight. */
+function Row<T>({ row, draw }: { row: T; draw: ListProps<T>['children'] }) {
+  return useMemo(() => draw(row), [row, draw]);
+}
+
 /** Which rows are in sight. It scrolls to the selected row when that changes. */
-function useWindow(selected: number) {
+function useWindow(selected: number, rowPx: number) {
   const ref = useRef<HTMLDivElement>(null);
   const [from, setFrom] = useState(0);
   const [count, setCount] = useState(0);
   const measure = () => {
     const { scrollTop = 0, clientHeight = 0 } = ref.current ?? {};
-    setFrom(Math.max(0, Math.floor(scrollTop / rowHeight.value) - SPARE_ROWS));
-    setCount(Math.ceil(clientHeight / rowHeight.value) + 2 * SPARE_ROWS);
+    setFrom(Math.max(0, Math.floor(scrollTop / rowPx) - SPARE_ROWS));
+    setCount(Math.ceil(clientHeight / rowPx) + 2 * SPARE_ROWS);
   };
   useLayoutEffect(() => {
     const observer = new ResizeObserver(measure);
     observer.observe(ref.current as Element);
     return () => observer.disconnect();
-  }, []);
+  }, [rowPx]);
   useLayoutEffect(() => {
     const list = ref.current as Element;
-    const top = selected * rowHeight.value;
-    if (top < list.scrollTop) list.scrollTop = top - rowHeight.value;
-    else list.scrollTop = Math.max(list.scrollTop, top + rowHeight.value - list.clientHeight);
+    const top = selected * rowPx;
+    if (top < list.scrollTop) list.scrollTop = top - rowPx;
+    else list.scrollTop = Math.max(list.scrollTop, top + rowPx - list.clientHeight);
     measure();
-  }, [selected, rowHeight.value]);
+  }, [selected, rowPx]);
   return { ref, from, to: from + count, measure };
 }

@@ -80,6 +80,7 @@ export function MinionList({ collection }: { collection?: string }) {
           key={search}
           isPrimary
           label="Minions"
+          onPhone={collection ? 'oneLine' : 'twoLines'}
           rows={minions}
           more={loaded.more}
           onOpen={(one) => go(linkTo(['minions', one.master, one.id]))}

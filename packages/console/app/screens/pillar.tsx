@@ -5,7 +5,7 @@ import { readVersions, useImpact, type Version } from '../api/pillars.ts';
 import { address, go, linkTo, setQuery } from '../lib/address.ts';
 import { formatAgo, formatCount, formatExact, formatNumber } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { showBriefly, showFully } from '../lib/values.ts';
+import { showFully, showVersion } from '../lib/values.ts';
 import { Button, ScopeLink, Time } from '../parts/controls.tsx';
 import { Difference } from '../parts/difference.tsx';
 import { Editor } from '../parts/editor.tsx';
@@ -80,7 +80,7 @@ function Versions({ versions, shown, more }: { versions: Version[]; shown: Versi
           <span>
             {version.by}, <Time at={version.at} />
           </span>
-          <small class="mono">{showBriefly(version)}</small>
+          <small class="mono">{showVersion(versions, index)}</small>
         </button>
       ))}
       {more && (
@@ -178,7 +178,14 @@ function Reach({ pid, name }: { pid: string; name: string }) {
       )}
       <Await loaded={loaded} what="the minions">
         {(minions) => (
-          <List isPrimary label="Minions" rows={minions} more={loaded.more} onOpen={(one) => go(linkOf(one))}>
+          <List
+            onPhone="oneLine"
+            isPrimary
+            label="Minions"
+            rows={minions}
+            more={loaded.more}
+            onOpen={(one) => go(linkOf(one))}
+          >
             {(one) => (
               <div class="member">
                 <i class={winners.has(linkOf(one)) ? '' : otherMark} />

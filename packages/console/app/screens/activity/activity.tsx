@@ -98,6 +98,7 @@ function Filters(filter: EntryFilter) {
       {label}
       <input
         type="datetime-local"
+        class={filter[field] ? undefined : 'blank'}
         defaultValue={toLocalInput(filter[field])}
         onChange={({ currentTarget }) => setQuery({ [field]: fromLocalInput(currentTarget.value) })}
       />

@@ -36,7 +36,13 @@ export function Collections({ id }: { id: string | undefined }) {
         <h1>Collections</h1>
         <Await loaded={tree} what="the collections">
           {(rows) => (
-            <List label="Collections" rows={rows} onOpen={open} selection={{ index, set: open }}>
+            <List
+              label="Collections"
+              onPhone="oneLine"
+              rows={rows}
+              onOpen={open}
+              selection={{ index, set: open }}
+            >
               {(branch) => <BranchLine {...branch} count={countOf(branch.collection)} />}
             </List>
           )}

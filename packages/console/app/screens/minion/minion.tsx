@@ -5,6 +5,7 @@ import { address, linkTo } from '../../lib/address.ts';
 import { describeScope, hostOf } from '../../lib/scopes.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
 import { type Drafts, Tray, useDrafts } from './drafts.tsx';
+import { GenerationLine } from './generation.tsx';
 import { Policies } from './policies.tsx';
 import { Rail } from './rail.tsx';
 import type { KeyRow, Pillars } from './rows.ts';
@@ -17,13 +18,14 @@ const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
   { id: 'overridden', label: 'Overridden', has: ({ layers }) => layers.length > 1 },
   { id: 'secrets', label: 'Secrets', has: ({ shown }) => shown?.is_secret === true },
   { id: 'own', label: 'Its own', has: ({ layers }) => layers[0]?.tgt_type === 'minion' },
+  { id: 'waiting', label: 'Waiting', has: ({ isWaiting }) => isWaiting === true },
 ];
 
 /** Each key of a minion, its value, and which scope won over which. */
 export function Minion({ master, id }: { master: string; id: string }) {
   const drafts = useDrafts();
   const minion = useMinion(master, id, drafts.all);
-  const { rows, now, changes, span, policies } = minion;
+  const { rows, now, changes, span, policies, generation } = minion;
   const watched = [
     `minion:${master}/${id}`,
     'collections',
@@ -33,6 +35,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
   return (
     <div class="page">
       <Title master={master} id={id} now={now} rows={rows.data} policies={policies?.order.length} />
+      {generation && <GenerationLine generation={generation} />}
       <Rail changes={changes} span={span} />
       <div class="split" aria-busy={rows.isStale}>
         {address.value.query.show === 'policies' && policies ? (
@@ -109,8 +112,11 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
         )}
       </p>
       <div class="tools">
-        <Filter label="Filter keys" />
-        {VIEWS.map((view) => (
+        <Filter
+          label="Filter keys"
+          isOff={policies !== undefined && address.value.query.show === 'policies'}
+        />
+        {VIEWS.filter((view) => view.id !== 'waiting' || now?.generation).map((view) => (
           <Chip key={view.label} id={view.id} label={view.label} count={rows?.filter(view.has).length} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}

@@ -23,6 +23,8 @@ export type KeyRow = {
   note?: string;
   /** The last change that decided its value. */
   change?: Change;
+  /** It is saved, but no generation has brought it to the minion. */
+  isWaiting?: boolean;
 };
 
 /** The keys as they are. Those that a recent change decided come first, the newest on top. */
@@ -40,6 +42,14 @@ export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
     }
   }
   return [...changed.values(), ...[...rows.values()].filter(({ name }) => !changed.has(name))];
+}
+
+/** Marks the keys that wait for a generation. A deleted key that the minion still gets has a row too. */
+export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRow[] {
+  if (waiting.size === 0) return rows;
+  const names = new Set(rows.map(({ name }) => name));
+  const deleted = [...waiting].filter((name) => !names.has(name)).map(missingRow);
+  return [...rows, ...deleted].map((row) => (waiting.has(row.name) ? { ...row, isWaiting: true } : row));
 }
 
 /** The keys of the past or of a preview. Those that differ from now come first. */
@@ -92,12 +102,13 @@ function versionOf({ layers, isMerged }: KeyRow): string {
 
 /** What a scope does for a key. `gone`: the key was deleted there lately. */
 export function roleOf(
-  { layers, change, isMerged }: KeyRow,
+  { layers, change, isMerged, isWaiting }: KeyRow,
   scope: string,
-): 'won' | 'merged' | 'over' | 'draft' | 'gone' | 'unset' {
+): 'won' | 'merged' | 'over' | 'draft' | 'waiting' | 'gone' | 'unset' {
   const index = layers.findIndex(({ pillarenv }) => pillarenv === scope);
   if (index === -1) return change?.op === 'delete' && change.pillarenv === scope ? 'gone' : 'unset';
   if (layers[index]?.change !== undefined) return 'draft';
   if (isMerged) return 'merged';
-  return index === 0 ? 'won' : 'over';
+  if (index > 0) return 'over';
+  return isWaiting ? 'waiting' : 'won';
 }

@@ -120,6 +120,7 @@ function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
       <span class="name mono">
         <span title={name}>{name}</span>
         {shown?.is_secret && <Icon name="lock" />}
+        {row.isWaiting && <small>waits</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>
         {scopes.map((scope, index) => (

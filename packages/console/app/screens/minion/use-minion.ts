@@ -5,7 +5,8 @@ import { address } from '../../lib/address.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
 import { targetOf } from '../../lib/scopes.ts';
 import type { Draft } from '../../parts/editor.tsx';
-import { type KeyRow, type Pillars, rowsBesideNow, rowsOfNow } from './rows.ts';
+import { useGeneration } from './generation.tsx';
+import { type KeyRow, markWaiting, type Pillars, rowsBesideNow, rowsOfNow } from './rows.ts';
 
 /** With more keys than this, their names are shown before their values are there. */
 const MANY_KEYS = 1000;
@@ -34,16 +35,9 @@ export function useMinion(master: string, id: string, drafts: readonly Draft[]) 
           ...(await call('GET /explain', { query: { ...asked, values: 'omit' }, signal })),
           hasValues: false,
         });
-      const query = { since: new Date(Date.now() - span.ms).toISOString(), limit: CHANGES_SHOWN };
       const [now, history] = await Promise.all([
         explain(asked, [], signal),
-        call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
-          ({ items, next_cursor }) => ({
-            changes: items,
-            gap: next_cursor && `Only the last ${items.length} changes are marked.`,
-          }),
-          (error: Error) => ({ changes: [], gap: `Recent changes are not marked: ${error.message}.` }),
-        ),
+        readChanges(asked, span.ms, signal),
       ]);
       return { now, ...history };
     },
@@ -55,16 +49,30 @@ export function useMinion(master: string, id: string, drafts: readonly Draft[]) 
     [at, drafts],
   );
   const { now, changes = [], gap } = present.data ?? {};
+  const { generation, waiting } = useGeneration(now ?? outline);
   const data = useMemo(() => {
     if (now === undefined)
       return isNow && outline && outline.keys.length > MANY_KEYS ? rowsOfNow(outline, []) : undefined;
-    if (isNow) return rowsOfNow(now, changes);
+    if (isNow) return markWaiting(rowsOfNow(now, changes), waiting);
     return other.data && rowsBesideNow(other.data, now, other.data.at === undefined ? 'draft' : 'past');
-  }, [now, outline, other.data, isNow]);
+  }, [now, outline, other.data, isNow, waiting]);
   const rows: Loaded<KeyRow[]> = { ...(isNow || present.error ? present : other), data };
   const notice =
     now?.hasValues === false ? 'The values are too large to list. Choose a key to see its value.' : gap;
-  return { rows, now: now ?? outline, changes, span, notice, policies: (isNow ? now : other.data)?.policies };
+  const policies = (isNow ? now : other.data)?.policies;
+  return { rows, now: now ?? outline, changes, span, notice, policies, generation };
+}
+
+/** The changes of the last `spanMs` milliseconds. `gap` says which are missing, also after an error. */
+function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: AbortSignal) {
+  const query = { since: new Date(Date.now() - spanMs).toISOString(), limit: CHANGES_SHOWN };
+  return call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
+    ({ items, next_cursor }) => ({
+      changes: items,
+      gap: next_cursor && `Only the last ${items.length} changes are marked.`,
+    }),
+    (error: Error) => ({ changes: [], gap: `Recent changes are not marked: ${error.message}.` }),
+  );
 }
 
 /** Falls back to names alone if the values do not fit one answer. */

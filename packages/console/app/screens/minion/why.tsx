@@ -4,7 +4,7 @@ import { address, linkTo } from '../../lib/address.ts';
 import { formatAgo } from '../../lib/format.ts';
 import { focusOn, onEscape } from '../../lib/keyboard.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { showBriefly, showFully } from '../../lib/values.ts';
+import { showBriefly, showFully, showVersion } from '../../lib/values.ts';
 import { Button, ScopeLink, Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Secret } from '../../parts/secret.tsx';
@@ -19,6 +19,7 @@ const ROLE_WORDS = {
   merged: 'merged',
   over: 'overridden',
   draft: 'not saved',
+  waiting: 'waits',
   gone: 'deleted',
   unset: '',
 };
@@ -134,11 +135,11 @@ function Stratum({ row, scope }: { row: KeyRow; scope: string }) {
 function History({ versions, shown }: { versions: Version[]; shown: number | undefined }) {
   return (
     <ol class="history">
-      {versions.slice(0, VERSIONS_SHOWN).map((version) => (
+      {versions.slice(0, VERSIONS_SHOWN).map((version, index) => (
         <li key={version.clock} class={version.clock === shown ? 'shown' : undefined}>
           <Time at={version.at} />
           <b title={version.by}>{version.by}</b>
-          <span class="mono">{showBriefly(version)}</span>
+          <span class="mono">{showVersion(versions, index)}</span>
         </li>
       ))}
     </ol>

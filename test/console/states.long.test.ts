@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { after, afterEach, before, describe, test } from 'node:test';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { launchBrowser, openTab, type Tab, withoutBrowser } from './browser.ts';
+import { MASTER, SHOP } from './estate.ts';
+
+describe('the console with nothing to show', { skip: withoutBrowser }, () => {
+  const owned = new AsyncDisposableStack();
+  let world: TestStack;
+  let tab: Tab;
+  before(async () => {
+    world = owned.use(await stackForTests());
+    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
+    await tab.signIn(world.stack.secrets.adminToken);
+    await tab.sees('No minions yet');
+  });
+  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  after(() => owned.disposeAsync());
+
+  test('each screen of an empty estate says what to do', async () => {
+    for (const [screen, text] of Object.entries({
+      minions: 'Register a Salt master',
+      'minions?q=web': 'No minion fits this filter',
+      collections: 'No keys here. Add one with',
+      'activity?user=nobody': 'Try fewer filters',
+      health: 'Nothing needs you',
+    })) {
+      await tab.go(screen);
+      await tab.sees(text);
+    }
+    await world.addMaster(MASTER);
+    await writeEstate(world.api).minion(MASTER, 'shop-1.example', []);
+    await tab.go(SHOP);
+    await tab.sees('This minion gets no pillar');
+  });
+
+  test('a screen that loads keeps its name and columns; after an error it offers another try', async () => {
+    const { page } = tab;
+    for (const [screen, route, what, kept] of [
+      [SHOP, '/explain', 'this minion', /^shop-1.example.*Key.*Value/su],
+      ['minions', '/minions', 'the minions', /^Minions.*Collections/su],
+      ['collections', '/collections', 'the collections', /^Collections/u],
+      [`pillars/${crypto.randomUUID()}`, '/versions', 'this pillar', /^Pillar/u],
+      ['activity', '/audit', 'the activity', /^Activity/u],
+    ] as const) {
+      const cut = Promise.withResolvers<void>();
+      await page.route(
+        ({ pathname }) => pathname.endsWith(route),
+        (held) => cut.promise.then(() => held.abort()),
+      );
+      await tab.go(screen);
+      await page.getByLabel(`Loading ${what}`).waitFor();
+      assert.match((await page.textContent('main')) ?? '', kept);
+      cut.resolve();
+      await tab.sees(`Could not load ${what}`);
+      await tab.button('Try again now').waitFor();
+      await page.unrouteAll({ behavior: 'wait' });
+    }
+  });
+});
