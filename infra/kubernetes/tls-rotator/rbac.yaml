@@ -33,7 +33,8 @@ rules:
     resourceNames: [ingress-tls]
     verbs: [get, list, watch, patch]
 ---
-# Only where apiServerOIDC.reload is used: an API server tells in its metrics which configuration it runs with.
+# Granted by default. Remove this role and its binding unless you use apiServerOIDC.reload.
+# An API server's metrics say which configuration it runs with.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -50,7 +51,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: colonnad
 subjects:
   - {kind: ServiceAccount, name: tls-rotator, namespace: colonnade}
 ---
-# Only where createIfMissing or deletionPolicy: Delete is used. A right to create cannot be limited to a name.
+# Granted by default. Remove this role and its binding unless you use createIfMissing or deletionPolicy: Delete.
+# It allows creating Secrets of any name in any namespace: Kubernetes cannot limit that right to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { type Allowed, readSpec } from './spec.ts';
+import { parse } from 'yaml';
+import { z } from 'zod';
+import { type Allowed, readSpec, zSpec } from './spec.ts';
 
 const ALLOWED: Allowed = {
   sourceNamespaces: ['ingress'],
@@ -43,4 +46,36 @@ test('a spec is held against what the settings allow', () => {
   ] as const)
     assert.throws(() => read(oidc), { code, message }, JSON.stringify(oidc));
   assert.throws(() => read({}, 'elsewhere'), { code: 'forbidden', message: /ALLOWED_SOURCE_NAMESPACES/u });
+});
+
+type Schema = { properties?: Record<string, Schema>; items?: Schema; [keyword: string]: unknown };
+
+const RULES = [
+  'type',
+  'enum',
+  'pattern',
+  'minimum',
+  'maximum',
+  'maxLength',
+  'minItems',
+  'maxItems',
+  'required',
+];
+
+function compare(ours: Schema, crd: Schema | undefined, where: string): void {
+  const fieldsOf = (schema?: Schema) => Object.keys(schema?.properties ?? {}).sort();
+  assert.deepEqual(fieldsOf(ours), fieldsOf(crd), `${where}: fields`);
+  for (const rule of RULES.filter((one) => one in ours))
+    assert.equal(String(ours[rule]).replaceAll('\\/', '/'), String(crd?.[rule]), `${where}: ${rule}`);
+  if (ours.type !== 'object' && ours.type !== 'array')
+    assert.equal(ours.default, crd?.default, `${where}: default`);
+  if (ours.items !== undefined) compare(ours.items, crd?.items, `${where}[]`);
+  for (const [name, field] of Object.entries(ours.properties ?? {}))
+    compare(field, crd?.properties?.[name], `${where}.${name}`);
+}
+
+test('crd.yaml has every field, default and limit of the spec, and no other field', async () => {
+  const file = new URL('../../../infra/kubernetes/tls-rotator/crd.yaml', import.meta.url);
+  const [{ schema }] = parse(await readFile(file, 'utf8')).spec.versions;
+  compare(z.toJSONSchema(zSpec, { io: 'input' }) as Schema, schema.openAPIV3Schema.properties.spec, 'spec');
 });

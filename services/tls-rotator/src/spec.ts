@@ -106,7 +106,8 @@ const zOidc = z
   })
   .transform((oidc) => (oidc.enabled ? { ...oidc, ssh: oidc.ssh ?? zSsh.parse({}) } : oidc));
 
-const zSpec = z.strictObject({
+/** The spec of an IngressTLS. crd.yaml has the same fields and defaults, and may be stricter. */
+export const zSpec = z.strictObject({
   sourceSecretRef: z.strictObject({ namespace: zNamespace, name: zName }),
   secretName: zName.default('ingress-tls'),
   namespaces: z
