@@ -11,6 +11,8 @@ export type Session = {
   readonly out: Output;
   /** The result is wanted as the API's JSON. */
   readonly json: boolean;
+  /** Tables and fields are printed as CSV. */
+  readonly csv: boolean;
   readonly signal: AbortSignal;
   readonly env: NodeJS.ProcessEnv;
   readonly chosen: Chosen;
@@ -32,6 +34,7 @@ export function createSession(
   let api: ApiClient | undefined;
   return {
     ...{ out: createOutput({ csv: options.csv }), json: options.json, signal, env, chosen },
+    csv: options.csv ?? false,
     api() {
       if (api !== undefined) return api;
       const { url, token, caFile } = apiSettings(env, chosen);

@@ -90,8 +90,16 @@ describe('colonnade audit, over rotated and compressed files', () => {
   };
 
   test('find names both people of an impersonation', async () => {
-    const { stdout } = await cli.pipe(['audit', 'find', '--log', log, '--user', 'jane']);
-    assert.match(stdout, /ann as jane/u);
+    const { output } = await cli.terminal(['audit', 'find', '--log', log, '--user', 'jane']);
+    assert.match(output, /TIME +USER[\s\S]*ann as jane/u);
+  });
+
+  test('a script gets seven words for each record, and remarks on standard error', async () => {
+    for (const words of [['find'], ['tail', '--once']]) {
+      const { stdout, stderr } = await cli.pipe(['audit', ...words, '--log', log, '--user', 'jane']);
+      assert.match(stdout, /^(?:\S+ {2}ResponseComplete {2}ann(?: {2}\S+){4}\n)+$/u);
+      assert.match(stderr, /ann as jane/u);
+    }
   });
 
   test('replay sends the range of a gap record and nothing else, in its order', async () => {

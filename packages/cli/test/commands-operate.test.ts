@@ -99,15 +99,7 @@ describe('commands beside the estate', () => {
     await writeDeadLetter(stack);
     await publishBadEvent(stack);
     await waitFor('the record of the write', async () => {
-      const { stdout } = await cli.pipe([
-        'audit',
-        'find',
-        '--verb',
-        'create',
-        '--resource',
-        'pillars',
-        '--stages',
-      ]);
+      const { stdout } = await cli.pipe(['audit', 'find', '--verb', 'create', '--resource', 'pillars']);
       return stdout.includes('ResponseComplete');
     });
   });

@@ -50,7 +50,11 @@ describe('the work of an operator', () => {
     );
     const find = async (line: string) => (await cli.pipe(`audit find ${line}`.split(' '))).stdout;
     assert.match(await find('--name pin --writes'), lines);
-    assert.match(await find('--resource pillars/import'), /^TIME .*\n.* 200 dry run .*\n.* 200 {2}.*\n$/u);
+    assert.match(
+      await find('--resource pillars/import --table'),
+      /^TIME .*\n.* 200 dry run .*\n.* 200 {2}.*\n$/u,
+    );
+    assert.match((await cli.pipe(['audit', 'find'])).stderr, /was a dry run/u);
     const writes = await find('--writes');
     assert.match(writes, /minions\/east\/db-1/u);
     assert.equal(writes.match(/ scopes\/restore /gu)?.length, 1, writes);
@@ -115,8 +119,28 @@ describe('the work of an operator', () => {
   });
 
   test('explain finds the master, and a terminal of the C locale gets ASCII', async () => {
+    for (const words of [
+      ['explain', '--help'],
+      ['explain', '--größe'],
+    ])
+      assert.match((await cli.terminal(words, { env: { LC_ALL: 'C' } })).output, /^\p{ASCII}+$/u);
     const { output } = await cli.terminal(['explain', 'web-2'], { env: { LC_ALL: 'C' } });
     assert.match(output, /web-2 of east[\s\S]*\|- motd = \{"z":"\\u00fc"/u);
+  });
+
+  test('an import asks a person about each likely secret', async () => {
+    await privateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nsort_key: size');
+    const types = [
+      { expect: 'cache_password may hold', send: 'yes\r' },
+      { expect: 'sort_key may hold', send: 'no\r' },
+      { expect: 'make these changes', send: 'yes\r' },
+    ];
+    const { output } = await cli.terminal(['import', '--minion-yaml', 'cache-1.yaml', '--master', 'east'], {
+      types,
+    });
+    assert.doesNotMatch(output, /hunter2/u);
+    const list = await run('pillar list --minion cache-1 --master east');
+    for (const row of [/cache_password +yes/u, /sort_key +no/u]) assert.match(list, row);
   });
 
   test('an import whose client has left stops, changes nothing, and lets the next one in', async () => {

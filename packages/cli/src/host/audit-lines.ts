@@ -1,5 +1,7 @@
 import type { ParsedEvent } from '@colonnade/audit-log';
 import { AUDIT_DRY_RUN, AUDIT_PART_OF } from '@colonnade/contracts';
+import { escapeLine } from '../terminal/escape.ts';
+import type { Output } from '../terminal/output.ts';
 import type { Column } from '../terminal/table.ts';
 
 const WRITES: readonly unknown[] = ['create', 'update', 'patch', 'delete', 'deletecollection'];
@@ -58,19 +60,22 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
   },
 ];
 
-/** The record of one stage, in one line. */
-export function stageLine(event: ParsedEvent): string {
+/** Prints the record of one stage. Scripts read its seven words, so remarks go to standard error. */
+export async function showStage(out: Output, event: ParsedEvent): Promise<void> {
   const { stageTimestamp, stage, verb, responseStatus, auditID } = event;
   const words = [
     stageTimestamp,
     stage,
-    userOf(event),
+    fieldsOf(event.user).username ?? '-',
     verb,
     objectOf(event),
     fieldsOf(responseStatus).code ?? '-',
     auditID,
   ];
-  return [...words, ...(isDryRun(event) ? ['dry run'] : [])].join('  ');
+  await out.line(escapeLine(words.map(String).join('  ')));
+  if (!isEnd(event)) return;
+  if (isDryRun(event)) out.note(`request ${auditID} was a dry run`);
+  if (event.impersonatedUser) out.note(`request ${auditID} was made by ${userOf(event)}`);
 }
 
 /** The last record of each request. Requests without an end come after all others. */

@@ -10,20 +10,19 @@ import {
 } from '@colonnade/audit-log';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { escapeLine } from '../terminal/escape.ts';
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
-import { isWrite, lastStages, REQUEST_COLUMNS, stageLine } from './audit-lines.ts';
+import { isWrite, lastStages, REQUEST_COLUMNS, showStage } from './audit-lines.ts';
 
 /** Which records; the names are those of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
-  user: { value: 'NAME', help: 'who asked' },
+  user: { value: 'NAME', help: 'only requests of this user' },
   verb: { value: 'VERB', help: 'what was done, such as create or reveal' },
   resource: { value: 'NAME', help: 'kind of object, such as pillars or pillars/reveal' },
   namespace: { value: 'NAME', help: 'its namespace: target type or collection' },
   name: { value: 'NAME', orArgument: true, help: 'the object' },
   cluster: { value: 'NAME', help: 'the Kubernetes cluster that sent it' },
-  'audit-id': { value: 'ID', help: 'of one request, as the answer’s Audit-ID names it' },
+  'audit-id': { value: 'ID', help: 'only the request with this Audit-ID' },
   ...TIME_OPTIONS,
 } satisfies Record<string, OptionSpec>;
 
@@ -38,19 +37,19 @@ export const auditFind = defineCommand({
   path: 'audit find',
   summary: 'find records in the audit log and its rotated files, oldest first',
   details:
-    'It shows one line for each request, and one for each change of an import or another batch. --json prints the records as they stand in the log. Lines that the journal does not know are left out, with exit code 8.',
+    'A terminal shows a table: one row for each request, and for each change of a batch. A pipe gets one line for each stage of a request. --json prints the records as they stand in the log. Lines that the journal does not know are left out, with exit code 8.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
     writes: { help: 'only changes: no reads, dry runs or refused requests' },
-    stages: { help: 'a line for each stage of a request, without column heads' },
+    table: { help: 'print the table in a pipe too, as --writes and --csv do' },
   },
   examples: [
     ['audit find --log audit.log --name motd --writes', 'who changed a pillar'],
     ['audit find --log audit.log --user ann --verb reveal --since 7d', 'what she has revealed this week'],
     ['audit find --log audit.log --resource pillars --name motd --json', 'all about one pillar'],
   ],
-  async run({ out, env, json, signal }, { options }) {
+  async run({ out, env, json, csv, signal }, { options }) {
     using progress = createProgress();
     let found = 0;
     let skipped = false;
@@ -60,7 +59,7 @@ export const auditFind = defineCommand({
     };
     const query = readQuery(options, Date.now());
     const records = findEvents(logPath(options, env), query, { onSkipped });
-    const isTable = !json && !options.stages;
+    const isTable = !json && (out.isTerminal || csv || options.table || options.writes);
     const table = out.table(REQUEST_COLUMNS);
     const rows: ParsedEvent[] = [];
     try {
@@ -69,7 +68,7 @@ export const auditFind = defineCommand({
         if (options.writes && !isWrite(event)) continue;
         found += 1;
         if (!out.isTerminal) progress.say(`${found} records, now in ${file}`);
-        if (!isTable) await out.line(json ? line : escapeLine(stageLine(event)));
+        if (!isTable) await (json ? out.line(line) : showStage(out, event));
         else if (rows.push(event) === ROWS_AT_ONCE) await table.add(rows.splice(0));
       }
     } finally {
@@ -84,12 +83,12 @@ export const auditFind = defineCommand({
 export const auditTail = defineCommand({
   path: 'audit tail',
   summary: 'show the last records of the audit log, then new ones',
-  details: 'Goes on over rotation, until Ctrl-C. With --json each record is printed as it stands in the log.',
+  details: 'It follows the log across rotations, until Ctrl-C. --json prints the records unchanged.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
-    lines: { value: 'N', help: 'so many of the last records first (default: 10)' },
-    once: { help: 'end then, instead of waiting for more' },
+    lines: { value: 'N', help: 'number of earlier records to show first (default: 10)' },
+    once: { help: 'exit instead of waiting for more' },
   },
   examples: [
     ['audit tail --log audit.log --verb delete', 'deletions as they happen'],
@@ -114,7 +113,7 @@ export const auditTail = defineCommand({
     await listReadable(log);
     for await (const line of followLog(log, settings)) {
       const event = wanted(line);
-      if (event !== undefined) await out.line(json ? line : escapeLine(stageLine(event)));
+      if (event !== undefined) await (json ? out.line(line) : showStage(out, event));
     }
     signal.throwIfAborted();
   },

@@ -15,7 +15,7 @@ import type { Session } from '../session.ts';
 import { asList, asObject, textOf } from '../terminal/answers.ts';
 import { formatOfFile, readTextFile } from '../terminal/input.ts';
 import { recordsFromCsv } from './csv-records.ts';
-import { warnOfSecrets } from './likely-secrets.ts';
+import { reviewSecrets } from './likely-secrets.ts';
 import { type ImportSource, openRecords } from './record-file.ts';
 
 export type ImportOptions = {
@@ -25,6 +25,8 @@ export type ImportOptions = {
   master: string | undefined;
   collection: readonly string[];
   secret: readonly string[];
+  yes: boolean;
+  'dry-run': boolean;
 };
 
 /** Records of one piece that is sent. */
@@ -51,12 +53,12 @@ export async function openSource(
     if (/\.(?:xlsx?|ods)$/iu.test(file))
       throw usageError(`${file} is a workbook; save its sheet as "CSV UTF-8"`);
     if (options.format === undefined ? /\.[ct]sv$/iu.test(file) : options.format === 'csv')
-      return await openCsv(session, file);
+      return await openCsv(session, file, options);
     const format = options.format ?? (formatOfFile(file) === 'json' ? 'json' : 'yaml');
     return await openRecords(file, format as ImportSource['format']);
   }
   if (options.format !== undefined) throw usageError('--format is for a file of records');
-  if (master === undefined) throw usageError('whose minions are they? give --master');
+  if (master === undefined) throw usageError('give --master: the master of these minions');
   if (tree === undefined && collection.length > 0) throw usageError('--collection is for --salt-tree');
   const ask = { master, collections: collection, secrets: secret };
   const converted = await (tree === undefined
@@ -67,7 +69,7 @@ export async function openSource(
   if (!session.json || problems.length > 0) await tell(session, converted);
   else for (const { file: where, reason } of notes) session.out.note(`${where}: ${reason}`);
   if (problems.length > 0) return undefined;
-  warnOfSecrets(session.out, records, 'name them with --secret');
+  await reviewSecrets(session.out, records, options, 'name them with --secret');
   return {
     format: 'json',
     open: async () => Readable.from(piecesOf(records)),
@@ -76,7 +78,11 @@ export async function openSource(
 }
 
 /** Each record is sent in the line that it has in the file, so that the API's messages name that line. */
-async function openCsv(session: Session, file: string): Promise<ImportSource | undefined> {
+async function openCsv(
+  session: Session,
+  file: string,
+  options: ImportOptions,
+): Promise<ImportSource | undefined> {
   const { records, problems, notes } = recordsFromCsv(await readTextFile(file));
   for (const { line, reason } of notes) session.out.note(`${file}:${line}: ${reason}`);
   if (problems.length > 0) {
@@ -84,9 +90,10 @@ async function openCsv(session: Session, file: string): Promise<ImportSource | u
     return undefined;
   }
   if (records.length === 0) throw usageError(`${file} holds no record`);
-  warnOfSecrets(
+  await reviewSecrets(
     session.out,
     records.map(({ record }) => record),
+    options,
     'write yes in a column "secret"',
   );
   const lines: string[] = [];

@@ -1,21 +1,39 @@
 import type { Output } from '../terminal/output.ts';
+import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
 
 type Imported = { kind?: unknown; name?: unknown; value?: unknown; is_secret?: unknown };
 
 const SECRET_NAME = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 const MOST_NAMED = 20;
 
-/** Warns of plain pillars whose name, or a key in whose value, sounds like a secret. @param how makes them secrets */
-export function warnOfSecrets(out: Pick<Output, 'note'>, records: readonly Imported[], how: string): void {
-  const plain = records.filter(({ kind, is_secret }) => kind === 'pillar' && is_secret !== true);
-  const names = [
-    ...new Set(plain.filter(({ name, value }) => soundsSecret(String(name), value)).map(({ name }) => name)),
-  ];
-  if (names.length === 0) return;
-  const more = names.length > MOST_NAMED ? ` and ${names.length - MOST_NAMED} more` : '';
-  out.note(
-    `warning: these pillars may hold secrets, and would be stored readable: ${names.slice(0, MOST_NAMED).join(', ')}${more}. To encrypt them, ${how}`,
+/**
+ * Finds plain pillars whose name, or a key in whose value, sounds like a secret. It asks a person about each name, and sets
+ * `is_secret` in the chosen records. A script, a dry run and a long list get a warning instead.
+ * @param how what makes them secrets, for the warning
+ */
+export async function reviewSecrets(
+  out: Pick<Output, 'note'>,
+  records: readonly Imported[],
+  options: { yes: boolean; 'dry-run': boolean },
+  how: string,
+): Promise<void> {
+  const likely = records.filter(
+    ({ kind, is_secret, name, value }) =>
+      kind === 'pillar' && is_secret !== true && soundsSecret(String(name), value),
   );
+  const byName = Map.groupBy(likely, ({ name }) => name);
+  if (byName.size === 0) return;
+  if (options.yes || options['dry-run'] || !canAsk() || byName.size > MOST_NAMED) {
+    const names = [...byName.keys()].slice(0, MOST_NAMED).join(', ');
+    const more = byName.size > MOST_NAMED ? ` and ${byName.size - MOST_NAMED} more` : '';
+    return out.note(
+      `warning: these pillars may hold secrets, and would be stored readable: ${names}${more}. To encrypt them, ${how}`,
+    );
+  }
+  for (const [name, pillars] of byName) {
+    const isSecret = await askYesOrNo(`${name} may hold a secret. Encrypt it`);
+    for (const pillar of pillars) pillar.is_secret = isSecret;
+  }
 }
 
 function soundsSecret(key: string, value: unknown): boolean {

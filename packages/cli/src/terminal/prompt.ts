@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { escapeLine } from './escape.ts';
+import { escapeLine, forLocale } from './escape.ts';
 
 /** Ctrl-C: not an error, and nothing more is said. */
 export class Interrupted extends Error {
@@ -37,6 +37,12 @@ export async function confirm(what: string, yes: boolean): Promise<void> {
   if (answer.trim() !== 'yes') throw usageError('not confirmed; nothing was done');
 }
 
+/** Asks until the answer is yes or no. @throws Interrupted */
+export async function askYesOrNo(question: string): Promise<boolean> {
+  const answer = (await ask(`${escapeLine(question)}? (yes/no): `)).trim();
+  return /^(?:y|yes|n|no)$/iu.test(answer) ? /^y/iu.test(answer) : await askYesOrNo(question);
+}
+
 /** True when a person can be asked: both ends of the question are a terminal. */
 export function canAsk(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
@@ -45,7 +51,7 @@ export function canAsk(): boolean {
 /** Asks on standard error, so that standard output stays the command's own. @throws Interrupted */
 export async function ask(question: string): Promise<string> {
   using reader = openReader(process.stderr);
-  return await reader.ask(question);
+  return await reader.ask(forLocale(process.stderr, question));
 }
 
 /** Asks for what nobody should see: nothing that is typed is shown. @throws Interrupted */

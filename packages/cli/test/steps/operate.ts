@@ -53,7 +53,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'audit find',
     args: () => ['--verb', 'create', '--resource', 'pillars', '--since', '1h'],
-    shows: /TIME +USER[\s\S]*bootstrap-admin +create +pillars\/root/,
+    shows: /bootstrap-admin +create +pillars\/root/,
     reads: true,
     json: 'lines',
   },
