@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { zValue } from './codec.ts';
 import { subjectOf } from './endpoints.ts';
@@ -130,7 +130,7 @@ export function buildOwnEvent({ time = new Date().toISOString(), type, ...event 
 
 /** `Nats-Msg-Id` of an event: the same for every try of one event, whoever publishes it. */
 export function eventMsgId(event: Pick<CloudEvent, 'source' | 'id'>): string {
-  return createHash('sha256').update(event.source).update('\n').update(event.id).digest('hex');
+  return hash('sha256', `${event.source}\n${event.id}`);
 }
 
 export function isEventType(text: string): text is EventType {

@@ -133,6 +133,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
       }),
       take({
         ...{ consumer: serviceHooksConsumer, plan: planExternalRun },
+        hasHooks: () => runner.hasHooks('external-event'),
         noteFailed: ({ id: run }, { subject, seq, payload }) =>
           retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),
       }),

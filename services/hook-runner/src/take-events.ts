@@ -21,6 +21,8 @@ export type EventSource = {
   plan: (event: CloudEvent) => PlannedRun | undefined;
   /** @throws ColonnadeError when whoever published it on this subject may not have told such an event */
   check?: (event: CloudEvent, subject: string) => void;
+  /** While it says no, events are acknowledged unread, in large batches. */
+  hasHooks?: () => Promise<boolean>;
   /** Told of a minion that is gone, when the hooks of that have ended. */
   noteGone?: (minion: MinionName) => void;
   /** Told of an event whose hooks failed, each time it is delivered; then it is acknowledged. */
@@ -40,6 +42,7 @@ type Taken = {
 
 const LATER: Verdict = { kind: 'later', delayMs: 500 };
 const WAIT_MS = 5000;
+const IDLE_FILL_MS = 50;
 
 /**
  * Takes events from the stream and runs their hooks, until the signal. What is about one subject keeps its order; of the
@@ -53,17 +56,23 @@ export function takeEvents(
   telemetry: Telemetry,
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Promise<void> {
+  let isIdle = false;
   return bus.consume(
     from.consumer,
     {
       pull: () => ({
-        maxMessages: 2 * concurrency,
+        maxMessages: isIdle ? from.consumer.maxAckPending : 2 * concurrency,
         maxBytes: 2 * concurrency * LIMITS.natsPayloadBytes,
         waitMs: WAIT_MS,
-        fillMs: 0,
+        fillMs: isIdle ? IDLE_FILL_MS : 0,
       }),
       confirm: false,
       handle: async (batch) => {
+        isIdle = (await from.hasHooks?.()) === false;
+        if (isIdle) {
+          telemetry.taken('no hooks', batch.length);
+          return batch.map(() => DONE);
+        }
         const taken = batch.map((delivery) => readDelivery(delivery, from.check));
         const verdicts = await handleBatch(taken, from, runner, concurrency, telemetry, stop.hooks);
         return taken.map((one, i) => {

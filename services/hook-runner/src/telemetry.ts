@@ -168,7 +168,7 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     orphanEnded: (pid: number) => logger.warn({ pid }, 'hook of an earlier runner ended'),
     foldersMade: (made: readonly string[]) => logger.info({ made }, 'folders of hooks made'),
     foldersFailed: (error: unknown) => logger.warn({ err: error }, 'folders of hooks cannot be made'),
-    taken: (outcome: 'run' | 'known' | 'no hooks') => taken.inc({ outcome }),
+    taken: (outcome: 'run' | 'known' | 'no hooks', count = 1) => taken.inc({ outcome }, count),
     unreadable(seq: number, error: unknown) {
       taken.inc({ outcome: 'unreadable' });
       logger.error({ seq, err: error }, 'event cannot be read, and is left out');

@@ -3,6 +3,7 @@ import { AckPolicy, type JetStreamManager, RetentionPolicy } from '@nats-io/jets
 import { headers, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from '../not-found.ts';
 import { INBOX_PREFIX, subjectsOfService } from './config.ts';
+import { type Identified, publishAll, takesBatches } from './publish-all.ts';
 
 export type InboxSettings = {
   /** Copies of each inbox. */
@@ -35,29 +36,33 @@ export function placeOfInbox(connection: NatsConnection, manager: JetStreamManag
 
 /** Creates an inbox, or gives it these settings. The inbox of an earlier subscription is deleted first. */
 export async function prepareInbox(
-  { manager, service, stream, subjects }: InboxPlace,
+  { connection, manager, service, stream, subjects }: InboxPlace,
   subscription: string,
   { replicas, attemptsS }: InboxSettings,
 ): Promise<void> {
   const found = await manager.streams.info(stream).catch(undefinedIfNotFound);
+  const growing = {
+    num_replicas: Math.max(replicas, found?.config.num_replicas ?? 1),
+    ...(takesBatches(connection) ? { allow_atomic: true } : {}),
+  };
   if (found?.config.description !== subscription) {
     if (found !== undefined) await manager.streams.delete(stream);
     await manager.streams
       .add({
-        ...{
-          name: stream,
-          description: subscription,
-          subjects: Object.values(subjects),
-          num_replicas: replicas,
-        },
-        ...{ retention: RetentionPolicy.Workqueue, allow_direct: true, allow_rollup_hdrs: true },
+        name: stream,
+        description: subscription,
+        subjects: Object.values(subjects),
+        retention: RetentionPolicy.Workqueue,
+        allow_direct: true,
+        allow_rollup_hdrs: true,
+        ...growing,
         metadata: { incarnation: crypto.randomUUID() },
       })
       .catch((thrown) => {
         if (thrown.code !== NAME_IN_USE) throw thrown;
       });
-  } else if (found.config.num_replicas < replicas)
-    await manager.streams.update(stream, { num_replicas: replicas });
+  } else if (found.config.num_replicas < replicas || (growing.allow_atomic && !found.config.allow_atomic))
+    await manager.streams.update(stream, growing);
   const backoff = attemptsS.map((seconds) => nanos(seconds * 1000));
   const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: LIMITS.unacknowledgedEvents };
   if (await manager.consumers.info(stream, service).catch(undefinedIfNotFound)) {
@@ -73,7 +78,7 @@ export async function prepareInbox(
 }
 
 /** The side of an inbox that pillar-api fills. */
-export function inboxWriter({ manager, client, stream, service, subjects }: InboxPlace) {
+export function inboxWriter({ connection, manager, client, stream, service, subjects }: InboxPlace) {
   return {
     /** Events and dead letters in the inbox, and the subscription that it was made for. An inbox that is created anew has another `incarnation`. */
     async readFill() {
@@ -89,11 +94,7 @@ export function inboxWriter({ manager, client, stream, service, subjects }: Inbo
     },
     countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
     /** Stores events in their order. An id that came within two minutes is stored once. */
-    async put(events: readonly { id: string; payload: string | Uint8Array }[]) {
-      await Promise.all(
-        events.map(({ id, payload }) => client.publish(subjects.event, payload, { msgID: id })),
-      );
-    },
+    put: (events: readonly Identified[]) => publishAll({ connection, client }, subjects.event, events),
     readPosition: async () =>
       (await manager.streams.getMessage(stream, { last_by_subj: subjects.position }))?.string(),
     async writePosition(position: string) {
