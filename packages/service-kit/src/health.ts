@@ -14,8 +14,9 @@ export type Health = {
   /**
    * A check throws, or rejects, with a reason that is safe to show. It asks the thing itself, not what was believed of it last.
    * One that still runs is not begun again: whoever asks meanwhile shares its result.
+   * @param options `isOptional`: a failure is shown, but the service stays ready
    */
-  addCheck(name: string, check: () => Promise<void> | void): void;
+  addCheck(name: string, check: () => Promise<void> | void, options?: { isOptional: boolean }): void;
   ready(): Promise<Readiness>;
   /** From now on not ready: the process is leaving. */
   setDraining(): void;
@@ -25,20 +26,23 @@ const CHECK_TIMEOUT_MS = 2000;
 
 export function createHealth(): Health {
   const checks = new Map<string, () => Promise<void>>();
+  const optional = new Set<string>();
   let draining = false;
   return {
-    addCheck: (name, check) =>
-      void checks.set(
+    addCheck(name, check, options) {
+      checks.set(
         name,
         shareRun(async () => check()),
-      ),
+      );
+      if (options?.isOptional) optional.add(name);
+    },
     setDraining: () => {
       draining = true;
     },
     async ready() {
       const results = await Promise.all([...checks].map(([name, check]) => runCheck(name, check)));
       if (draining) results.push({ name: 'draining', ok: false, reason: 'the service is shutting down' });
-      return { ok: results.every((r) => r.ok), checks: results };
+      return { ok: results.every((r) => r.ok || optional.has(r.name)), checks: results };
     },
   };
 }

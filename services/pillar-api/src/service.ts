@@ -102,18 +102,18 @@ export async function createPillarApi(
     }),
   );
   const idempotency = createIdempotency(store, kms);
-  const { eventsPerMinute: perMinute } = config;
-  const eventRates = createRates({ perMinute, burst: perMinute });
+  const rates = createRates({ perMinute: config.requestsPerMinute, burst: config.requestsBurst });
+  const eventRates = createRates({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
   const subscriptions = stack.use(
-    startSubscriptions(config, { store, bus, kms, schemas, eventRates, events, logger }),
+    startSubscriptions(config, { store, bus, kms, schemas, rates, eventRates, events, health, logger }),
   );
   const routes = allRoutes({
     ...{ estate, kms, bus, oidc, changes, config, idempotency, retention, rewrap },
-    ...{ eventRates, events, schemas, lifecycle, identities, subscriptions },
+    ...{ rates, eventRates, events, schemas, lifecycle, identities, subscriptions },
   });
   const app = createApp({
     authenticator: { store, oidc, workloads: createWorkloads(store, keys), noteUse: createTokenUse(store) },
-    rates: createRates({ perMinute: config.requestsPerMinute, burst: config.requestsBurst }),
+    rates,
     routes,
     opsRoutes: [...opsRoutes(health, metrics), ...openApiRoutes(), ...discoveryRoutes(keys)],
     metricsAnonymous: config.metricsAnonymous,

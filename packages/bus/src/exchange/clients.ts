@@ -16,9 +16,14 @@ export type Publication = {
 };
 
 /** Says who has this user name and password. Undefined refuses the login. It must not throw. */
-export type Admit = (user: string, password: string) => Promise<ExchangeClient | undefined>;
+export type Admit = (user: string, password: string, address: string) => Promise<ExchangeClient | undefined>;
 
-type Login = { user_nkey: string; server_id: { id: string }; connect_opts: { user?: string; pass?: string } };
+type Login = {
+  user_nkey: string;
+  server_id: { id: string };
+  client_info: { host: string };
+  connect_opts: { user?: string; pass?: string };
+};
 type Connections = {
   server: { id: string };
   data?: { connections?: { cid: number; authorized_user?: string }[] };
@@ -34,8 +39,13 @@ export function serveLogins(auth: NatsConnection, key: string, admit: Admit): vo
   const { signJwt } = issuerOf(key);
   const answer = async (message: Msg) => {
     const claims = Buffer.from(message.string().split('.')[1] ?? '', 'base64url').toString();
-    const { user_nkey: sub, server_id: server, connect_opts: given } = JSON.parse(claims).nats as Login;
-    const client = await admit(given.user ?? '', given.pass ?? '');
+    const {
+      user_nkey: sub,
+      server_id: server,
+      client_info: from,
+      connect_opts: given,
+    } = JSON.parse(claims).nats as Login;
+    const client = await admit(given.user ?? '', given.pass ?? '', from.host);
     const verdict =
       client === undefined ? { error: 'the key is refused' } : { jwt: signJwt({ sub, ...claimsOf(client) }) };
     if (auth.isClosed()) return;
@@ -55,13 +65,11 @@ function claimsOf({ service, enrolment }: ExchangeClient) {
     name: `${service}/${enrolment}`,
     exp: Math.floor(Date.now() / 1000) + LOGIN_LIFETIME_S,
     nats: {
-      ...{
-        type: 'user',
-        version: 2,
-        subs: SUBSCRIPTIONS_PER_CLIENT,
-        data: -1,
-        payload: LIMITS.httpBodyBytes,
-      },
+      type: 'user',
+      version: 2,
+      subs: SUBSCRIPTIONS_PER_CLIENT,
+      data: -1,
+      payload: LIMITS.httpBodyBytes,
       pub: { allow: Object.values(subjectsOfService(service)) },
       sub: { allow: [`_INBOX.${service}.>`] },
     },

@@ -42,6 +42,8 @@ export async function connectExchange(options: ExchangeOptions) {
   const opened = opening.move();
   return {
     isConnected: watch.isConnected,
+    /** Resolves if JetStream answers, which in a cluster needs a majority. */
+    ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {
       const place = placeOfInbox(connection, manager, service);
       return {

@@ -14,7 +14,7 @@ export const status = defineCommand({
   path: 'status',
   summary: 'show all services, streams and readers, asked over NATS',
   details:
-    'As the NATS user "operator": PING, INFO and STATS of every service, how full each stream is, how far each reader is behind. Exit code 8 when a service, a NATS server or the store does not answer, or nobody reads a stream. tls-rotator, which not every installation has, is only missed where --expect or COLONNADE_EXPECT names it. It needs COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or both in the profile; npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
+    'As the NATS user "operator": PING, INFO and STATS of every service, how full each stream is, how far each reader is behind. Exit code 8 when a service, a NATS server, the exchange or the store does not answer, or nobody reads a stream. tls-rotator, which not every installation has, is only missed where --expect or COLONNADE_EXPECT names it. It needs COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or both in the profile; npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
   options: {
     expect: {
       help: 'a service that this installation has',
@@ -34,11 +34,11 @@ export const status = defineCommand({
       ...(variable(session.env, 'COLONNADE_EXPECT') ?? '').split(/[ ,]+/u),
     ]);
     await using inspector = await session.inspector();
-    const [services, streams, consumers, store] = await Promise.all([
+    const [services, streams, consumers, apiFaults] = await Promise.all([
       inspector.services(),
       inspector.streams(),
       inspector.consumers(),
-      findStoreFault(session),
+      findApiFaults(session),
     ]);
     const seen = new Set(services.map(({ name }) => name));
     const missing = [...SERVICES]
@@ -48,7 +48,7 @@ export const status = defineCommand({
       .filter(({ readers }) => readers === 0)
       .map(({ stream, name }) => `${stream}/${name}`);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
-    const faults = [...unreachable.map((name) => `the NATS server ${name} is unreachable`), ...store];
+    const faults = [...unreachable.map((name) => `the NATS server ${name} is unreachable`), ...apiFaults];
     if (session.json) {
       await session.out.json(fromPlain({ services, streams, consumers, missing, unread, faults }));
     } else {
@@ -63,8 +63,13 @@ export const status = defineCommand({
   },
 });
 
-/** What pillar-api says against its store. Nothing where pillar-api is not in the profile, or does not answer. */
-async function findStoreFault(session: Session): Promise<string[]> {
+const FAULT_OF_CHECK: Readonly<Record<string, string>> = {
+  store: 'the store is down, or MongoDB has no majority',
+  exchange: 'the exchange is down, so events wait',
+};
+
+/** The faults of the store and the exchange, as pillar-api sees them. None where pillar-api is not in the profile, or does not answer. */
+async function findApiFaults(session: Session): Promise<string[]> {
   const ask = async () => {
     const { url, token, caFile } = apiSettings(session.env, session.chosen);
     trustAuthority(caFile);
@@ -73,8 +78,9 @@ async function findStoreFault(session: Session): Promise<string[]> {
   const readiness = (await ask().catch(() => undefined)) as
     | { checks?: { name: string; reason?: string }[] }
     | undefined;
-  const reason = readiness?.checks?.find(({ name }) => name === 'store')?.reason;
-  return reason === undefined ? [] : [`the store is down, or MongoDB has no majority: ${reason}`];
+  return (readiness?.checks ?? []).flatMap(({ name, reason }) =>
+    reason !== undefined && name in FAULT_OF_CHECK ? [`${FAULT_OF_CHECK[name]}: ${reason}`] : [],
+  );
 }
 
 async function showServices(out: Output, services: readonly ServiceInstance[]): Promise<void> {

@@ -14,7 +14,12 @@ import { viewTime } from '../resources/views.ts';
 import { findHookProblems } from './hook-problems.ts';
 import { judgeEnds, judgeServices, judgeStreams } from './judge.ts';
 
-type Deps = { store: Pick<EstateStore, 'listTokens'>; bus: Pick<Bus, 'request'>; survey: Bus['survey'] };
+type Deps = {
+  store: Pick<EstateStore, 'listTokens'>;
+  bus: Pick<Bus, 'request'>;
+  survey: Bus['survey'];
+  askExchange: () => Promise<HealthProblem[]>;
+};
 type Ends = HealthReport['ends'];
 
 const SURVEY_KEPT_MS = 3000;
@@ -31,7 +36,7 @@ export function shareSurvey(bus: Pick<Bus, 'survey'>): Bus['survey'] {
 
 /** Asks every part how it is. A part that cannot answer is a problem in the report, not an error. */
 export async function reportHealth(
-  { store, bus, survey: askBus }: Deps,
+  { store, bus, survey: askBus, askExchange }: Deps,
   principal: Principal,
   call: Call,
 ): Promise<HealthReport> {
@@ -50,17 +55,18 @@ export async function reportHealth(
   const survey = await ask('NATS', askBus());
   const { services = [], streams = [], consumers = [] } = survey ?? {};
   const runs = (service: string) => services.some(({ name }) => name === service);
-  const [hooks = [], certificates = [], tokens = []] = await Promise.all([
+  const [hooks = [], certificates = [], tokens = [], subscribers = []] = await Promise.all([
     runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
     runs('tls-rotator') ? ask('tls-rotator', readCertificateEnds(bus, call)) : [],
     ask('The store', readTokenEnds(store, principal)),
+    ask('The exchange', askExchange()),
   ]);
   const nowMs = Date.now();
   const ends = [...certificates, ...tokens]
     .sort((a, b) => a.at.localeCompare(b.at))
     .slice(0, LIMITS.pageRows);
   if (survey !== undefined) problems.push(...judgeServices(services), ...judgeStreams(streams, consumers));
-  problems.push(...hooks, ...judgeEnds(ends, nowMs));
+  problems.push(...hooks, ...subscribers, ...judgeEnds(ends, nowMs));
   return {
     at: viewTime(nowMs),
     problems: problems.sort((a, b) => a.urgency.localeCompare(b.urgency)),

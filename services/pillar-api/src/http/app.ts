@@ -13,6 +13,7 @@ import {
 import type { OpsRoute } from '@colonnade/service-kit';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify';
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
+import { rateKeyOfHost } from '../auth/key-rates.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
 import type { Events } from '../telemetry.ts';
@@ -54,6 +55,7 @@ declare module 'fastify' {
     /** Media types of a body that is read as it arrives. */
     accepts?: readonly string[] | undefined;
     rates?: Rates | undefined;
+    sizeHint?: string | undefined;
     onRefused?: OnRefused | undefined;
   }
 }
@@ -127,10 +129,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
   limitArrival(app);
   app.addHook('onRequest', (request) => identify(options, request));
   // Before the record begins: what is over the rate leaves none, or it could fill the stream that records go to.
-  app.addHook('onRequest', async (request, reply) => {
-    const rates = request.routeOptions.config.rates ?? options.rates;
-    if (request.principal !== undefined) limitRate(rates, request.principal.rateKey, reply);
-  });
+  app.addHook('onRequest', async (request, reply) => countRequest(options, request, reply));
   options.audit.register(app);
   app.addHook('onRequest', async (request) => {
     authorise(request);
@@ -158,6 +157,14 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
       requestId: id,
     });
   });
+}
+
+function countRequest(options: AppOptions, request: FastifyRequest, reply: FastifyReply): void {
+  if (request.principal === undefined) return;
+  const { workload, rateKey } = request.principal;
+  const rates = request.routeOptions.config.rates ?? options.rates;
+  const key = workload?.kind === 'enrolment' ? rateKeyOfHost(rates, workload.token, request.ip) : rateKey;
+  limitRate(rates, key, reply);
 }
 
 function acceptJsonOnly(app: FastifyInstance): void {
@@ -208,12 +215,15 @@ function authorise(request: FastifyRequest): void {
   requirePermission(scope === 'estate' ? access.whole : permissions, permission);
 }
 
-function registerRoute(app: FastifyInstance, { operation, audit, rates, onRefused, run }: Route): void {
+function registerRoute(
+  app: FastifyInstance,
+  { operation, audit, rates, sizeHint, onRefused, run }: Route,
+): void {
   const { method, path: url, permission, scope, accepts } = operation;
   app.route({
     method,
     url,
-    config: { permission, scope, audit, accepts, rates, onRefused },
+    config: { permission, scope, audit, accepts, rates, sizeHint, onRefused },
     handler: async (request, reply) => {
       if (request.principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
       const { audit, principal } = request;
@@ -255,7 +265,13 @@ function answerError(
   request: FastifyRequest,
   reply: FastifyReply,
 ): string {
-  const error = limitDenials(denials, events, fromHttpError(thrown), request, reply);
+  const error = limitDenials(
+    denials,
+    events,
+    fromHttpError(thrown, request.routeOptions.config.sizeHint),
+    request,
+    reply,
+  );
   request.problemCode = error.code;
   if (error.code === 'internal') events.faulted({ requestId: request.id, error: thrown });
   return writeProblem(reply, error, request.id);

@@ -5,6 +5,8 @@ import type { FastifyReply } from 'fastify';
 export type Rates = {
   /** Takes one request of this caller's, or `count` at once. */
   take(key: string, count?: number): Taken;
+  /** Whether this caller is remembered. */
+  has(key: string): boolean;
 };
 
 export type Taken = {
@@ -24,6 +26,7 @@ export function createRates(options: { perMinute: number; burst: number; nowMs?:
   const perMs = perMinute / 60_000;
   const buckets = new Map<string, { level: number; atMs: number }>();
   return {
+    has: (key) => buckets.has(key),
     take(key, count = 1) {
       const now = nowMs();
       const bucket = buckets.get(key) ?? { level: burst, atMs: now };

@@ -9,6 +9,7 @@ import {
 } from '@colonnade/contracts';
 import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
+import { noteAcceptedKey } from '../auth/key-rates.ts';
 import type { Estate } from '../estate/estate.ts';
 import { pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -18,7 +19,7 @@ import type { Parts } from './parts.ts';
 import { viewTime } from './views.ts';
 
 /** What workloads ask for themselves, with their own identity. */
-export function identityRoutes({ estate, kms }: Parts): readonly Route[] {
+export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] {
   return [
     implement('GET /identity', async ({ principal }) => {
       const { sub, workload, sid = null, jti, expiresAtMs } = requireIdentity(principal).identity;
@@ -38,7 +39,9 @@ export function identityRoutes({ estate, kms }: Parts): readonly Route[] {
     }),
     implement('POST /identity/token', async ({ principal, call }) => {
       const [key] = requireCredential(principal, HOST_KEY, 'the key of a host, from POST /identity/enrol');
-      return { body: viewIssued(await kms.useHostKey(key, call).catch(refuseCredential)) };
+      const issued = await kms.useHostKey(key, call).catch(refuseCredential);
+      noteAcceptedKey(rates, key);
+      return { body: viewIssued(issued) };
     }),
     implement('GET /identity/pillars', async ({ principal, call }) => {
       const { identity, token } = requireIdentity(principal);

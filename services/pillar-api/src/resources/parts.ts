@@ -24,6 +24,8 @@ export type Parts = {
   >;
   /** Of each service, for its events. */
   eventRates: Rates;
+  /** The rates of all other requests. */
+  rates: Rates;
   subscriptions: Subscriptions;
   events: Pick<Events, 'serviceEvent' | 'inventoryFailed'>;
   idempotency: Idempotency;
@@ -38,6 +40,7 @@ export type Parts = {
     | 'requestsBurst'
     | 'denialsPerMinute'
     | 'eventsPerMinute'
+    | 'exchangeUrl'
     | 'inboxEvents'
     | 'requestBudgetMs'
   >;

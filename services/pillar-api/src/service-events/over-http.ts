@@ -15,6 +15,7 @@ export function publishRoute(parts: Parts): Route {
     operation,
     audit: { request, response: answer, floor },
     rates: parts.eventRates,
+    sizeHint: `the data of one event can have ${LIMITS.serviceEventBytes} bytes`,
     parse: readEventRequest,
     async run({ body: parsed, headers, query: asked }, reply, principal, call) {
       decodeInput(query, asked);

@@ -16,8 +16,10 @@ import {
   zServiceName,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { type Logger, pause } from '@colonnade/service-kit';
+import { type Health, type Logger, pause } from '@colonnade/service-kit';
+import { noteAcceptedKey, rateKeyOfHost } from '../auth/key-rates.ts';
 import type { PillarApiConfig } from '../config.ts';
+import type { Rates } from '../http/rates.ts';
 import type { Kms } from '../secrets/kms.ts';
 import { holdLease } from '../secrets/rewrap/lease.ts';
 import { createIntake, type IntakeParts } from '../service-events/over-nats.ts';
@@ -26,9 +28,17 @@ import { deliverEvents } from './deliver.ts';
 import { type Subscriber, subscriptionText } from './subscriber.ts';
 import { checkWebhook, webhookSecret } from './webhook.ts';
 
-type ExchangeParts = IntakeParts & { store: EstateStore; bus: Bus; kms: Kms; events: Events; logger: Logger };
+type ExchangeParts = IntakeParts & {
+  store: EstateStore;
+  bus: Bus;
+  kms: Kms;
+  rates: Rates;
+  events: Events;
+  health: Health;
+  logger: Logger;
+};
 
-/** What routes need of the exchange. Each method throws ColonnadeError `conflict` if the installation has none. */
+/** What routes need of the exchange. A method that needs it throws ColonnadeError `conflict` if the installation has none. */
 export type Subscriptions = ReturnType<typeof startSubscriptions>;
 
 const RETRY_MS = 1000;
@@ -46,7 +56,11 @@ export function startSubscriptions(config: PillarApiConfig, parts: ExchangeParts
       'set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api, or use "npm start -- --exchange PORT"';
     throw new ColonnadeError('conflict', `subscriptions need an exchange: ${how}`);
   };
+  // It sends nothing: an exchange that hangs must not delay the probes of pillar-api.
+  if (access) parts.health.addCheck('exchange', () => void connected(link), { isOptional: true });
   return {
+    /** @throws ColonnadeError `bus_unavailable` */
+    ping: () => withExchange(link, (exchange) => exchange.ping()),
     /** Checks a subscription, and gives its text for the store. @throws ColonnadeError `unprocessable`, `bus_unavailable` */
     async plan(wants: Subscription, before?: Subscriber): Promise<string> {
       requireAccess();
@@ -56,17 +70,12 @@ export function startSubscriptions(config: PillarApiConfig, parts: ExchangeParts
     /** Works with a subscriber's inbox, which is created if need be. @throws ColonnadeError `bus_unavailable` */
     async withInbox<T>({ service, id }: Subscriber, work: (inbox: Inbox) => Promise<T>): Promise<T> {
       requireAccess();
-      try {
-        const exchange = await link.connecting;
-        if (!exchange?.isConnected()) throw new Error('not connected');
+      return await withExchange(link, async (exchange) => {
         const inbox = exchange.inboxOf(service);
         const [fill] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]).catch(() => []);
         if (fill?.subscription !== id) await inbox.prepare(id);
         return await work(inbox);
-      } catch (cause) {
-        if (cause instanceof ColonnadeError) throw cause;
-        throw new ColonnadeError('bus_unavailable', 'the exchange does not answer', { cause });
-      }
+      });
     },
     secretOf: (subscriber: Subscriber) =>
       `whsec_${webhookSecret(requireAccess().key, subscriber).toString('base64')}`,
@@ -79,7 +88,23 @@ export function startSubscriptions(config: PillarApiConfig, parts: ExchangeParts
 }
 
 type Access = { servers: string; key: string };
-type Link = { connecting?: Promise<Exchange> };
+type Link = { connecting?: Promise<Exchange>; exchange?: Exchange };
+
+function connected({ exchange }: Link): Exchange {
+  if (exchange?.isConnected()) return exchange;
+  throw new Error('pillar-api is not connected to it');
+}
+
+async function withExchange<T>(link: Link, work: (exchange: Exchange) => Promise<T>): Promise<T> {
+  try {
+    // The log says why a connection fails. Callers are not told the addresses.
+    await link.connecting?.catch(() => undefined);
+    return await work(connected(link));
+  } catch (cause) {
+    if (cause instanceof ColonnadeError) throw cause;
+    throw new ColonnadeError('bus_unavailable', 'the exchange does not answer', { cause });
+  }
+}
 
 function readAccess({ exchangeUrl: servers, exchangeKey }: PillarApiConfig): Access | undefined {
   if (servers === undefined && exchangeKey === undefined) return undefined;
@@ -101,23 +126,22 @@ async function keepServing(
   const { store, bus, logger, events } = parts;
   const { inboxEvents, webhookOrigins, relayLeaseMs: ttlMs } = config;
   const holder = randomUUID();
-  let exchange: Exchange | undefined;
   while (!signal.aborted) {
     try {
-      if (exchange === undefined) {
+      if (link.exchange === undefined) {
         link.connecting = connectExchange({
           ...{ ...access, caFile: config.exchangeCaFile, logger },
           ...{ replicas: config.exchangeReplicas, attemptsS: config.deliveryAttemptsS },
-          admit: (user, password) => admit(parts, user, password),
+          admit: (...login) => admit(parts, ...login),
           take: createIntake(parts, config.requestBudgetMs),
         });
-        exchange = await link.connecting;
+        link.exchange = await link.connecting;
       }
       await using lease = await holdLease(store, { name: 'deliver-events', holder, ttlMs });
       const delivery = {
         store,
         bus,
-        exchange,
+        exchange: link.exchange,
         key: access.key,
         inboxEvents,
         webhookOrigins,
@@ -133,15 +157,19 @@ async function keepServing(
 
 /** The store is asked first, so that a stranger's login costs crypto-kms nothing. */
 async function admit(
-  { store, kms, events }: ExchangeParts,
+  { store, kms, rates, events }: ExchangeParts,
   service: string,
   key: string,
+  address: string,
 ): Promise<ExchangeClient | undefined> {
   const [, enrolment] = HOST_KEY.exec(key) ?? [];
   if (enrolment === undefined || !zServiceName.safeParse(service).success) return undefined;
   try {
     if (!(await store.getService(service))?.enrolmentIds.includes(enrolment)) return undefined;
+    if (!rates.take(rateKeyOfHost(rates, key, address)).allowed)
+      throw new ColonnadeError('rate_limited', 'too many logins: see REQUESTS_PER_MINUTE');
     const { workload } = await kms.useHostKey(key, startCall(LOGIN_MS));
+    noteAcceptedKey(rates, key);
     return workload.kind === 'service' && workload.service === service ? { service, enrolment } : undefined;
   } catch (error) {
     events.delivery.loginRefused(service, toColonnadeError(error).message);
