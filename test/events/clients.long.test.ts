@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
-import { readFile, rm } from 'node:fs/promises';
+import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
@@ -28,17 +28,43 @@ const exchange = stack.exchange ?? assert.fail();
 const { admin, register } = outsideOf(stack);
 const types = [{ type: 'order.placed' }];
 
+const page = await readFile(here('../../docs/events.md'), 'utf8');
+const codeIn = (language: string) =>
+  Array.from(page.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gmsu')), ([, block]) => block).join(
+    '\n',
+  );
+const CLI = here('../../packages/cli/src/main.ts');
+
+/** Builds one source file with the modules of the examples. */
+async function buildExample(name: string, source?: string): Promise<string> {
+  const dir = path.join(stack.dir, name);
+  await cp(here('examples/orders'), dir, { recursive: true });
+  await writeFile(`${dir}/main.go`, source ?? (await readFile(`${dir}/${name}/main.go`)));
+  return await buildGo(dir);
+}
+
 test('the commands of docs/events.md do what their comments say', async () => {
-  const page = await readFile(here('../../docs/events.md'), 'utf8');
-  const blocks = Array.from(page.matchAll(/^```sh\n(.*?)^```$/gmsu), ([, block]) => block);
-  const script = [`colonnade() { node "$CLI" "$@"; }`, ...blocks].join('\n');
+  const script = [`colonnade() { node "$CLI" "$@"; }`, codeIn('sh')].join('\n');
   const env = {
     ...environmentOf(world),
     ...{ PATH: `${path.dirname(process.execPath)}:${process.env.PATH}`, HOME: stack.dir },
-    CLI: here('../../packages/cli/src/main.ts'),
+    CLI,
   };
   const { stdout } = await run('bash', ['-eu', '-o', 'pipefail', '-c', script], { cwd: stack.dir, env });
   assert.match(stdout, /^false\n42\n.*order\.placed +order-7.*unacknowledged +0/msu);
+});
+
+test('each program of docs/events.md receives what it has published', { skip }, async () => {
+  const imports =
+    '"context"; "fmt"; "os"; "github.com/nats-io/nats.go"; "github.com/nats-io/nats.go/jetstream"';
+  const go = `package main; import (${imports}); func main() { ctx := context.Background(); ${codeIn('go')} }`;
+  const env = { EXCHANGE: exchange.url, KEY: (await readFile(`${stack.dir}/shop.key`, 'utf8')).trim() };
+  for (const [id, command, ...args] of [
+    ['js', process.execPath, '--input-type=module', '-e', codeIn('js')],
+    ['python', python, '-c', codeIn('python')],
+    ['go', await buildExample('page', go)],
+  ] as const)
+    assert.equal(JSON.parse((await run(command, args, { env, cwd: here('.') })).stdout).id, id);
 });
 
 test('the official SDKs for Python and Go publish in each of their modes', { skip }, async () => {
@@ -55,8 +81,9 @@ test('the example programs lose nothing when servers and subscribers are killed'
   const programs = {
     node: [process.execPath, here('examples/orders.mjs')],
     python: [python, here('examples/orders.py')],
-    go: [await buildGo(here('examples/orders'))],
+    go: [await buildExample('publish')],
   };
+  const goReceiver = [await buildExample('receive')];
   const start = ([command = '', ...args]: readonly string[], { id, key }: Host, seen?: Set<string>) => {
     const child = spawn(command, args, {
       env: { EXCHANGE: exchange.url, SERVICE: id, KEY: key },
@@ -70,13 +97,14 @@ test('the example programs lose nothing when servers and subscribers are killed'
   const clients = await Promise.all(
     Object.entries(programs).map(async ([name, program]) => {
       const [host, seen] = [await register(name, { types, subscription }), new Set<string>()];
-      return { program, host, seen, reader: start(program, host, seen) };
+      const receiver = name === 'go' ? goReceiver : program;
+      return { program, receiver, host, seen, reader: start(receiver, host, seen) };
     }),
   );
   const killReaders = async () => {
     for (const client of clients) {
       client.reader.kill('SIGKILL');
-      client.reader = start(client.program, client.host, client.seen);
+      client.reader = start(client.receiver, client.host, client.seen);
     }
   };
   const faults = [exchange, stack.nats, stack.api].map(
@@ -117,6 +145,12 @@ test('an exchange that has lost its disk is filled again, and expired events are
   await exchange.kill('SIGKILL');
   await publish('meanwhile');
   assert.equal((await host.call('POST /events/next')).status, 503);
+  assert.equal((await admin('GET /readyz')).status, 200);
+  assert.match((await admin('GET /health')).text, /The exchange cannot be asked/u);
+  await assert.rejects(
+    run(process.execPath, [CLI, 'status', '--json'], { env: { ...environmentOf(world), HOME: stack.dir } }),
+    { code: 8, stdout: /the exchange is down/u },
+  );
   const authenticator = nkeyAuthenticator(Buffer.from(stack.secrets.busNkeys.provisioner.seed));
   const nats = await connect({ servers: stack.nats.url, authenticator, inboxPrefix: '_INBOX.provisioner' });
   t.after(() => nats.close());

@@ -40,7 +40,14 @@ await once(server, 'listening');
 const origin: string = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 const world = await stackForTests({
   exchangePort: 0,
-  env: { DELIVERY_ATTEMPTS_S: '1,2', INBOX_EVENTS: '20', HOOKS_RETRY_MS: '0', WEBHOOK_ORIGINS: origin },
+  env: {
+    DELIVERY_ATTEMPTS_S: '1,2',
+    INBOX_EVENTS: '20',
+    HOOKS_RETRY_MS: '0',
+    WEBHOOK_ORIGINS: origin,
+    REQUESTS_PER_MINUTE: '1',
+    REQUESTS_BURST: '100000',
+  },
 });
 after(async () => {
   await world[Symbol.asyncDispose]();
@@ -68,6 +75,7 @@ describe('the exchange', { concurrency: 3 }, () => {
       hook.requests.map(({ url }) => url),
       Array(4).fill('/events'),
     );
+    assert.match((await admin('GET /health')).text, /The subscriber pushed has dead letters/u);
     const { items } = await admin('GET /services/pushed/dead-letters');
     const { number } = items.find(({ event }: { event: { id: string } }) => event.id === 'dropped');
     assert.equal((await admin('POST /services/pushed/dead-letters/discard', { number })).count, 1);
@@ -114,6 +122,11 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.equal(got[0]?.source, 'urn:colonnade:service:modes#/eu');
     const refused = await host.call('POST /events', [note('good'), event('bad', { clock: '9' })]);
     assert.deepEqual([refused.status, refused.field], [422, '1.clock']);
+    for (const size of [70_000, 530_000])
+      assert.match(
+        (await host.call('POST /events', { ...note('large'), data: 'x'.repeat(size) })).detail,
+        /65536 bytes/u,
+      );
     const first = await admin('GET /events?match=modes:*&limit=4');
     assert.equal(first.items?.length, 4, first.text);
     assert.equal((await admin(`GET /events?match=modes:*&cursor=${first.next_cursor}`)).items.length, 3);
@@ -138,7 +151,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.equal((await as(host.key)('POST /identity/token')).status, 401);
   });
 
-  test('a service can use no subject and no name but its own', async (t) => {
+  test('a service can use no name but its own', async (t) => {
     const [one, other] = [await echo('one'), await echo('other')];
     for (const [user, key] of [
       ['other', one.key],
@@ -149,24 +162,6 @@ describe('the exchange', { concurrency: 3 }, () => {
       await assert.rejects(login(user, key), /Authorization/u);
     const nats = await one.login();
     t.after(() => nats.close());
-    for (const subject of [
-      ...[
-        'colonnade.publish.v1.other',
-        'colonnade.inbox.v1.one.event',
-        'colonnade.events.v1.pillar.created',
-        '_INBOX.other.x',
-        'colonnade.inbox-info.v1.INBOX_other.other',
-      ],
-      '$JS.API.CONSUMER.MSG.NEXT.INBOX_other.other',
-      ...['CREATE', 'DELETE'].map((verb) => `$JS.API.CONSUMER.${verb}.INBOX_one.one`),
-      ...['STREAM.INFO', 'STREAM.PURGE', 'STREAM.UPDATE', 'DIRECT.GET'].map(
-        (verb) => `$JS.API.${verb}.INBOX_one`,
-      ),
-      ...['$JS.ACK.INBOX_other.other.1.1.1.1.0', '$SYS.REQ.USER.AUTH', '$SYS.REQ.SERVER.x.KICK'],
-    ])
-      await assert.rejects(nats.request(subject, '', { timeout: 20_000 }), /Permissions Violation/u, subject);
-    for (const subject of ['>', '_INBOX.other.>', 'colonnade.publish.v1.*'])
-      assert.match(String(await nats.subscribe(subject).closed), /Permissions Violation/u, subject);
     const claimed = headers();
     claimed.set('Nats-Request-Info', JSON.stringify({ acc: 'OUTSIDE', user: `other/${other.enrolment}` }));
     await jetstream(nats).publish('colonnade.publish.v1.one', JSON.stringify(note('mine')), {
@@ -216,6 +211,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.deepEqual(idsOf(await quick.receive(50)), idsOf(notes));
     await eventually('a full inbox', async () => (await stateOf('slow')).is_full);
     assert.equal((await stateOf('slow')).waiting, 20);
+    assert.match((await admin('GET /health')).text, /The inbox of slow is full/u);
     assert.equal((await admin('PUT /services/slow', { types: [] }, ANY)).status, 200);
     assert.deepEqual(idsOf(await slow.receive(50)), idsOf(notes));
     await quick.call('POST /events', note('old'));
@@ -267,6 +263,16 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.equal((await as(key)('GET /identity')).status, 401);
     const { token } = await as(key)('POST /identity/token');
     assert.equal((await as(token)('GET /identity')).sub, 'service:patient');
+  });
+
+  test('wrong keys and other hosts use up nothing of the rate of an accepted key', async () => {
+    const [one, other] = [await register('rated', {}), await register('rated-too', {})];
+    const left = async (key: string) =>
+      (await as(key)('POST /identity/token')).headers.get('ratelimit-remaining');
+    await left(one.key);
+    for (const key of [other.key, other.key, `${one.key}0`]) await left(key);
+    assert.equal(await left(one.key), '99999');
+    assert.ok(Number(await left(`${one.key}1`)) < 99_999);
   });
 
   test("a trusted platform's token is a key, with given or discovered public keys", async () => {

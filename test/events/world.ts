@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { Stack } from '@colonnade/embedded';
-import { connect } from '@nats-io/transport-node';
+import { type ConnectionOptions, connect } from '@nats-io/transport-node';
 import { eventually } from './patience.ts';
 
 export type Outside = ReturnType<typeof outsideOf>;
@@ -9,7 +9,7 @@ export type Host = Awaited<ReturnType<Outside['register']>>;
 type Received = { id: string; type: string; data: Record<string, unknown> } & Record<string, unknown>;
 
 /** What an admin and outside services do with a stack that has an exchange. */
-export function outsideOf(stack: Stack) {
+export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
   const as =
     (token: string) =>
     async (request: string, body?: unknown, headers: object = {}) => {
@@ -20,17 +20,18 @@ export function outsideOf(stack: Stack) {
         body: typeof body === 'string' || body instanceof Uint8Array ? body : JSON.stringify(body),
       });
       const text = await answer.text();
-      return { ...JSON.parse(text || '{}'), status: answer.status, text };
+      return { ...JSON.parse(text || '{}'), status: answer.status, headers: answer.headers, text };
     };
   const admin = as(stack.secrets.adminToken);
   const login = (user: string, pass: string) =>
     connect({
-      servers: stack.exchange?.url ?? assert.fail('no exchange'),
+      servers: exchange.servers ?? stack.exchange?.url ?? assert.fail('no exchange'),
       user,
       pass,
       inboxPrefix: `_INBOX.${user}`,
       reconnect: false,
       noAsyncTraces: true,
+      ...exchange,
     });
   /** Registers a service, and enrols one host with a key. */
   const register = async (id: string, fields: { types?: object[]; subscription?: object }) => {

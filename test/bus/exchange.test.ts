@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
+import { BUS_USERS, ENDPOINTS, eventSubject, serviceEventSubject } from '@colonnade/contracts';
+import {
+  type ConnectionOptions,
+  connect,
+  type NatsConnection,
+  nkeyAuthenticator,
+} from '@nats-io/transport-node';
+import { type OwnAccount, userOf } from '../../packages/bus/src/exchange/keys.ts';
+import { isRefused } from '../support/bus-refusal.ts';
+import { natsForTests } from '../support/servers.ts';
+
+const key = crypto.randomUUID();
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const { url: servers } = owned.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
+const exchange = owned.use(
+  await connectExchange({
+    ...{ servers, key, replicas: 1, attemptsS: [60], logger: { info() {}, warn() {}, error() {} } },
+    admit: async (service, password) => (password === 'right' ? { service, enrolment: 'host' } : undefined),
+    take() {},
+  }),
+);
+const open = async (options: ConnectionOptions) =>
+  owned.adopt(await connect({ servers, reconnect: false, ...options }), (one) => one.close());
+const own = (account: OwnAccount, from: string = key) => ({
+  authenticator: nkeyAuthenticator(userOf(from, account).getSeed()),
+});
+const outside = (user: string) => ({
+  login: { user, pass: 'right' },
+  publishes: [
+    `colonnade.publish.v1.${user}`,
+    `colonnade.inbox-info.v1.INBOX_${user}.${user}`,
+    `$JS.API.CONSUMER.INFO.INBOX_${user}.${user}`,
+    `$JS.API.CONSUMER.MSG.NEXT.INBOX_${user}.${user}`,
+    `$JS.ACK.INBOX_${user}.${user}.1.1.1.1.0`,
+  ],
+  subscribes: [`_INBOX.${user}.x`],
+});
+
+/** Written by hand, so that a change of the rights shows here. One service has the name of Colonnade's own user. */
+const SERVICES = ['shop', 'shop-eu', 'pillar-api'];
+const USERS = {
+  ...Object.fromEntries(SERVICES.map((name) => [`the service ${name}`, outside(name)])),
+  AUTH: { login: own('AUTH'), publishes: ['$SYS._INBOX.x'], subscribes: ['$SYS.REQ.USER.AUTH'] },
+  SYS: {
+    login: own('SYS'),
+    publishes: ['$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ', '$SYS.REQ.SERVER.x.KICK'],
+    subscribes: ['_INBOX.pillar-api.x'],
+  },
+};
+const SUBJECTS = new Set([
+  ...Object.values(USERS).flatMap(({ publishes, subscribes }) => [...publishes, ...subscribes]),
+  ...SERVICES.flatMap((name) => [
+    ...['event', 'dead', 'position'].map((kind) => `colonnade.inbox.v1.${name}.${kind}`),
+    ...['CREATE', 'UPDATE', 'DELETE', 'PURGE', 'INFO', 'MSG.GET', 'MSG.DELETE'].map(
+      (verb) => `$JS.API.STREAM.${verb}.INBOX_${name}`,
+    ),
+    ...['CREATE', 'DELETE', 'PAUSE'].map((verb) => `$JS.API.CONSUMER.${verb}.INBOX_${name}.${name}`),
+    `$JS.API.DIRECT.GET.INBOX_${name}`,
+    `$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.INBOX_${name}.${name}`,
+  ]),
+  ...['$JS.API.STREAM.NAMES', '$SYS.REQ.SERVER.PING', '$SYS.REQ.SERVER.x.RELOAD', 'anything.else'],
+  ...[eventSubject('pillar.created'), serviceEventSubject('shop', 'order.placed')],
+  ...ENDPOINTS.map(({ subject }) => subject),
+]);
+
+async function allowed(nats: NatsConnection, subjects: Iterable<string>, attempt: (subject: string) => void) {
+  const found = new Set<string>();
+  for (const subject of subjects) if (!(await isRefused(nats, () => attempt(subject)))) found.add(subject);
+  return found;
+}
+
+for (const [name, { login, publishes, subscribes }] of Object.entries(USERS)) {
+  test(`${name} can use its own subjects and no other`, async () => {
+    const nats = await open(login);
+    assert.deepEqual(await allowed(nats, SUBJECTS, (one) => nats.publish(one)), new Set(publishes));
+    const wide = [...SUBJECTS, '>', '_INBOX.>', '_INBOX.*.x', 'colonnade.publish.v1.*'];
+    assert.deepEqual(
+      await allowed(nats, wide, (one) => nats.subscribe(one, { callback() {} })),
+      new Set(subscribes),
+    );
+  });
+}
+
+test('EXCHANGE can use its whole account, but hears no login and reaches no other user', async () => {
+  const [inboxes, namesake] = [await open(own('EXCHANGE')), await open(outside('pillar-api').login)];
+  const heard = [inboxes.subscribe('$SYS.REQ.USER.AUTH'), namesake.subscribe('_INBOX.pillar-api.>')];
+  await Promise.all([inboxes.flush(), namesake.flush()]);
+  await open(outside('shop').login);
+  await exchange.ping();
+  await assert.rejects(inboxes.request('$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ'), /no responders/u);
+  await namesake.flush();
+  assert.deepEqual(
+    heard.map((one) => one.getReceived()),
+    [0, 0],
+  );
+});
+
+test('a login without a known key is refused', async () => {
+  for (const login of [{}, own('EXCHANGE', crypto.randomUUID()), ...BUS_USERS.map((user) => ({ user }))])
+    await assert.rejects(open(login), /Authorization/u);
+});
+
+test('a page that is copied again after a crash adds only its new events, in order', async () => {
+  const inbox = exchange.inboxOf('copied');
+  await inbox.prepare('first');
+  const ids = Array.from({ length: 60 }, (_, at) => `e${at}`);
+  const events = ids.map((id) => ({ id, payload: id }));
+  await inbox.put(events.slice(0, 30));
+  await inbox.put(events);
+  assert.deepEqual(
+    (await inbox.take(100, 0)).map(({ payload }) => Buffer.from(payload).toString()),
+    ids,
+  );
+});

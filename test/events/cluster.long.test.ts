@@ -1,0 +1,76 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { jetstream } from '@nats-io/jetstream';
+import { makeAuthority } from '../support/certificates.ts';
+import { startNatsCluster } from '../support/nats-cluster.ts';
+import { stackForTests } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+import { eventually } from './patience.ts';
+import { outsideOf } from './world.ts';
+
+const ROOT = path.join(import.meta.dirname, '../..');
+
+/** The shipped configuration, set up as docs/events.md says, with the files of this folder. */
+async function configureExchange(dir: string) {
+  await promisify(execFile)(process.execPath, [
+    `${ROOT}/packages/cli/src/main.ts`,
+    'bus',
+    'exchange',
+    '--dir',
+    dir,
+  ]);
+  const authority = await makeAuthority(dir, 'ca');
+  const { certFile, keyFile } = await authority.issue('exchange');
+  const accounts = await readFile(`${dir}/exchange-accounts.conf`, 'utf8');
+  const configText = (await readFile(`${ROOT}/infra/nats/exchange.conf`, 'utf8'))
+    .replace('include "exchange-accounts.conf"', () => accounts)
+    .replace('/etc/colonnade/nats/tls.crt', certFile)
+    .replace('/etc/colonnade/nats/tls.key', keyFile)
+    .replace(/store_dir:.*/u, '');
+  return { configText, caFile: authority.certFile };
+}
+
+test('an exchange of three servers with TLS loses nothing when its leader is killed', async () => {
+  await using owned = new AsyncDisposableStack();
+  const dir = owned.use(await tempDir('exchange')).path;
+  const { configText, caFile } = await configureExchange(dir);
+  const cluster = owned.use(await startNatsCluster(configText));
+  const env = {
+    EXCHANGE_URL: cluster.urls,
+    EXCHANGE_KEY_FILE: `${dir}/exchange.key`,
+    EXCHANGE_CA_FILE: caFile,
+    EXCHANGE_REPLICAS: '3',
+    EVENTS_PER_MINUTE: '100000',
+    DELIVERY_ATTEMPTS_S: Array(30).fill(4).join(),
+  };
+  const { stack } = owned.use(await stackForTests({ env }));
+  const servers = cluster.urls.split(',');
+  const { admin, register } = outsideOf(stack, { servers, tls: { caFile } });
+  const host = await register('shop', { types: [{ type: 'note' }], subscription: { events: ['shop:*'] } });
+  const login = async () => owned.adopt(await host.login(), (one) => one.close());
+  const publish = (ids: string[]) =>
+    eventually('the events to be stored', async () => {
+      const stream = jetstream(await login());
+      await Promise.all(
+        ids.map((id) => stream.publish('colonnade.publish.v1.shop', JSON.stringify({ id, type: 'note' }))),
+      );
+      return stream;
+    });
+  const ids = Array.from({ length: 200 }, (_, at) => `n${at}`);
+  const stream = await publish(ids.slice(0, 100));
+  const leader = await eventually('events in the inbox', async () => {
+    const info = await (await stream.consumers.get('INBOX_shop', 'shop')).info();
+    return info.num_pending > 0 ? info.cluster?.leader : undefined;
+  });
+  await assert.rejects(outsideOf(stack, { servers }).login('shop', host.key), /certificate/u);
+  await cluster.named(leader).kill('SIGKILL');
+  await publish(ids.slice(100));
+  assert.deepEqual(new Set((await host.receive(200)).map(({ id }) => id)), new Set(ids));
+  const nats = await login();
+  await admin(`DELETE /services/shop/enrolments/${host.enrolment}`);
+  await eventually('the revoked host to be disconnected', () => nats.isClosed());
+});
