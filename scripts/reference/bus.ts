@@ -19,6 +19,7 @@ import {
   KEY_EVENT_TYPES,
   TLS_EVENT_TYPES,
 } from '../../packages/contracts/src/events.ts';
+import { HOOK_HISTORY_PREFIX, HOOK_HISTORY_STREAM } from '../../packages/contracts/src/hooks.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contracts/src/http/shared-files.ts';
 import {
   KMS_SNAPSHOT_SUBJECT,
@@ -49,6 +50,11 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
     SHARED_FILES_STREAM,
     `${SHARED_FILES_PREFIX}.>`,
     'with `SHARED_FILES_MAX_MIB`: files between minions, encrypted',
+  ],
+  [
+    HOOK_HISTORY_STREAM,
+    `${HOOK_HISTORY_PREFIX}.>`,
+    "with `colonnade deploy`: a copy of hook-runner's history",
   ],
   [TASK_STATES_STREAM, TASK_STATES_SUBJECTS, 'which tasks live: a key-value bucket'],
 ];

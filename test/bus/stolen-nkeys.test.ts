@@ -95,6 +95,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
     streams: [
       ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],
       'read events of services as hook-runner',
+      ...['see HOOK_HISTORY', 'read the history of hooks'],
       ...['read EVENTS for generations', 'let EVENTS go for generations'],
     ],
   },
@@ -119,6 +120,7 @@ const ACTS: Readonly<Record<string, string>> = {
   'read which tasks live': `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}`,
   'read the keys': `$JS.API.DIRECT.GET.${KMS_STATE_STREAM}`,
   'write the keys': KMS_SNAPSHOT_SUBJECT,
+  'read the history of hooks': '$JS.API.DIRECT.GET.HOOK_HISTORY',
   'read anchors': `$JS.API.DIRECT.GET.${AUDIT_ANCHOR_STREAM}`,
   'read dead letters': `$JS.API.DIRECT.GET.${AUDIT_DEAD_STREAM}`,
   'read refused events': `$JS.API.DIRECT.GET.${EVENTS_DEAD_STREAM}`,

@@ -9,7 +9,10 @@ export type StoredMessage = { subject: string; seq: number; storedAtMs: number; 
 export type StreamRange = { from: { afterSeq: number } | { time: string }; limit: number; subject?: string };
 
 /** `firstSeq` is above `lastSeq` when all messages have expired. */
-export type StreamEnds = { firstSeq: number; lastSeq: number; createdMs: number };
+export type StreamEnds = { firstSeq: number; lastSeq: number; messages: number; createdMs: number };
+
+/** In the metadata of a restored stream: when its original was created. Positions in the original stay valid. */
+export const FIRST_CREATED = 'colonnade.created';
 
 const PAGE_BYTES = 1024 * 1024;
 const WAIT_MS = 3000;
@@ -54,8 +57,9 @@ export async function readStream(
 export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamEnds> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    const { state, created } = await manager.streams.info(stream);
-    return { firstSeq: state.first_seq, lastSeq: state.last_seq, createdMs: Date.parse(created) };
+    const { state, config, created } = await manager.streams.info(stream);
+    const createdMs = Date.parse(config.metadata?.[FIRST_CREATED] ?? created);
+    return { firstSeq: state.first_seq, lastSeq: state.last_seq, messages: state.messages, createdMs };
   } catch (thrown) {
     throw fromNatsError(thrown, stream);
   }

@@ -72,3 +72,7 @@ export const hooksRetry = defineEndpoint({
   request: z.strictObject({ subject: z.string(), seq: int({ min: 1 }), event: z.string() }),
   response: z.strictObject({}),
 });
+
+/** With HOOKS_HISTORY_COPY: one message for each row of hook-runner's history. */
+export const HOOK_HISTORY_STREAM = 'HOOK_HISTORY';
+export const HOOK_HISTORY_PREFIX = 'colonnade.hook-history.v1';

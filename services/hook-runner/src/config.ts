@@ -12,6 +12,7 @@ import {
   plainText,
   readConfig,
   setting,
+  trueOrFalse,
   wholeNumber,
   withRule,
 } from '@colonnade/service-kit';
@@ -73,6 +74,10 @@ export const hookRunnerSettings = {
   historyDays: setting('HOOKS_HISTORY_DAYS', wholeNumber({ min: EVENTS_KEEP_DAYS + 1, max: 3660 }), {
     help: 'Days for which the history is kept',
     default: '30',
+  }),
+  historyCopy: setting('HOOKS_HISTORY_COPY', trueOrFalse, {
+    help: 'Copy the history to the stream `HOOK_HISTORY`, and fill a new state folder from it. `colonnade deploy` creates that stream',
+    default: 'false',
   }),
   ...auditPolicySettings,
   ...busSettings('hook-runner'),

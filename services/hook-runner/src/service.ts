@@ -17,6 +17,7 @@ import {
 } from '@colonnade/service-kit';
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
+import { copyHistory } from './copy-history.ts';
 import { startGenerations } from './generation/loop.ts';
 import { type Progress, viewProgress } from './generation/progress.ts';
 import { publishGenerationEnds } from './generation/publish-ends.ts';
@@ -65,8 +66,10 @@ export async function createHookRunner(
   const taking = new AbortController();
   const hooks = new AbortController();
   const stop = { taking: taking.signal, hooks: hooks.signal };
-  const work = (store: RunStore, lost: AbortSignal) =>
-    runHooksOf(config, bus, { store, auditor, telemetry, env }, stopWith(stop, lost));
+  const work = async (store: RunStore, lost: AbortSignal) => {
+    await using _copy = config.historyCopy ? await copyHistory(bus, store, telemetry) : undefined;
+    await runHooksOf(config, bus, { store, auditor, telemetry, env }, stopWith(stop, lost));
+  };
   const leading = leadUntil(config, telemetry, work, taking.signal);
   started.defer(async () => {
     taking.abort();

@@ -165,6 +165,8 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       );
     },
     leadFailed: (error: unknown) => logger.error({ err: error }, 'the lead cannot be taken; trying again'),
+    historyRestored: (rows: number) => logger.info({ rows }, 'history restored from its copy'),
+    copyFailed: (error: unknown) => logger.warn({ err: error }, 'the history cannot be copied; trying again'),
     orphanEnded: (pid: number) => logger.warn({ pid }, 'hook of an earlier runner ended'),
     foldersMade: (made: readonly string[]) => logger.info({ made }, 'folders of hooks made'),
     foldersFailed: (error: unknown) => logger.warn({ err: error }, 'folders of hooks cannot be made'),

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { EVENTS_DEAD_STREAM } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -17,4 +18,46 @@ test('an event of a service whose hook fails comes again, and is a dead letter i
   await waitFor('the letter', async () => (await letters()) === 1, { limitMs: 60_000 });
   await witness.close();
   assert.deepEqual(await prepared.out(), [id, id]);
+});
+
+test('a new state folder gets the history and the waiting events from their copy', async () => {
+  await using prepared = await prepareRunner();
+  const provisioner = await prepared.bus.as('provisioner');
+  await (await provisioner.planStreams({ maxHookHistoryBytes: 2 ** 20 })).apply();
+  const start = (name: string, HOOKS_HISTORY_COPY = 'true') =>
+    prepared.start({ HOOKS_STATE_DIR: `${prepared.dir}/${name}`, HOOKS_HISTORY_COPY });
+  const rows = (name: string, from: string) => {
+    using db = new DatabaseSync(`${prepared.dir}/${name}/hooks.sqlite`, { readOnly: true, timeout: 5000 });
+    return db.prepare(`SELECT rowid, * FROM ${from}`).all();
+  };
+  const until = (name: string, from: string, count: number) =>
+    waitFor(`${count} of ${from}`, async () => rows(name, from).length === count, { limitMs: 60_000 });
+  const passes = (id: string) => prepared.hook('external-event', '10', `[ "$COLONNADE_EVENT_ID" = ${id} ]`);
+
+  await passes('o-1');
+  const withoutCopy = await start('old', 'false');
+  await prepared.publishOfService('shop', 'order.placed', {});
+  await until('old', "runs WHERE status = 'ok'", 1);
+  await withoutCopy[Symbol.asyncDispose]();
+  const old = await start('old');
+  for (const total of [2, 3]) await prepared.publishOfService('shop', 'order.placed', { total });
+  await until('old', 'retries', 2);
+  await until('old', 'uncopied', 0);
+  await passes('o-2');
+  await until('old', 'retries', 1);
+  const history = (name: string) =>
+    ["runs WHERE status = 'ok'", "results WHERE result ->> 'status' = 'ok'"].map((from) => rows(name, from));
+  const before = history('old');
+  await until('old', 'uncopied', 0);
+  await old[Symbol.asyncDispose]();
+
+  await passes('o-3');
+  await start('new');
+  await until('new', "runs WHERE status = 'ok'", 3);
+  await until('new', 'retries', 0);
+  assert.deepEqual(
+    history('new').map((all) => all.slice(0, 2)),
+    before,
+  );
+  assert.equal(rows('new', "touches WHERE cause = 'a new state folder'").length, 1);
 });

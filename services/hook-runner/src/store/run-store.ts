@@ -10,6 +10,7 @@ import {
 import { openDatabase } from './database.ts';
 import { createEventRetries, type EventRetries } from './event-retries.ts';
 import { createGenerationStore, type GenerationStore } from './generation-store.ts';
+import { createHistoryRows, type HistoryRows } from './history-rows.ts';
 
 export type RunId = { id: string; event: string; subject: string };
 
@@ -41,6 +42,7 @@ const READ_CHARACTERS = 4 * SAID_CHARACTERS;
 export type RunStore = Disposable & {
   generations: GenerationStore;
   retries: EventRetries;
+  rows: HistoryRows;
   /** Where the hooks of a run are written down; a run of which nothing ran leaves no trace. */
   ledger(run: RunId): RunLedger;
   /** @throws ColonnadeError `conflict`: another leads now */
@@ -141,6 +143,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   return {
     generations: createGenerationStore(db, write, nowMs),
     retries: createEventRetries(db, write, nowMs),
+    rows: createHistoryRows(db, write),
     ledger(run) {
       const before = new Map(resultsOf(run.id).map(({ hook, result }) => [hook, result]));
       return {
