@@ -156,6 +156,10 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
     const idsOf = async (host: Host) => new Set((await auditOf(host)).match(/"auditID":"[^"]+"/gu));
     const recorded = await idsOf(a);
     assert.ok(recorded.size > 0);
+    const readRuns = async () =>
+      JSON.parse(await untilRuns('colonnade hooks history --event pillar-changed --json')).items;
+    const [firstRun] = await readRuns();
+    assert.ok(firstRun);
     await a.destroy();
     await untilSaltGets('first');
     await untilRuns('printf second | colonnade pillar replace password --root');
@@ -172,6 +176,7 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
     assert.doesNotMatch(applied, /restarted/u);
     await untilRuns('colonnade doctor');
     await waitFor('the hook of the change that waited', () => a.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    assert.deepEqual((await readRuns()).at(-1), firstRun);
   });
 
   test('an upgrade replaces every service, and the API answers meanwhile', async () => {

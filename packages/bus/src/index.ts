@@ -4,9 +4,9 @@ export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE, type Verdict } from './consume.ts';
 export type { BucketEntry } from './entries.ts';
 export type { ExchangeClient, Publication } from './exchange/clients.ts';
-export { renderExchangeAccounts } from './exchange/config.ts';
+export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { connectExchange, type Exchange, type Inbox } from './exchange/exchange.ts';
-export { deriveExchangeSecret } from './exchange/keys.ts';
+export { deriveExchangeSecret, userOf as exchangeUser } from './exchange/keys.ts';
 export {
   type ConsumerLag,
   connectInspector,
@@ -26,6 +26,6 @@ export { createUserNkey, publicKeysOf, readUserNkey, type UserNkey } from './nke
 export type { StreamChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
-export type { StoredMessage, StreamEnds } from './read-stream.ts';
+export { FIRST_CREATED, type StoredMessage, type StreamEnds } from './read-stream.ts';
 export { type Route, route, type ServedService, type ServiceDescription } from './serve.ts';
 export type { StreamSettings } from './streams.ts';

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { natsUrl } from './config/nats.ts';
-import { install, runtimeOf } from './hosts/install.ts';
+import { install, runtimeOf, uninstall } from './hosts/install.ts';
 import { checkHosts, prepareHosts, requireHosts } from './hosts/prepare.ts';
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
@@ -25,6 +25,8 @@ export async function apply(site: Installation): Promise<void> {
   const release = await checkHosts(site);
   await checkMastersKept(site);
   await prepareHosts(site, release);
+  if (!site.description.exchange)
+    await Promise.all(site.hosts.map((host) => uninstall(site, { part: 'exchange', host })));
   await startServers(site, release);
   await startServices(site, release);
 }

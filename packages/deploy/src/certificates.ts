@@ -5,8 +5,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Secrets } from './secrets.ts';
 import { messageOf } from './text.ts';
 
-/** `ca` signs what clients check. `routes-ca` signs only the members of the NATS cluster, so that no other part can join it. */
-type Authority = 'ca' | 'routes-ca';
+/** `ca` signs what clients check. Each of the others signs only the members of one NATS cluster, so that no other part can join it. */
+type Authority = 'ca' | 'routes-ca' | 'exchange-routes-ca';
 
 const RENEW_DAYS = 60;
 

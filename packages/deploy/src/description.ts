@@ -32,7 +32,15 @@ const zFields = z.strictObject({
   images: z.partialRecord(z.enum([...SERVERS, 'proxy']), z.string()).default({}),
   url: z.url({ protocol: /^https$/u, error: 'must begin with https://' }).optional(),
   ssh: z.array(z.string(), 'must be a list of options, such as [-l, admin]').default([]),
-  streams: z.strictObject({ audit_mib: zMib.default(4096), events_mib: zMib.default(1024) }).prefault({}),
+  streams: z
+    .strictObject({
+      audit_mib: zMib.default(4096),
+      events_mib: zMib.default(1024),
+      hook_history_mib: zMib.default(512),
+      shared_files_mib: zMib.optional(),
+    })
+    .prefault({}),
+  exchange: z.stringbool('must be true or false').default(false),
   settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
 });
 

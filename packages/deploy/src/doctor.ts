@@ -8,7 +8,7 @@ import { runOn } from './hosts/shell.ts';
 import { addressesOf, hostsOf, type Installation, instancesOf } from './installation.ts';
 import { CONFIG_ROOT } from './parts.ts';
 import { findApi, listApi } from './servers/http.ts';
-import { copiesOf, listStreams, withNats } from './servers/nats.ts';
+import { copiesOf, listAllStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
 import { messageOf } from './text.ts';
@@ -60,7 +60,7 @@ async function look(check: string, see: () => Promise<string> | string): Promise
 
 async function examineStreams(site: Installation): Promise<Finding[]> {
   try {
-    const streams = await withNats(site, 'operator', listStreams);
+    const streams = await listAllStreams(site);
     return await Promise.all(
       streams.map((one) => look(`stream ${one.config.name}`, () => checkStream(site, one))),
     );
@@ -78,7 +78,7 @@ async function examineStreams(site: Installation): Promise<Finding[]> {
 function checkStream(site: Installation, stream: StreamInfo): string {
   const [copies, wanted] = [copiesOf(site, stream).length, hostsOf(site, 'nats').length];
   const percent = Math.max(0, Math.round((100 * stream.state.bytes) / stream.config.max_bytes));
-  const text = `${copies} of ${wanted} copies, ${percent} % full`;
+  const text = `${copies} of ${wanted} copies${stream.config.max_bytes > 0 ? `, ${percent} % full` : ''}`;
   if (copies < wanted) throw new Error(text);
   if (percent > MAX_FILL_PERCENT && stream.config.discard === 'new')
     throw new Error(`${text}: see its readers in "colonnade status"`);

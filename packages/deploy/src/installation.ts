@@ -53,6 +53,7 @@ const COPIES: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 
 
 /** Where a part runs. */
 export function hostsOf({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
+  if (part === 'exchange' && !description.exchange) return [];
   if (!isCluster) return part === 'mongodb' || part === 'sentinel' ? [] : hosts;
   const length = COPIES[part] ?? 3;
   if (description.kubernetes === undefined) return isStateless(part) ? hosts : hosts.slice(0, length);

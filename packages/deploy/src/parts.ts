@@ -1,16 +1,21 @@
 /** Programs of other projects that keep or carry the data. */
-export const SERVERS = ['nats', 'mongodb', 'redis', 'sentinel'] as const;
+export const SERVERS = ['nats', 'exchange', 'mongodb', 'redis', 'sentinel'] as const;
 /** In the order of an upgrade. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
 export const PARTS = [...SERVERS, 'proxy', ...SERVICES] as const;
 
 export type Service = (typeof SERVICES)[number];
+/** The two kinds of nats-server: for Colonnade's services, and for outside services. */
+export type NatsPart = 'nats' | 'exchange';
 export type Part = (typeof PARTS)[number];
 
 export const PORTS = {
   nats: 4222,
   natsRoutes: 6222,
   natsMonitor: 8222,
+  exchange: 4223,
+  exchangeRoutes: 6223,
+  exchangeMonitor: 8223,
   mongodb: 27017,
   redis: 6380,
   sentinel: 26380,
@@ -27,6 +32,7 @@ export const PORTS = {
 /** What runs a part: a program on a host, or an image that has it and a shell. */
 export const PROGRAMS = {
   nats: { program: 'nats-server', least: '2.11', image: 'nats:2.12-alpine' },
+  exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.12-alpine' },
   mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0' },
   redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
   sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
@@ -38,6 +44,9 @@ export const STATE_ROOT = '/var/lib/colonnade';
 
 /** Whether Colonnade's own code runs the part. */
 export const isService = (part: Part): part is Service => SERVICES.some((service) => service === part);
+
+/** Whether nats-server runs the part. */
+export const isNats = (part: Part): part is NatsPart => part === 'nats' || part === 'exchange';
 
 /** The folder of a part's configuration and secrets. */
 export const configDir = (part: Part): string => `${CONFIG_ROOT}/${part}`;

@@ -32,6 +32,7 @@ test('a wrong description is refused with what is right', async (t) => {
     'host: [a]': /"host" \(known: hosts, /u,
     'hosts: [a': /cannot be read: .* line 1/u,
     'kubernetes: a\nimage: b': /needs "image" and "url"/u,
+    [`${ONE}exchange: 4223`]: /exchange: must be true or false/u,
     [`${ONE}url: http://a`]: /url: must begin with https/u,
     [`${ONE}settings: {api: {}}`]: /settings.*api/u,
   };

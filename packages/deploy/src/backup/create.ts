@@ -1,4 +1,3 @@
-import { createWriteStream } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -6,15 +5,15 @@ import { untilReady } from '../apply.ts';
 import { pause } from '../hosts/pause.ts';
 import { requireHosts } from '../hosts/prepare.ts';
 import { downloadFrom } from '../hosts/shell.ts';
-import { type Installation, instancesOf, stateDir } from '../installation.ts';
-import { listStreams, withNats } from '../servers/nats.ts';
+import { type Installation, instancesOf } from '../installation.ts';
+import { listAllStreams } from '../servers/nats.ts';
 import { digest } from '../text.ts';
 import { saveEstate } from './estate.ts';
 import { FOLDERS, foldersOf, LAST_BACKUP, type Manifest, writeManifest } from './manifest.ts';
-import { saveStream } from './streams.ts';
+import { saveStreams, streamsIn } from './streams.ts';
 
 /**
- * Writes the estate, the keys, the streams, the audit log and the hooks into a folder, as they are at one moment.
+ * Writes the estate, the keys, the streams, the inboxes, the audit log and the hooks into a folder, as they are at one moment.
  * Their writers pause meanwhile. Salt masters go on getting pillars.
  * @throws ColonnadeError `misconfigured` if the folder is not empty; `unavailable`
  */
@@ -24,29 +23,28 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
   await mkdir(dir, { recursive: true, mode: 0o700 });
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
-  const facts = await copyAll(site, dir);
+  const facts = { created_at: await saveFromHosts(site, dir), streams: await streamsIn(dir) };
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...facts });
   site.secrets.put(LAST_BACKUP, manifest.created_at);
   for (const instance of instancesOf(site, ['pillar-api', ...FOLDERS])) await untilReady(site, instance);
   return manifest;
 }
 
-async function copyAll(site: Installation, dir: string) {
-  const streams = (await withNats(site, 'backup', listStreams)).map(({ config }) => config.name);
+/** @returns the moment of the backup */
+async function saveFromHosts(site: Installation, dir: string): Promise<string> {
+  // Nothing is paused for a backup that cannot succeed.
+  await listAllStreams(site);
   site.say('pausing audit-sink, hook-runner and pillar-api');
   await using _readers = await pause(site, FOLDERS);
   await using api = await pause(site, ['pillar-api']);
   const moment = new Date().toISOString();
   site.say('copying the estate and the streams');
   await saveEstate(site, dir);
-  await withNats(site, 'backup', async (nats) => {
-    for (const name of streams) await saveStream(nats, name, dir);
-  });
+  await saveStreams(site, dir);
   await api.disposeAsync();
-  for (const { part, host, file } of foldersOf(site)) {
+  for (const { part, host, file, pack } of foldersOf(site)) {
     site.say(`${host}: copying the folder of ${part}`);
-    const target = createWriteStream(path.join(dir, file), { mode: 0o600 });
-    await downloadFrom(site, host, `tar -czf - -C ${stateDir(site, part)} .`, target);
+    await downloadFrom(site, host, pack, path.join(dir, file));
   }
-  return { created_at: moment, streams };
+  return moment;
 }

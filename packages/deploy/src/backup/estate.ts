@@ -1,4 +1,4 @@
-import { createReadStream, createWriteStream } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { chmod, copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -21,8 +21,12 @@ export async function saveEstate(site: Installation, dir: string): Promise<void>
   await using copy = await scratch();
   for (const name of [ESTATE, `${ESTATE}-wal`]) {
     const file = `${stateDir(site, 'pillar-api')}/${name}`;
-    const target = createWriteStream(path.join(copy.dir, name), { mode: 0o600 });
-    await downloadFrom(site, String(site.hosts[0]), `[ ! -e ${file} ] || cat ${file}`, target);
+    await downloadFrom(
+      site,
+      String(site.hosts[0]),
+      `[ ! -e ${file} ] || cat ${file}`,
+      path.join(copy.dir, name),
+    );
   }
   await copyStore(sqlite(copy.dir), sqlite(dir));
 }

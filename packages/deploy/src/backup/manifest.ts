@@ -3,7 +3,7 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { z } from 'zod';
 import { hashFile } from '../hash-file.ts';
-import { hostsOf, type Installation } from '../installation.ts';
+import { hostsOf, type Installation, stateDir } from '../installation.ts';
 import { writePrivate } from '../secrets.ts';
 
 const MANIFEST = 'backup.json';
@@ -13,14 +13,22 @@ export const LAST_BACKUP = 'last-backup';
 /** Services whose state folder is in a backup. */
 export const FOLDERS = ['audit-sink', 'hook-runner'] as const;
 
-/** The state folders of an installation, and the file of each in a backup. */
-export const foldersOf = (site: Installation) =>
+/**
+ * The state folders of an installation, the file of each in a backup, and the scripts that pack and unpack it.
+ * @param backup the one to restore: that of one host has no second audit log
+ */
+export const foldersOf = (site: Installation, backup?: Manifest) =>
   FOLDERS.flatMap((part) =>
-    hostsOf(site, part).map((host, index) => ({
-      part,
-      host,
-      file: `${part}${index === 0 ? '' : '-copy'}.tar.gz`,
-    })),
+    hostsOf(site, part).map((host, index) => {
+      const [state, copy] = [stateDir(site, part), `${part}-copy.tar.gz`];
+      return {
+        part,
+        host,
+        file: index > 0 && (!backup || copy in backup.files) ? copy : `${part}.tar.gz`,
+        pack: `tar -czf - -C ${state} .`,
+        unpack: `mkdir -p ${state}; tar -xzpf - --no-same-owner -C ${state}`,
+      };
+    }),
   );
 
 const zName = z.string().regex(/^\w[\w.-]*$/u);

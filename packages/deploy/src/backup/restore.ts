@@ -5,13 +5,12 @@ import { startServers, startServices } from '../apply.ts';
 import { runtimeOf, STARTED } from '../hosts/install.ts';
 import { checkHosts, prepareHosts, requireHosts } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
-import { type Installation, stateDir } from '../installation.ts';
+import type { Installation } from '../installation.ts';
 import { PARTS, STATE_ROOT } from '../parts.ts';
-import { withNats } from '../servers/nats.ts';
 import { digest } from '../text.ts';
 import { loadEstate } from './estate.ts';
 import { foldersOf, type Manifest, verifyBackup } from './manifest.ts';
-import { loadStream } from './streams.ts';
+import { isInbox, loadStreams } from './streams.ts';
 
 /**
  * Installs the description with the data of a backup, which may be of other hosts or of the other store.
@@ -32,28 +31,26 @@ export async function restoreBackup(site: Installation, dir: string, replace: bo
       `${secrets.path('root-key')} is not the root key of this backup: bring the secrets of its installation`,
     );
   }
+  if (manifest.streams.some(isInbox) && !site.description.exchange)
+    throw new ColonnadeError(
+      'misconfigured',
+      'the backup has inboxes of subscribers: add "exchange: true" to the description',
+    );
+  await restoreOnHosts(site, dir, manifest, replace);
+  return manifest;
+}
+
+async function restoreOnHosts(site: Installation, dir: string, manifest: Manifest, replace: boolean) {
   const release = await checkHosts(site, true);
   await Promise.all(site.hosts.map((host) => (replace ? moveAside(site, host) : requireEmpty(site, host))));
   await prepareHosts(site, release);
   await startServers(site, release);
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadEstate(site, dir);
-  await withNats(site, 'backup', async (nats) => {
-    for (const name of manifest.streams) await loadStream(nats, name, dir);
-  });
-  for (const { part, host, file } of foldersOf(site)) {
-    // The backup of one host has no second audit log.
-    const archive = file in manifest.files ? file : `${part}.tar.gz`;
-    const state = stateDir(site, part);
-    await runOn(
-      site,
-      host,
-      `mkdir -p ${state}; tar -xzpf - --no-same-owner -C ${state}`,
-      createReadStream(path.join(dir, archive)),
-    );
-  }
+  await loadStreams(site, dir);
+  for (const { host, file, unpack } of foldersOf(site, manifest))
+    await runOn(site, host, unpack, createReadStream(path.join(dir, file)));
   await startServices(site, release);
-  return manifest;
 }
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {

@@ -1,13 +1,36 @@
 // The JavaScript client of NATS has no snapshots, so this file speaks that part of the JetStream API.
 import { createReadStream } from 'node:fs';
-import { open, readFile, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { FIRST_CREATED, INBOX_PREFIX } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createInbox, type NatsConnection } from '@nats-io/transport-node';
+import type { Installation } from '../installation.ts';
+import { listAllStreams, withNats } from '../servers/nats.ts';
 
 const SILENCE_MS = 60_000;
 /** The answer to the last chunk comes when the whole stream is unpacked. */
 const UNPACK_MS = 30 * 60_000;
+
+/** Whether a stream is a subscriber's inbox, which lives on the exchange. */
+export const isInbox = (stream: string): boolean => stream.startsWith(INBOX_PREFIX);
+const userFor = (stream: string) => (isInbox(stream) ? 'exchange' : 'backup');
+
+/** The streams in the folder of a backup. */
+export const streamsIn = async (dir: string): Promise<string[]> =>
+  (await readdir(dir)).flatMap((file) => /^(\w.*)\.snapshot$/u.exec(file)?.[1] ?? []);
+
+/** Writes every stream of NATS and of the exchange into a folder. @throws ColonnadeError `unavailable` */
+export async function saveStreams(site: Installation, dir: string): Promise<void> {
+  for (const { config, created } of await listAllStreams(site))
+    await withNats(site, userFor(config.name), (nats) => saveStream(nats, config.name, created, dir));
+}
+
+/** Creates the streams that `saveStreams` wrote. @throws ColonnadeError `unavailable` */
+export async function loadStreams(site: Installation, dir: string): Promise<void> {
+  for (const name of await streamsIn(dir))
+    await withNats(site, userFor(name), (nats) => loadStream(nats, name, dir));
+}
 
 async function ask(nats: NatsConnection, subject: string, body: string | Uint8Array, timeout = SILENCE_MS) {
   const text = (await nats.request(subject, body, { timeout })).string();
@@ -18,10 +41,11 @@ async function ask(nats: NatsConnection, subject: string, body: string | Uint8Ar
 }
 
 /** Writes a stream with the positions of its readers to NAME.json and NAME.snapshot. @throws ColonnadeError `unavailable` */
-export async function saveStream(nats: NatsConnection, name: string, dir: string): Promise<void> {
+async function saveStream(nats: NatsConnection, name: string, created: string, dir: string): Promise<void> {
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await ask(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
+  config.metadata = { [FIRST_CREATED]: created, ...config.metadata };
   await writeFile(path.join(dir, `${name}.json`), JSON.stringify({ config, state }), { mode: 0o600 });
   await using file = await open(path.join(dir, `${name}.snapshot`), 'wx', 0o600);
   using silence = setTimeout(() => chunks.unsubscribe(), SILENCE_MS);
@@ -35,8 +59,8 @@ export async function saveStream(nats: NatsConnection, name: string, dir: string
   throw new ColonnadeError('unavailable', `NATS broke off the snapshot of ${name}`);
 }
 
-/** Creates a stream from what `saveStream` wrote, with one copy. Provisioning adds the others. @throws ColonnadeError `unavailable` */
-export async function loadStream(nats: NatsConnection, name: string, dir: string): Promise<void> {
+/** Creates a stream from what `saveStream` wrote, with one copy. Provisioning adds the others, and pillar-api those of an inbox. @throws ColonnadeError `unavailable` */
+async function loadStream(nats: NatsConnection, name: string, dir: string): Promise<void> {
   const { config, state } = JSON.parse(await readFile(path.join(dir, `${name}.json`), 'utf8'));
   const request = JSON.stringify({ config: { ...config, num_replicas: 1 }, state });
   const { deliver_subject: subject } = await ask(nats, `$JS.API.STREAM.RESTORE.${name}`, request);

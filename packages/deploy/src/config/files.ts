@@ -2,13 +2,14 @@ import type { Installation, Instance } from '../installation.ts';
 import { isService } from '../parts.ts';
 import type { Files } from '../text.ts';
 import { mongodbFiles } from './mongodb.ts';
-import { natsFiles } from './nats.ts';
+import { exchangeFiles, natsFiles } from './nats.ts';
 import { proxyFiles } from './proxy.ts';
 import { redisFiles, sentinelFiles } from './redis.ts';
 import { serviceFiles } from './services.ts';
 
 const OTHERS = {
   nats: natsFiles,
+  exchange: exchangeFiles,
   mongodb: mongodbFiles,
   redis: redisFiles,
   sentinel: sentinelFiles,

@@ -1,12 +1,11 @@
 import { isIP } from 'node:net';
-import { renderNatsConfig } from '@colonnade/bus';
+import { renderExchangeAccounts, renderNatsConfig } from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { certificate } from '../certificates.ts';
 import { addressesOf, hostsOf, type Installation, stateDir } from '../installation.ts';
-import { configDir, PORTS } from '../parts.ts';
+import { configDir, type NatsPart, PORTS } from '../parts.ts';
 import type { Files } from '../text.ts';
 
-const DIR = configDir('nats');
 /** Room for the small streams, beside AUDIT, EVENTS and their shares. */
 const SPARE_MIB = 4096;
 
@@ -22,38 +21,16 @@ const BACKUP_RIGHTS = {
   subscribe: ['_INBOX.backup.>'],
 };
 
-/** The value of NATS_URL. */
-export const natsUrl = (site: Installation): string =>
-  addressesOf(site, 'nats')
+/** The value of NATS_URL or EXCHANGE_URL. */
+export const natsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
+  addressesOf(site, part)
     .map((address) => `tls://${address}`)
     .join(',');
 
-/** The files of one nats-server. Routes need a certificate of their own CA, and a password. */
+/** The files of one nats-server for Colonnade's services. */
 export function natsFiles(site: Installation, host: string): Files {
   const { secrets, description } = site;
-  // The NATS client expects "localhost" in the certificate of a server that it knows by an IP address.
-  const names = [
-    host,
-    ...(isIP(host) ? ['localhost'] : []),
-    ...(description.kubernetes ? [`nats.${description.kubernetes}.svc`] : []),
-  ];
-  const files = {
-    ...certificate(secrets, `nats-${host}`, names),
-    start: `exec nats-server -c ${DIR}/nats.conf\n`,
-  };
-  if (!site.isCluster) return { ...files, 'nats.conf': serverConfig(site, host) };
-  const route = certificate(secrets, `route-${host}`, [host], 'routes-ca');
-  return {
-    ...files,
-    'nats.conf': serverConfig(site, host) + clusterConfig(site, host),
-    'route.crt': route['tls.crt'],
-    'route.key': route['tls.key'],
-    'routes-ca.crt': route['ca.crt'],
-  };
-}
-
-function serverConfig(site: Installation, host: string): string {
-  const { secrets, description } = site;
+  const { audit_mib, events_mib, hook_history_mib, shared_files_mib = 0 } = description.streams;
   const keys = BUS_USERS.map((user) => [user, secrets.nkey(user).publicKey]);
   const config = renderNatsConfig({
     serverName: host,
@@ -63,24 +40,64 @@ function serverConfig(site: Installation, host: string): string {
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
     moreUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_RIGHTS }],
     syncAlways: true,
-    maxFileBytes:
-      (2 * (description.streams.audit_mib + description.streams.events_mib) + SPARE_MIB) * 2 ** 20,
+    maxFileBytes: (2 * (audit_mib + events_mib) + hook_history_mib + shared_files_mib + SPARE_MIB) * 2 ** 20,
   });
-  return `${config}tls { cert_file: "${DIR}/tls.crt", key_file: "${DIR}/tls.key", timeout: 10 }
-http: "${description.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${PORTS.natsMonitor}"
-`;
+  return serverFiles(site, 'nats', host, config);
 }
 
-function clusterConfig(site: Installation, host: string): string {
-  const password = site.secrets.get('nats-routes');
-  const others = hostsOf(site, 'nats').filter((other) => other !== host);
+/** The files of one nats-server for outside services. */
+export function exchangeFiles(site: Installation, host: string): Files {
+  const config = `server_name: "${host}"
+port: ${PORTS.exchange}
+jetstream { store_dir: "${stateDir(site, 'exchange')}", sync_interval: always }
+${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
+  return serverFiles(site, 'exchange', host, config);
+}
+
+/** Adds TLS and routes. Routes need a certificate of their own CA, and the password of their cluster. */
+function serverFiles(site: Installation, part: NatsPart, host: string, config: string): Files {
+  const { secrets, description } = site;
+  const dir = configDir(part);
+  // The NATS client expects "localhost" in the certificate of a server that it knows by an IP address.
+  const names = [
+    host,
+    ...(isIP(host) ? ['localhost'] : []),
+    ...(description.kubernetes ? [`${part}.${description.kubernetes}.svc`] : []),
+    ...(part === 'exchange' ? [new URL(site.url).hostname] : []),
+  ];
+  const files = {
+    ...certificate(secrets, `${part}-${host}`, names),
+    start: `exec nats-server -c ${dir}/nats.conf\n`,
+    'nats.conf': `${config}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
+http: "${description.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${PORTS[`${part}Monitor`]}"
+${site.isCluster ? clusterConfig(site, part, host) : ''}`,
+  };
+  if (!site.isCluster) return files;
+  const route =
+    part === 'nats'
+      ? certificate(secrets, `route-${host}`, [host], 'routes-ca')
+      : certificate(secrets, `exchange-route-${host}`, [host], 'exchange-routes-ca');
+  return {
+    ...files,
+    'route.crt': route['tls.crt'],
+    'route.key': route['tls.key'],
+    'routes-ca.crt': route['ca.crt'],
+  };
+}
+
+function clusterConfig(site: Installation, part: NatsPart, host: string): string {
+  const [dir, port] = [configDir(part), PORTS[`${part}Routes`]];
+  const password = site.secrets.get(`${part}-routes`);
+  const others = hostsOf(site, part).filter((other) => other !== host);
+  // Else servers pass on each other's IP addresses, which the certificates do not have.
+  const advertise = isIP(host) ? '' : `  advertise: "${host}:${port}"\n`;
   return `cluster {
-  name: "colonnade"
-  port: ${PORTS.natsRoutes}
-  no_advertise: true
+  name: "${part === 'nats' ? 'colonnade' : part}"
+  port: ${port}
+${advertise}  no_advertise: true
   authorization { user: "route", password: "${password}", timeout: 10 }
-  tls { cert_file: "${DIR}/route.crt", key_file: "${DIR}/route.key", ca_file: "${DIR}/routes-ca.crt", timeout: 10 }
-  routes: ${JSON.stringify(others.map((other) => `nats-route://route:${password}@${other}:${PORTS.natsRoutes}`))}
+  tls { cert_file: "${dir}/route.crt", key_file: "${dir}/route.key", ca_file: "${dir}/routes-ca.crt", timeout: 10 }
+  routes: ${JSON.stringify(others.map((other) => `nats-route://route:${password}@${other}:${port}`))}
 }
 `;
 }

@@ -58,7 +58,7 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
     case 'audit-sink':
       return { AUDIT_LOG_PATH: `${state}/audit.log`, AUDIT_LOG_COPY: String(!isFirst) };
     case 'hook-runner':
-      return { HOOKS_DIR: `${state}/hooks.d`, HOOKS_STATE_DIR: `${state}/state` };
+      return { HOOKS_DIR: `${state}/hooks.d`, HOOKS_STATE_DIR: `${state}/state`, HOOKS_HISTORY_COPY: 'true' };
     case 'crypto-kms':
       return {
         KMS_STATE: 'stream',
@@ -71,6 +71,7 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
     case 'pillar-api':
       return {
         ...storeSettings(site, service),
+        ...(site.description.exchange && exchangeSettings(site)),
         ...(site.description.kubernetes && { HTTP_HOST: '0.0.0.0' }),
         BOOTSTRAP_TOKEN_FILE: { text: secrets.adminToken() },
       };
@@ -84,6 +85,15 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
         REDIS_CA_FILE: { text: authority(secrets) },
       };
   }
+}
+
+function exchangeSettings(site: Installation): Settings {
+  return {
+    EXCHANGE_URL: natsUrl(site, 'exchange'),
+    EXCHANGE_KEY_FILE: { text: site.secrets.get('exchange-key') },
+    EXCHANGE_CA_FILE: { text: authority(site.secrets) },
+    EXCHANGE_REPLICAS: String(hostsOf(site, 'exchange').length),
+  };
 }
 
 function storeSettings(site: Installation, service: Service): Settings {

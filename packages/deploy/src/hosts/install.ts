@@ -40,6 +40,12 @@ echo changed`;
   return (await runPrivately(site, host, script)).endsWith('changed');
 }
 
+/** Stops a part for good, if it runs. Its data stays. */
+export async function uninstall(site: Installation, { part, host }: Instance): Promise<void> {
+  const remove = `${runtimeOf(site, host).remove(part)}; rm -r ${STARTED}/${part} ${configDir(part)}`;
+  await runOn(site, host, `if [ -e ${STARTED}/${part} ]; then ${remove}; fi`);
+}
+
 /** Replaces some files of a process, and restarts nothing. */
 export async function replaceFiles(
   site: Installation,

@@ -54,7 +54,7 @@ export async function prepareHosts(site: Installation, release: Release): Promis
 
 async function missingPrograms(site: Installation, host: string): Promise<string[]> {
   const servers = partsOn(site, host).flatMap((part) =>
-    isService(part) || part === 'sentinel' ? [] : [PROGRAMS[part]],
+    isService(part) || part === 'sentinel' || part === 'exchange' ? [] : [PROGRAMS[part]],
   );
   const needed = site.description.image
     ? [{ program: 'docker compose', least: '2' }]

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { authority } from '../certificates.ts';
 import { filesOf } from '../config/files.ts';
 import { hostsOf, type Installation, isStateless } from '../installation.ts';
-import { isService, PARTS, type Part, PORTS, SERVICES } from '../parts.ts';
+import { isNats, isService, PARTS, type Part, PORTS, SERVICES } from '../parts.ts';
 import { digest, type Files, toYaml } from '../text.ts';
 import { commandPod, NAME_LABEL, partPod, selectorOf } from './pods.ts';
 
@@ -19,6 +19,7 @@ const secret = (name: string, stringData: Files) => manifest('v1', 'Secret', nam
 /** Which pods connect to a server. */
 const CLIENTS: Partial<Record<Part, readonly string[]>> = {
   nats: [...SERVICES, 'tls-rotator'],
+  exchange: ['pillar-api'],
   mongodb: ['mongodb', 'pillar-api', 'pillar-merger'],
   redis: ['redis', 'sentinel', 'pillar-merger'],
   sentinel: ['sentinel', 'pillar-merger'],
@@ -28,6 +29,7 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
 const OPERATOR_SECRETS = [
   'provisioner.nk',
   'operator.nk',
+  'backup.nk',
   'admin-token',
   'redis-admin',
   'sentinel',
@@ -134,8 +136,11 @@ function networkPolicy(part: Part): Manifest {
     from: part === 'nats' || part === 'mongodb' ? [inside] : [inside, outside],
     ports: [{ port: PORTS[part] }],
   };
-  const routes = { from: [{ podSelector: selectorOf('nats') }], ports: [{ port: PORTS.natsRoutes }] };
-  const ingress = part === 'nats' ? [clients, routes] : [clients];
+  const routes = isNats(part) && {
+    from: [{ podSelector: selectorOf(part) }],
+    ports: [{ port: PORTS[`${part}Routes`] }],
+  };
+  const ingress = routes ? [clients, routes] : [clients];
   return manifest('networking.k8s.io/v1', 'NetworkPolicy', part, {
     spec: { podSelector: selectorOf(part), policyTypes: ['Ingress'], ingress },
   });
@@ -144,6 +149,7 @@ function networkPolicy(part: Part): Manifest {
 function operatorManifests(site: Installation): Manifest[] {
   const names = [
     ...OPERATOR_SECRETS,
+    ...(site.description.exchange ? ['exchange-key'] : []),
     ...readdirSync(site.secrets.path('')).filter((name) => name.endsWith('.crt')),
   ];
   const files = {

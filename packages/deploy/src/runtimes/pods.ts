@@ -1,5 +1,5 @@
 import { type Installation, imageOf, isStateless, stateDir } from '../installation.ts';
-import { configDir, isService, type Part, PORTS, STATE_ROOT } from '../parts.ts';
+import { configDir, isNats, isService, type Part, PORTS, STATE_ROOT } from '../parts.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
@@ -78,7 +78,7 @@ function probesOf(part: Part) {
   const port = PORTS[part];
   const get = (path: string, at: number = port) => ({ httpGet: { path, port: at }, timeoutSeconds: 5 });
   const alive = isService(part) ? get('/healthz') : { tcpSocket: { port } };
-  const serverReady = part === 'nats' ? get('/healthz', PORTS.natsMonitor) : alive;
+  const serverReady = isNats(part) ? get('/healthz', PORTS[`${part}Monitor`]) : alive;
   return {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
     livenessProbe: { ...alive, failureThreshold: 6 },

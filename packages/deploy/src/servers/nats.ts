@@ -1,21 +1,26 @@
-import { connectBus } from '@colonnade/bus';
+import { connectBus, exchangeUser } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { natsUrl } from '../config/nats.ts';
-import { hostsOf, type Installation } from '../installation.ts';
-import { PORTS } from '../parts.ts';
+import { addressesOf, hostsOf, type Installation } from '../installation.ts';
+import { type NatsPart, PORTS } from '../parts.ts';
 
-/** Does some work as a NATS user, at any of `hosts`. */
+/** Does some work as a NATS user, at one host or at any. The user `exchange` owns the inboxes on the exchange. */
 export async function withNats<T>(
   site: Installation,
-  user: 'operator' | 'backup',
+  user: 'operator' | 'backup' | 'exchange',
   work: (nats: NatsConnection) => Promise<T>,
-  hosts = hostsOf(site, 'nats'),
+  host?: string,
 ): Promise<T> {
+  const part = user === 'exchange' ? user : 'nats';
+  const nkey =
+    user === 'exchange'
+      ? exchangeUser(site.secrets.get('exchange-key'), 'EXCHANGE').getSeed()
+      : Buffer.from(site.secrets.nkey(user).seed);
   const nats = await connect({
-    servers: hosts.map((host) => `${host}:${PORTS.nats}`),
-    authenticator: nkeyAuthenticator(Buffer.from(site.secrets.nkey(user).seed)),
+    servers: host === undefined ? addressesOf(site, part) : `${host}:${PORTS[part]}`,
+    authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
     tls: { ca: site.secrets.get('ca.crt') },
     timeout: 5000,
@@ -28,8 +33,13 @@ export async function withNats<T>(
   }
 }
 
-/** Every stream there is. @throws Error if one of them does not answer */
-export async function listStreams(nats: NatsConnection): Promise<StreamInfo[]> {
+/** Every stream of NATS and of the exchange. @throws Error if one of them does not answer */
+export async function listAllStreams(site: Installation): Promise<StreamInfo[]> {
+  const inboxes = site.description.exchange ? await withNats(site, 'exchange', listStreams) : [];
+  return [...(await withNats(site, 'backup', listStreams)), ...inboxes];
+}
+
+async function listStreams(nats: NatsConnection): Promise<StreamInfo[]> {
   const manager = await jetstreamManager(nats, { checkAPI: false });
   const names = await Array.fromAsync(manager.streams.names());
   return await Promise.all(names.map((name) => manager.streams.info(name)));
@@ -43,8 +53,8 @@ export function copiesOf(site: Installation, { cluster }: StreamInfo): readonly 
 }
 
 /** @throws Error unless this server has a current copy of every stream */
-export async function probeNats(site: Installation, host: string): Promise<string> {
-  const streams = await withNats(site, 'operator', listStreams, [host]);
+export async function probeNats(site: Installation, part: NatsPart, host: string): Promise<string> {
+  const streams = await withNats(site, part === 'nats' ? 'operator' : part, listStreams, host);
   const behind = streams.filter((stream) => !copiesOf(site, stream).includes(host));
   if (behind.length > 0)
     throw new Error(`no current copy of ${behind.map(({ config }) => config.name).join(', ')}`);
@@ -67,6 +77,8 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
     replicas: hostsOf(site, 'nats').length,
     maxAuditBytes: streams.audit_mib * 2 ** 20,
     maxEventsBytes: streams.events_mib * 2 ** 20,
+    maxHookHistoryBytes: streams.hook_history_mib * 2 ** 20,
+    maxSharedFilesBytes: (streams.shared_files_mib ?? 0) * 2 ** 20,
     kmsState: true,
     auditCopy: site.isCluster,
     auditWebhook: Boolean({ ...settings.all, ...settings['audit-sink'] }.AUDIT_WEBHOOK_CONFIG_FILE),

@@ -1,12 +1,11 @@
 import type { Installation, Instance } from '../installation.ts';
-import { isService } from '../parts.ts';
+import { isNats, isService } from '../parts.ts';
 import { probeProxy, probeService } from './http.ts';
 import { probeMongodb } from './mongodb.ts';
 import { probeNats } from './nats.ts';
 import { probeRedis, probeSentinel } from './redis.ts';
 
 const PROBES = {
-  nats: probeNats,
   mongodb: probeMongodb,
   redis: probeRedis,
   sentinel: probeSentinel,
@@ -15,5 +14,6 @@ const PROBES = {
 
 /** Asks a process whether it does its share of the work. @returns its state @throws Error that says what is wrong */
 export function probe(site: Installation, { part, host }: Instance): Promise<string> {
+  if (isNats(part)) return probeNats(site, part, host);
   return isService(part) ? probeService(site, part, host) : PROBES[part](site, host);
 }

@@ -106,7 +106,12 @@ describe('the image', { skip }, () => {
     await using network = await startNetwork(1);
     await using containers = new AsyncDisposableStack();
     const [host, namespace] = [network.address(1), network.namespace(1)];
-    await operator.describe({ hosts: [host], image: 'colonnade:test' });
+    await operator.describe({
+      hosts: [host],
+      image: 'colonnade:test',
+      exchange: true,
+      streams: { shared_files_mib: 16 },
+    });
     await operator.run(`colonnade deploy files out; ip -n ${namespace} link set lo up`);
     const compose = `${await installFromConda('deployTools')}/docker-compose -f out/${host}/etc/colonnade/compose.yaml`;
     const services = Object.entries<Service>(
@@ -154,5 +159,8 @@ describe('the image', { skip }, () => {
         limitMs: 60_000,
       });
     await until(`grep password out/${host}/var/lib/colonnade/audit-sink/audit.log`);
+    await operator.run(`${login}; colonnade service create billing; colonnade subscription set billing 'pillar.*'
+colonnade pillar create first --root --value 1`);
+    await until(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
   });
 });

@@ -1,0 +1,54 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createWriteStream } from 'node:fs';
+import { Readable, type Writable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { ColonnadeError } from '@colonnade/contracts';
+import { messageOf } from './text.ts';
+
+/** `ended` rejects with ColonnadeError `unavailable` if the program fails. */
+export type Program = { input: Writable; output: Readable; ended: Promise<void> };
+
+/** Starts a program on this machine. @param explain makes the message from the end of its standard error */
+export function startProgram(
+  name: string,
+  args: readonly string[],
+  options: { cwd?: string; signal?: AbortSignal },
+  explain = (why: string, _code: number) => `${name}: ${why}`,
+): Program {
+  const child = spawn(name, args, options);
+  // A program may end before it has read its input. Its exit code tells why.
+  child.stdin.on('error', () => {});
+  const ended = Promise.all([once(child, 'close'), text(child.stderr)]).then(
+    ([[code], errors]) => {
+      if (code === 0) return;
+      const why = errors.trim().split(/\r?\n/u).slice(-4).join(' ') || `exit code ${code}`;
+      throw new ColonnadeError('unavailable', explain(why, code));
+    },
+    (thrown) => {
+      const why = thrown.code === 'ENOENT' ? 'not found on this machine' : messageOf(thrown);
+      throw new ColonnadeError('unavailable', `${name}: ${why}`);
+    },
+  );
+  return { input: child.stdin, output: child.stdout, ended };
+}
+
+/** Gives a program its input, and returns its output. @throws what `ended` or the input throws */
+export async function readOutput(
+  { input, output, ended }: Program,
+  given: Readable | string = '',
+): Promise<string> {
+  const source = typeof given === 'string' ? Readable.from([given]) : given;
+  source.pipe(input);
+  source.on('error', () => input.destroy());
+  const [printed] = await Promise.all([text(output), ended]);
+  if (source.errored) throw source.errored;
+  return printed.trim();
+}
+
+/** Writes the output of a program to a private file. @throws what `ended` or the file throws */
+export async function saveOutput({ input, output, ended }: Program, file: string): Promise<void> {
+  input.end();
+  await Promise.all([pipeline(output, createWriteStream(file, { mode: 0o600 })), ended]);
+}
