@@ -2,15 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { BridgeClient } from '@colonnade/embedded';
 import { openEstateStore, parsePlace } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
+import { measureCosts, STORM } from '../capacity/costs.ts';
 import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
 import { type MergeFloor, startMergeFloor } from '../floor/merge-floor.ts';
 import { spreadOf } from '../measure.ts';
 import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
 import { residentMiB } from '../parts/memory.ts';
 
-const MASTERS = 50;
-const WORKERS = 5;
-const MINIONS = 10_000;
+const { masters: MASTERS, workers: WORKERS, minions: MINIONS } = STORM;
 const BATCH = 500;
 const REPLY_BYTES = 2500;
 const SETTLE_MS = 3000;
@@ -43,8 +42,12 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
   const resident = async () =>
     (await Promise.all(bench.stack.mergers.map(({ pid }) => residentMiB(pid)))).reduce((a, b) => a + b, 0);
   const [times, floorTimes, memory]: number[][] = [[], [], []];
+  const costs: Row[] = [];
   for (let round = 0; round <= repeats; round++) {
+    const finish =
+      mergers === 1 && round < 2 ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm') : undefined;
     const tookS = await askAll(masters);
+    if (finish) costs.push(...(await finish(tookS)));
     const floorS = await floorStorm(floor);
     await delay(SETTLE_MS);
     memory?.push(await resident());
@@ -81,6 +84,7 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
       ...{ floor: spreadOf([first]), floorIs: 'memory after the first storm' },
       goal: { text: 'flat: ≤ 1.2 ×', met: after.max <= 1.2 * first },
     },
+    ...costs,
   ];
 }
 

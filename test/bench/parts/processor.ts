@@ -5,7 +5,7 @@ import type { Load } from '../measure.ts';
 const TICK_US = 10_000;
 
 /** Processor time that a process has used, user and system, microseconds. Linux. */
-function processorUs(pid: number): number {
+export function processorUs(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
     .replace(/^.*\) /su, '')
     .split(' ');

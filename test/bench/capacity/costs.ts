@@ -1,0 +1,61 @@
+import { readFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Stack } from '@colonnade/embedded';
+import type { Row } from '../figure.ts';
+import { spreadOf } from '../measure.ts';
+import { residentMiB } from '../parts/memory.ts';
+import { processorUs } from '../parts/processor.ts';
+
+/** The measured storm. Each master has this many workers. */
+export const STORM = { masters: 50, workers: 5, minions: 10_000 };
+
+const SINK_MS = 2000;
+
+/**
+ * Begins to measure what a storm with one merger costs.
+ * @returns a function to call at its end, with its seconds
+ */
+export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (tookS: number) => Promise<Row[]> {
+  const servers = {
+    Redis: stack.redis.pid,
+    'pillar-merger': stack.mergers[0]?.pid ?? 0,
+    'crypto-kms': stack.kms.pid,
+    NATS: stack.nats.pid,
+    'audit-sink': stack.sink.pid,
+  };
+  const before = Object.entries({ ...servers, client: process.pid }).map(([name, pid]) => ({
+    name,
+    pid,
+    us: processorUs(pid),
+  }));
+  const row = (what: string, unit: string, value: number): Row => ({
+    what: `${cache} storm: ${what}`,
+    unit,
+    better: 'lower',
+    ours: spreadOf([value]),
+  });
+  const sum = (what: string, unit: string, parts: (readonly [string, number])[]): Row => ({
+    ...row(
+      what,
+      unit,
+      parts.reduce((all, [, one]) => all + one, 0),
+    ),
+    parts: Object.fromEntries(parts),
+  });
+  return async (tookS) => {
+    await sleep(SINK_MS);
+    const used = before.map(({ name, pid, us }) => [name, (processorUs(pid) - us) / STORM.minions] as const);
+    const processor = sum('processor time a minion', 'µs', used);
+    if (cache === 'warm') {
+      const memory = Object.entries({ ...servers, 'pillar-api': stack.api.pid }).map(
+        async ([name, pid]) => [name, await residentMiB(pid)] as const,
+      );
+      return [processor, sum('memory', 'MiB', await Promise.all(memory))];
+    }
+    const records = (await readFile(stack.auditLog, 'utf8'))
+      .split('\n')
+      .filter((line) => line.includes('/bridge/'));
+    const recordBytes = Buffer.byteLength(records.join('\n')) / records.length;
+    return [row('time', 's', tookS), processor, row('audit record', 'bytes', recordBytes)];
+  };
+}

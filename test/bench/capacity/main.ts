@@ -1,0 +1,20 @@
+// Writes the tables of docs/capacity.md from the figures that `npm run bench` kept: node main.ts [FILE]
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { renderCapacity } from './tables.ts';
+
+const root = path.join(import.meta.dirname, '../../..');
+const page = path.join(root, 'docs/capacity.md');
+
+try {
+  const kept = readFileSync(process.argv[2] ?? path.join(root, '.colonnade/bench.json'), 'utf8');
+  const tables = `${renderCapacity(JSON.parse(kept))}\n`;
+  writeFileSync(
+    page,
+    readFileSync(page, 'utf8').replace(/(?<=<!-- figures -->\n).*(?=<!-- \/figures -->)/su, tables),
+  );
+  process.stdout.write(tables);
+} catch (thrown) {
+  process.stderr.write(`${(thrown as Error).message}. Run "npm run bench -- storm capacity" first.\n`);
+  process.exitCode = 1;
+}
