@@ -10,7 +10,6 @@ export const BRIDGE_EVENT = 'master_get_pillar_data';
 export const BRIDGE_GROUP = 'mergers';
 export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
 export const BRIDGE_MASTERS_KEY = 'colonnade:bridge:masters';
-export const BRIDGE_LIBRARY = 'colonnade_bridge';
 export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
 export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';
 export const BRIDGE_FN_REPLY = 'colonnade_bridge_reply';

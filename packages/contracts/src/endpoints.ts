@@ -58,7 +58,7 @@ export type Endpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = 
   sealedAnswer?: true;
   /** What a grant has to be for that the request carries in `grant`; without it none is asked for. */
   grant?: GrantAct;
-  wire?: WireForm<z.output<Req>, z.output<Res>>;
+  wire?: Partial<WireForm<z.output<Req>, z.output<Res>>>;
 };
 
 /** `colonnade.<area>.v1.<verb>`. */

@@ -28,12 +28,16 @@ export const kmsBundle = defineEndpoint({
   response: z.strictObject({ label: zBundleLabel, sealed_b64: z.string() }),
 });
 
+/** For messages without pillar values, whose numbers are all integers. The reader still checks them against the schema. */
+const writeJson = (message: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(message));
+
 /** Puts merges on record, then gives the keys of their bundles. Each merge has its own success or refusal. */
 export const kmsRelease = defineEndpoint({
   subject: subjectOf('kms', 'release.merger'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
+  wire: { writeRequest: writeJson, writeResponse: writeJson },
   request: z.strictObject({
     askers: batchOf(z.strictObject({ token, master })),
     bundles: batchOf(zBundleLabel),

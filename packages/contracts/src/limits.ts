@@ -179,7 +179,7 @@ export const LIMITS = {
   /** Buffers of all Redis clients (`maxmemory-clients`), and so one whole command. */
   redisClientsBytes: 128 * 1024 * 1024,
   /** Entries that a merger reads from one stream at once. */
-  bridgeReadEntries: 4,
+  bridgeReadEntries: 16,
   /** Shortest time limit of a master. */
   bridgeTtlMinMs: 100,
   /** Longest time limit of a master. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { childTraceparent, remainingMs, startCall, traceIdOf } from './trace.ts';
+import { childTraceparent, remainingMs, startCall } from './trace.ts';
+
+const traceIdOf = (traceparent: string) => traceparent.split('-')[1];
 
 test('a child stays in its trace; garbage and zeroes start a new one', () => {
   const parent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;

@@ -50,8 +50,3 @@ function randomHex(bytes: number): string {
   pool.used += bytes;
   return pool.bytes.toString('hex', pool.used - bytes, pool.used);
 }
-
-/** The trace id of a traceparent, for logs. */
-export function traceIdOf(traceparent: string): string {
-  return TRACEPARENT.exec(traceparent)?.[1] ?? 'none';
-}

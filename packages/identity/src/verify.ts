@@ -105,17 +105,20 @@ export function createMasterVerifier(parts: {
   };
 }
 
+/** Tokens of one key share their header, and each merge brings one. */
+let last: { header: string; typ: unknown } | undefined;
+
 /** By its form; whether it is one, the verifier says. An API token has no dots. */
 export function looksLikeWorkloadToken(token: string): boolean {
-  return /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token) && headerTyp(token) === WORKLOAD_TOKEN_TYP;
+  const header = token.slice(0, Math.max(0, token.indexOf('.')));
+  // A copy: the slice would keep the whole token in memory.
+  if (last?.header !== header) last = { header: structuredClone(header), typ: headerTyp(header) };
+  return last.typ === WORKLOAD_TOKEN_TYP && /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token);
 }
 
-function headerTyp(token: string): unknown {
+function headerTyp(header: string): unknown {
   try {
-    const header: unknown = JSON.parse(
-      Buffer.from(token.split('.', 1)[0] ?? '', 'base64url').toString('utf8'),
-    );
-    return (header as { typ?: unknown } | null)?.typ;
+    return (JSON.parse(Buffer.from(header, 'base64url').toString('utf8')) as { typ?: unknown } | null)?.typ;
   } catch {
     return undefined;
   }

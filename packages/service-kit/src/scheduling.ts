@@ -50,16 +50,11 @@ export function shareRun<T>(work: () => Promise<T>): () => Promise<T> {
  * Waits for a promise, but not longer than `ms` milliseconds; then throws `late()`. The promise's own later outcome
  * is ignored, an error included.
  */
-export async function within<T>(promise: Promise<T>, ms: number, late: () => Error): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(late()), ms);
+export function within<T>(promise: Promise<T>, ms: number, late: () => Error): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(late()), ms);
+    void promise.then(resolve, reject).then(() => clearTimeout(timer));
   });
-  try {
-    return await Promise.race([promise, timeout]);
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 /** Waits for so many milliseconds, or until the signal: that ends it early, and is no error. */

@@ -2,6 +2,7 @@ import { type Call, ColonnadeError, remainingMs, startCall } from '@colonnade/co
 import type { ChangeKey, Clock, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
 import { repeat, within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
+import { LRUCache } from 'lru-cache';
 import { type Attempt, attempt, type EstateView, type Piece, piecesOf, queryFor } from './estate-view.ts';
 
 type EstateCacheOptions = {
@@ -187,42 +188,30 @@ type ByteLru<K, V> = {
   readonly size: number;
 };
 
-export function createByteLru<K, V>(maxBytes: number): ByteLru<K, V> {
-  // A Map keeps the order of insertion; a use moves the entry to the end.
-  const entries = new Map<K, { value: V; bytes: number }>();
-  let total = 0;
-  const remove = (key: K): void => {
-    total -= entries.get(key)?.bytes ?? 0;
-    entries.delete(key);
-  };
+/** Nothing is dropped between two calls of `evict`: a merge needs all its pieces at once, however large they are. */
+export function createByteLru<K extends string, V extends NonNullable<unknown>>(
+  maxBytes: number,
+): ByteLru<K, V> {
+  const entries = new LRUCache<K, V>({ maxSize: Number.MAX_SAFE_INTEGER });
   return {
-    get(key) {
-      const entry = entries.get(key);
-      if (entry === undefined) return undefined;
-      entries.delete(key);
-      entries.set(key, entry);
-      return entry.value;
-    },
+    get: (key) => entries.get(key),
     has: (key) => entries.has(key),
-    set(key, value, bytes) {
-      remove(key);
-      entries.set(key, { value, bytes });
-      total += bytes;
-    },
-    delete: remove,
-    clear() {
-      entries.clear();
-      total = 0;
-    },
+    set: (key, value, size) => void entries.set(key, value, { size }),
+    delete: (key) => void entries.delete(key),
+    clear: () => entries.clear(),
     evict(keep) {
-      if (total <= maxBytes) return;
-      for (const key of [...entries.keys()]) {
-        if (total <= maxBytes) return;
-        if (!keep.has(key)) remove(key);
+      const oldest: K[] = [];
+      let excess = entries.calculatedSize - maxBytes;
+      for (const key of entries.rkeys()) {
+        if (excess <= 0) break;
+        if (keep.has(key)) continue;
+        oldest.push(key);
+        excess -= entries.info(key)?.size ?? 0;
       }
+      for (const key of oldest) entries.delete(key);
     },
     get bytes() {
-      return total;
+      return entries.calculatedSize;
     },
     get size() {
       return entries.size;

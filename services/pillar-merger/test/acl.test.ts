@@ -22,14 +22,16 @@ import { toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
 import { redisForTests } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { addRefresh, forgetConsumer, loadFunctions, storeReply } from '../src/bridge/functions.ts';
+import { addRefresh, forgetConsumer, loadFunctions } from '../src/bridge/functions.ts';
 import { removeDead } from '../src/bridge/recovery.ts';
+import { createReplyStore, type StoreReply } from '../src/bridge/replies.ts';
 import { createStreams } from '../src/bridge/streams.ts';
 
 const password = randomBytes(12).toString('hex');
 const OWN = bridgeRequestKey('m1');
 const FOREIGN = bridgeRequestKey('m2');
 let server: RedisServer;
+let storeReply: StoreReply;
 let merger: Redis;
 let master: Redis;
 let admin: Redis;
@@ -59,6 +61,7 @@ before(async () => {
   master = connect(masterRedisUser('m1'), password);
   admin = connect(server.adminUser, server.adminPassword);
   await loadFunctions(merger);
+  storeReply = createReplyStore(merger);
   await merger.set(BRIDGE_ALIVE_KEY, 'x');
   for (const key of [OWN, FOREIGN]) await merger.xgroup('CREATE', key, BRIDGE_GROUP, '0', 'MKSTREAM');
 });
@@ -75,7 +78,7 @@ test('what a master does works with its rights alone', async () => {
   assert.match(id, /^\d+-\d+$/u);
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'the reply' };
-  assert.equal(await storeReply(merger, reply), true);
+  assert.equal(await storeReply(reply), true);
   assert.deepEqual(await master.blpop(bridgeReplyKey('m1', id), 1), [bridgeReplyKey('m1', id), 'the reply']);
 });
 
@@ -175,17 +178,31 @@ test("the longest queue is ours to say, not the master's", async () => {
 test('an entry is answered once, by whoever acknowledges it, and not when it is late', async () => {
   const id = String(await request());
   const late = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'x' };
-  assert.equal(await storeReply(merger, late), false, 'not delivered yet');
+  assert.equal(await storeReply(late), false, 'not delivered yet');
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
-  assert.equal(await storeReply(merger, { ...late, ttlMs: 0 }), false, 'late');
+  assert.equal(await storeReply({ ...late, ttlMs: 0 }), false, 'late');
   assert.equal(await merger.exists(bridgeReplyKey('m1', id)), 0);
   assert.equal(await merger.xlen(OWN), 0);
   const again = String(await request());
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
-  const two = ['first', 'second'].map((text) => storeReply(merger, { ...late, entryId: again, text }));
+  const two = ['first', 'second'].map((text) => storeReply({ ...late, entryId: again, text }));
   assert.deepEqual(await Promise.all(two), [true, false]);
   assert.equal(await admin.llen(bridgeReplyKey('m1', again)), 1);
   assert.ok((await admin.pttl(bridgeReplyKey('m1', again))) > 0);
+});
+
+test('replies that are ready together take one call, and a broken stream fails no other reply', async () => {
+  const ids = [String(await request()), String(await request())];
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
+  await admin.set(bridgeRequestKey('broken'), 'no stream');
+  await admin.config('RESETSTAT');
+  const reply = (master: string, entryId: string) =>
+    storeReply({ master, entryId, ttlMs: 5000, keepMs: 5000, text: `to ${entryId}` });
+  const stored = await Promise.all([reply('broken', '1-1'), ...ids.map((id) => reply('m1', id))]);
+  assert.deepEqual(stored, [false, true, true]);
+  assert.match(await admin.info('commandstats'), /cmdstat_fcall:calls=1,/u);
+  for (const id of ids) assert.equal(await admin.lpop(bridgeReplyKey('m1', id)), `to ${id}`);
+  await admin.del(bridgeRequestKey('broken'));
 });
 
 test('names of dead mergers are cleared away, the own name and names with work are not', async () => {
@@ -207,7 +224,7 @@ test('what stands under the key of a reply is replaced by the reply', async () =
   await admin.xadd(bridgeReplyKey('m1', id), '*', 'made', 'up');
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'true' };
-  assert.equal(await storeReply(merger, reply), true);
+  assert.equal(await storeReply(reply), true);
   assert.deepEqual(await admin.lrange(bridgeReplyKey('m1', id), 0, -1), ['true']);
 });
 
@@ -247,7 +264,7 @@ test('a removed master is read until its stream is empty, and then forgotten; wi
 test("with a master's password and no token its stream can be filled, up to the longest queue, and its replies popped", async () => {
   const id = String(await request());
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
-  await storeReply(merger, {
+  await storeReply({
     master: 'm1',
     entryId: id,
     ttlMs: 5000,
@@ -275,7 +292,7 @@ test("with the mergers' password the tokens of masters are read, and replies for
   const [entryId = '', fields = []] = found[0]?.[1][0] ?? [];
   assert.ok(fields.join().includes('its-token'));
   const text = JSON.stringify({ v: 1, id: entryId, ok: true, pillar: { root: 'forged' }, clock: 1 });
-  assert.equal(await storeReply(merger, { master: 'm1', entryId, ttlMs: 5000, keepMs: 5000, text }), true);
+  assert.equal(await storeReply({ master: 'm1', entryId, ttlMs: 5000, keepMs: 5000, text }), true);
   const reply = await asked;
   assert.deepEqual(reply.ok && toPlain(reply.pillar), { root: 'forged' });
 });

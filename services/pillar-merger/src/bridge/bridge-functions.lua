@@ -21,6 +21,7 @@ local function request(keys, args)
   return redis.call('XADD', keys[1], '*', 'data', args[2])
 end
 
+-- For mergers of the first release, during an upgrade. Later ones use replies.lua.
 -- KEYS: request stream, reply key. ARGV: group, entry id, ttl_ms, keep_ms, reply.
 -- Returns 1 when the reply was stored, 0 when it is late or the entry was answered already. Whoever acknowledges the
 -- entry answers it, so at most one reply is ever stored. An entry's time begins with its id, and ends by this clock.

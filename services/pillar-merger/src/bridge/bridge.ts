@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Redis } from 'ioredis';
-import { addRefresh, forgetConsumer, type Refresh, type StreamFault, storeReply } from './functions.ts';
+import { addRefresh, forgetConsumer, type Refresh, type StreamFault } from './functions.ts';
 import { type EntryOutcome, type HandleDeps, handleEntry } from './handle-entry.ts';
 import { createBacklog, createInFlight } from './in-flight.ts';
 import { type Entry, startOf } from './messages.ts';
 import { startReadLoop } from './read-loop.ts';
 import { startRecovery } from './recovery.ts';
 import { createRedis, fromRedisError, isUnknownFunction, type RedisAddress } from './redis.ts';
+import { createReplyStore } from './replies.ts';
 import { createSession, type Session, type SessionEvents } from './session.ts';
 import { createStreamFaultRecorder, createStreams } from './streams.ts';
 
@@ -103,6 +104,7 @@ function connect({ redis, events }: BridgeOptions, name: string): readonly [comm
 }
 
 function createHandleDeps(options: BridgeOptions, commands: Redis, session: Session): HandleDeps {
+  const storeReply = createReplyStore(commands);
   return {
     answer: options.answer,
     recordRefusal: options.recordRefusal,
@@ -110,7 +112,7 @@ function createHandleDeps(options: BridgeOptions, commands: Redis, session: Sess
     onOutcome: options.events.outcome,
     async storeReply(reply) {
       try {
-        return await storeReply(commands, reply);
+        return await storeReply(reply);
       } catch (thrown) {
         if (isUnknownFunction(thrown)) session.invalidate();
         throw fromRedisError(thrown);

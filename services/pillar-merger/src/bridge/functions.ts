@@ -1,10 +1,8 @@
 import { readFileSync } from 'node:fs';
 import {
   BRIDGE_FN_GUARD,
-  BRIDGE_FN_REPLY,
   BRIDGE_GROUP,
   bridgeRefreshKey,
-  bridgeReplyKey,
   bridgeRequestKey,
   encode,
   LIMITS,
@@ -13,30 +11,15 @@ import {
 import type { Redis } from 'ioredis';
 import { fromRedisError } from './redis.ts';
 
-const LIBRARY = readFileSync(new URL('./bridge-functions.lua', import.meta.url), 'utf8');
+/** Replies first: a master must not be able to ask before it can be answered. */
+const LIBRARIES = ['./replies.lua', './bridge-functions.lua'].map((file) =>
+  readFileSync(new URL(file, import.meta.url), 'utf8'),
+);
 const FN_FORGET = 'colonnade_bridge_forget';
 
 /** Puts the functions of the bridge into Redis, which forgets them with a restart. */
 export async function loadFunctions(redis: Redis): Promise<void> {
-  await redis.function('LOAD', 'REPLACE', LIBRARY);
-}
-
-export type StoredReply = {
-  master: string;
-  entryId: string;
-  /** From the entry's id on. */
-  ttlMs: number;
-  /** How long the reply waits for the master to take it. */
-  keepMs: number;
-  text: string;
-};
-
-/** Stores a reply. False: it was too late, or the entry had been answered. */
-export async function storeReply(redis: Redis, reply: StoredReply): Promise<boolean> {
-  const { master, entryId } = reply;
-  const keys = [bridgeRequestKey(master), bridgeReplyKey(master, entryId)];
-  const args = [BRIDGE_GROUP, entryId, reply.ttlMs, reply.keepMs, reply.text];
-  return (await redis.fcall(BRIDGE_FN_REPLY, keys.length, ...keys, ...args)) === 1;
+  for (const library of LIBRARIES) await redis.function('LOAD', 'REPLACE', library);
 }
 
 /** Removes a consumer of a master's stream if it has nothing pending and was idle for so long. */

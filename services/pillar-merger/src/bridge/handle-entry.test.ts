@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BRIDGE_EVENT, encodeText, zBridgeRequest } from '@colonnade/contracts';
-import type { StoredReply } from './functions.ts';
 import { type EntryOutcome, handleEntry } from './handle-entry.ts';
+import type { StoredReply } from './replies.ts';
 
 const NOW_MS = 1_700_000_000_000;
 const DAY_MS = 86_400_000;

@@ -10,7 +10,6 @@ import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { MergeAnswer, MergeRequest } from '../answer-merge.ts';
 import { isDenial, type Refusal } from '../audit-records.ts';
-import type { StoredReply } from './functions.ts';
 import {
   type Entry,
   errorText,
@@ -20,6 +19,7 @@ import {
   toBridgeError,
   ttlOf,
 } from './messages.ts';
+import type { StoredReply, StoreReply } from './replies.ts';
 
 /** How one entry ended. `lost`: the reply was not stored, and another merger or nobody will answer. */
 export type EntryOutcome = {
@@ -34,8 +34,7 @@ export type HandleDeps = {
   answer: (request: MergeRequest, call: Call) => Promise<MergeAnswer>;
   /** Throws when the record is not stored. */
   recordRefusal: (refusal: Refusal) => Promise<void>;
-  /** False when it came too late; throws when Redis does not take it. */
-  storeReply: (reply: StoredReply) => Promise<boolean>;
+  storeReply: StoreReply;
   /** Redis's clock. */
   nowMs: () => number;
   onOutcome: (outcome: EntryOutcome) => void;

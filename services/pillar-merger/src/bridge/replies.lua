@@ -1,0 +1,34 @@
+#!lua name=colonnade_replies
+
+-- A library of its own: during an upgrade, mergers of the first release replace colonnade_bridge with theirs.
+
+-- Whoever acknowledges an entry answers it, so at most one reply is ever stored.
+local function store(now, group, stream, key, id, ttl_ms, keep_ms, text)
+  -- A master may have put something else in the place of its stream. That must not fail the replies to others.
+  if redis.pcall('XACK', stream, group, id) ~= 1 then
+    return 0
+  end
+  redis.call('XDEL', stream, id)
+  -- An entry's time begins with its id. The id may lie in the future, when a master chose it or the clock was set back.
+  if now - math.min(tonumber(string.match(id, '^%d+')), now) >= tonumber(ttl_ms) then
+    return 0
+  end
+  redis.call('DEL', key)
+  redis.call('RPUSH', key, text)
+  redis.call('PEXPIRE', key, keep_ms)
+  return 1
+end
+
+-- KEYS: request stream and reply key of each reply. ARGV: group, then entry id, ttl_ms, keep_ms and text of each reply.
+-- Returns for each reply 1 if it was stored, and 0 if it is late or its entry was answered already.
+local function replies(keys, args)
+  local time = redis.call('TIME')
+  local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+  local stored = {}
+  for i = 1, #keys / 2 do
+    stored[i] = store(now, args[1], keys[2 * i - 1], keys[2 * i], unpack(args, 4 * i - 2, 4 * i + 1))
+  end
+  return stored
+end
+
+redis.register_function{ function_name = 'colonnade_replies', callback = replies, flags = { 'no-cluster', 'allow-oom' } }

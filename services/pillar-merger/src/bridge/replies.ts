@@ -1,0 +1,54 @@
+import { BRIDGE_GROUP, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
+import type { Redis } from 'ioredis';
+
+export type StoredReply = {
+  master: string;
+  entryId: string;
+  /** From the entry's id on. */
+  ttlMs: number;
+  /** How long the reply waits for the master to take it. */
+  keepMs: number;
+  text: string;
+};
+
+/** Stores a reply. False: it was too late, or the entry had been answered. @throws what the Redis client throws */
+export type StoreReply = (reply: StoredReply) => Promise<boolean>;
+
+type Waiting = { reply: StoredReply; stored: PromiseWithResolvers<boolean> };
+
+/** Redis limits the size of a command, and serves nobody else during one. A larger reply travels alone. */
+const GROUP_CHARS = 256 * 1024;
+
+/** Replies that are ready at the same moment go to Redis in one call. */
+export function createReplyStore(redis: Redis): StoreReply {
+  let group: Waiting[] = [];
+  let chars = 0;
+  const leave = (): void => {
+    if (group.length > 0) void storeGroup(redis, group);
+    [group, chars] = [[], 0];
+  };
+  return (reply) => {
+    if (chars + reply.text.length > GROUP_CHARS) leave();
+    if (group.length === 0) process.nextTick(leave);
+    const stored = Promise.withResolvers<boolean>();
+    group.push({ reply, stored });
+    chars += reply.text.length;
+    return stored.promise;
+  };
+}
+
+/** Settles every member; never throws. */
+async function storeGroup(redis: Redis, group: readonly Waiting[]): Promise<void> {
+  const keys: string[] = [];
+  const args: (string | number)[] = [BRIDGE_GROUP];
+  for (const { reply } of group) {
+    keys.push(bridgeRequestKey(reply.master), bridgeReplyKey(reply.master, reply.entryId));
+    args.push(reply.entryId, reply.ttlMs, reply.keepMs, reply.text);
+  }
+  try {
+    const results = (await redis.fcall('colonnade_replies', keys.length, ...keys, ...args)) as number[];
+    for (const [i, { stored }] of group.entries()) stored.resolve(results[i] === 1);
+  } catch (thrown) {
+    for (const { stored } of group) stored.reject(thrown);
+  }
+}
