@@ -27,11 +27,29 @@ const ESTATE = [
   },
   { kind: 'template', id: 'deploy', name: 'Deploy', schema: SCHEMA },
   { kind: 'service', id: 'shop', types: [{ type: 'order.placed' }] },
+  ...['billing', 'cmdb'].map((id) => ({ kind: 'service', id, types: [] })),
   ...[root('motd', 'one'), ofShop('vhosts', false)],
   ...['db_password', 'tls_key', 'db'].map((name) => ofShop(name, true)),
 ];
 
+const NOW = new Date().toISOString().replace('Z', '000Z');
+const kubeEvent = (auditID: string) =>
+  JSON.stringify({
+    apiVersion: 'audit.k8s.io/v1',
+    kind: 'Event',
+    level: 'Metadata',
+    auditID,
+    stage: 'ResponseComplete',
+    verb: 'get',
+    requestURI: '/version',
+    user: { username: 'ann' },
+    requestReceivedTimestamp: NOW,
+    stageTimestamp: NOW,
+  });
+
 export const FILES: Readonly<Record<string, string>> = {
+  'cp-1.log': kubeEvent('one'),
+  'cp-2.log': kubeEvent('two'),
   'estate.yaml': JSON.stringify(root('imported', 1)),
   'estate.jsonl': JSON.stringify(root('imported', 1)),
   'pillars.csv': 'target,name,value\nroot,imported,1',
@@ -73,4 +91,14 @@ export async function resetEstate(api: ApiClient): Promise<void> {
   await (
     await api.stream('POST', '/import', { body, headers: { 'content-type': 'application/x-ndjson' } })
   ).text();
+}
+
+/** The service `shop` publishes the event number 1. */
+export async function publishEvent(api: ApiClient): Promise<void> {
+  const bearerFrom = async (path: string, headers = {}) => {
+    const { token } = (await api.call('POST', path, {}, headers)).value as { token: string };
+    return { authorization: `Bearer ${token}` };
+  };
+  const identity = await bearerFrom('/identity/enrol', await bearerFrom('/services/shop/enrolments'));
+  await api.call('POST', '/events', { id: '1', type: 'order.placed', data: {} }, identity);
 }

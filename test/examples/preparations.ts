@@ -4,6 +4,10 @@
 export const STAND_INS: readonly (readonly [RegExp, string])[] = [
   [/0198f2d4-[\w-]+|5f1c9b7e02d4a683(?= --yes)|(?<=generation get )\S+/gu, '"$ID"'],
   [/(?<=--(?:clock|to|at|since) )42\b|(?<=--from )12\b/gu, '"$(c pillar get motd --root | jq .clock)"'],
+  [/(?<=--number )17/gu, '"$ID"'],
+  [/(?<=retry-hooks )17/gu, '1'],
+  [/https:\/\/cluster\.example/gu, '"$ISSUER"'],
+  [/https:\/\/cmdb\.example/gu, '"$SUBSCRIBER"'],
   [/--from-seq \d+ --to-seq \d+/gu, '--from-seq 1 --to-seq 2'],
   [/https:\/\/pillars\.example:8080|http:\/\/127\.0\.0\.1:8080/gu, '"$URL"'],
   [/mongodb:\/\/db-1:27017\/(\w+)/gu, '"$MONGO/$1$MONGO_OPTIONS"'],
@@ -19,10 +23,19 @@ const NO_MINION = 'c minion delete salt-east shop-1.example -y';
 const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pillar delete $p --collection shop -y; done`;
 const DEFAULTS = 'c template defaults deploy --values values.yaml';
 const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
+const subscribe = (service: string) => `c subscription set ${service} 'pillar.*' --webhook "$SUBSCRIBER"`;
 const until = (line: string) => `until ${line}; do sleep 0.2; done`;
 
 /** Every line whose pattern matches runs before the example. */
 export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
+  [/^audit replay/u, 'cp "$WEBHOOK" webhook.yaml'],
+  [/^audit import/u, 'cp "$INGEST" webhook.yaml'],
+  [/^events .*billing|^subscription (?:delete|get)/u, subscribe('billing')],
+  [/^subscription secret/u, subscribe('cmdb')],
+  [/^events discard/u, 'c pillar set motd --root --value two'],
+  [/^events discard/u, until(`ID=$(c events dead --subscriber billing | jq -er '.items[0].number')`)],
+  [/minion compliance/u, `c minion set salt-east web-1; ${until('c minion diff salt-east web-1')}`],
+  [/^status --expect/u, until('c tls status common-tls')],
   [/^collection create shop /u, `${NO_SHOP}; c collection delete shop -y`],
   [/^collection create shop-east/u, 'c collection delete shop-east -y'],
   [/^collection rule delete/u, 'c collection rule set debian --file rule.yaml'],
@@ -69,10 +82,10 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
 /** Examples that go on until Ctrl-C. */
 export const ENDLESS = /^(?:colonnade )?(?:changes|audit tail)(?!.*--once)/u;
 
-/** Examples that one host cannot run, and why. */
-export const NOT_HERE: readonly (readonly [RegExp, string])[] = [
-  [/^(deploy|doctor|backup)\b/u, 'needs hosts: test/deploy runs these commands'],
-  [/^(?:subscription|events (?!dead$)|service trust)/u, 'needs an exchange and a subscriber'],
-  [/^(?:colonnade )?tls |tls-rotator|^audit import/u, 'needs a Kubernetes cluster'],
-  [/^(?:colonnade )?(?:deploy|doctor|backup|restore)\b/u, 'works on the installation of a host'],
-];
+/** Other programs that the examples call, as lines of sh. */
+export const PROGRAMS: Readonly<Record<string, string>> = {
+  c: 'exec colonnade "$@" --json',
+  pass: 'echo secret',
+  code: 'for file; do :; done; echo edited > "$file"',
+  salt: `printf '{"%s": {}}' "$1"`,
+};

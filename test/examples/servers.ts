@@ -1,0 +1,105 @@
+// The servers that the examples speak of. Variables of the shell name their addresses.
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { Stack } from '@colonnade/embedded';
+import { MongoClient } from 'mongodb';
+import { environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { makeCa } from '../../services/tls-rotator/test/pki.ts';
+import {
+  applyManifests,
+  createCluster,
+  restrictedKubeconfig,
+  startRotator,
+} from '../../services/tls-rotator/test/support.ts';
+import { makeAuthority } from '../support/certificates.ts';
+import { startWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
+import { freePort } from '../support/free-port.ts';
+import { startKube } from '../support/kube.ts';
+import { startReplicaSet } from '../support/replica-set.ts';
+import { stackForTests } from '../support/stack.ts';
+
+/** Starts Colonnade with an exchange, an issuer, webhooks and a database of Salt.Box. */
+export async function startServers(owned: AsyncDisposableStack, dir: string) {
+  const issuer = owned.use(await startOidcIssuer('colonnade'));
+  const webhook = owned.use(await startWebhook());
+  // It refuses every event, so that there are dead letters.
+  const subscriber = owned.use(createServer((_request, response) => response.writeHead(500).end()));
+  await once(subscriber.listen(0, '127.0.0.1'), 'listening');
+  const origin = `http://127.0.0.1:${(subscriber.address() as AddressInfo).port}`;
+  const [mongo = '', mongoOptions = ''] = (await startSaltBox(owned)).split('/?');
+  const ingest = await prepareIngest(dir);
+  const env = {
+    ...ingest.env,
+    OIDC_ISSUER: issuer.url,
+    OIDC_AUDIENCE: 'colonnade',
+    OIDC_ROLES_FILE: await privateFile(dir, 'roles.json', '[{"group":"operators","role":"viewer"}]'),
+    KMS_KEY_PREPUBLISH_S: '0',
+    DELETION_HOOKS: 'off',
+    WEBHOOK_ORIGINS: origin,
+    DELIVERY_ATTEMPTS_S: '1',
+  };
+  const world = owned.use(await stackForTests({ env, exchangePort: 0 }));
+  const variables = {
+    ...environmentOf(world),
+    URL: world.stack.api.url,
+    STORE: world.stack.storePath,
+    MONGO: mongo,
+    MONGO_OPTIONS: `?${mongoOptions}`,
+    ISSUER: issuer.url,
+    SUBSCRIBER: origin,
+    WEBHOOK: await writeKubeconfig(dir, { server: webhook.url }),
+    INGEST: ingest.kubeconfig,
+  };
+  return { world, variables };
+}
+
+async function startSaltBox(owned: AsyncDisposableStack): Promise<string> {
+  const { url } = owned.use(await startReplicaSet({ members: 1 }));
+  await using client = new MongoClient(url);
+  const place = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name: 'a' };
+  await client
+    .db('saltbox')
+    .collection('pillars')
+    .insertOne({ ...place, value: 1, is_secret: false, created_by: 'ann' });
+  return url;
+}
+
+async function prepareIngest(dir: string) {
+  const authority = await makeAuthority(dir, 'ingest');
+  const [server, client] = [await authority.issue('sink'), await authority.issue('kube-apiserver')];
+  const port = await freePort();
+  return {
+    env: {
+      INGEST_PORT: String(port),
+      INGEST_TLS_CERT_FILE: server.certFile,
+      INGEST_TLS_KEY_FILE: server.keyFile,
+      INGEST_CLIENT_CA_FILE: authority.certFile,
+    },
+    kubeconfig: await writeKubeconfig(
+      dir,
+      { server: `https://127.0.0.1:${port}/clusters/prod`, 'certificate-authority': authority.certFile },
+      { 'client-certificate': client.certFile, 'client-key': client.keyFile },
+    ),
+  };
+}
+
+/** Adds a Kubernetes cluster in which tls-rotator keeps the IngressTLS `common-tls`. */
+export async function addKubernetes(
+  owned: AsyncDisposableStack,
+  { dir, nats, secrets }: Stack,
+): Promise<void> {
+  const kube = owned.use(await startKube());
+  await applyManifests(kube.call);
+  const cluster = createCluster(kube.call);
+  const ca = makeCa(dir, 'ca');
+  const { cert, key } = ca.issue('ingress');
+  for (const name of ['ingress', 'shop']) await cluster.namespace(name);
+  await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert });
+  const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: secrets.busNkeys['tls-rotator'].seed };
+  owned.use(await startRotator(await restrictedKubeconfig(kube, dir), bus));
+  const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
+  await cluster.apply('common-tls', { sourceSecretRef, createIfMissing: true, namespaces: ['shop'] });
+  await cluster.until('common-tls', 'Ready', 'True Rotated');
+}

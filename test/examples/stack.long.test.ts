@@ -1,0 +1,78 @@
+// Types the examples of every command's help into a terminal, against real servers.
+import assert from 'node:assert/strict';
+import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
+import { openShell } from '../../packages/cli/test/shell.ts';
+import { bundledCli, type Cli, privateFile } from '../../packages/cli/test/support.ts';
+import { skipWithoutKube } from '../support/find-kube.ts';
+import { skipWithoutMongod } from '../support/mongo.ts';
+import type { TestStack } from '../support/stack.ts';
+import { runInTerminal } from '../support/terminal.ts';
+import { FILES, publishEvent, resetEstate } from './estate.ts';
+import { onOneStack, withKubernetes } from './examples.ts';
+import { ENDLESS, PREPARATIONS, PROGRAMS, STAND_INS } from './preparations.ts';
+import { addKubernetes, startServers } from './servers.ts';
+
+const withoutKube = await skipWithoutKube();
+
+describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 1_200_000 }, () => {
+  const owned = new AsyncDisposableStack();
+  let cli: Cli;
+  let world: TestStack;
+  let variables: Record<string, string>;
+  let clockOfReset = '';
+
+  before(async () => {
+    cli = owned.use(await bundledCli({ EDITOR: 'code' }));
+    await openShell(cli);
+    for (const [name, text] of Object.entries(PROGRAMS))
+      await writeFile(path.join(cli.dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+    ({ world, variables } = await startServers(owned, cli.dir));
+    await resetEstate(world.api);
+    await publishEvent(world.api);
+  });
+  after(() => owned.disposeAsync());
+
+  function answersFor(example: string) {
+    if (example.startsWith('login'))
+      return [{ expect: '[Tt]oken.*: ', send: `${world.stack.secrets.adminToken}\r` }];
+    if (/^pillar (?:create|replace)/u.test(example))
+      return ['Secret: ', 'again: '].map((expect) => ({ expect, send: 'two\r' }));
+    return [{ expect: 'Type "yes"', send: 'yes\r' }];
+  }
+
+  async function createHome(): Promise<string> {
+    const home = await mkdtemp(path.join(cli.dir, 'home-'));
+    for (const [name, text] of Object.entries({ ...FILES, token: world.stack.secrets.adminToken })) {
+      await mkdir(path.dirname(path.join(home, name)), { recursive: true });
+      await privateFile(home, name, `${text}\n`);
+    }
+    return home;
+  }
+
+  async function type(example: string): Promise<void> {
+    const line = STAND_INS.reduce((text, [made, real]) => text.replace(made, real), commandLine(example));
+    assert.doesNotMatch(line, /:\/\/[^"]|[ =]\/\w/u, 'a host or a path needs a stand-in in preparations.ts');
+    const readClock = async () => (await world.api.stream('GET', '/changes?once=true')).text();
+    if (clockOfReset !== (await readClock())) clockOfReset = await resetEstate(world.api).then(readClock);
+    const first = PREPARATIONS.filter(([pattern]) => pattern.test(example)).map(([, lines]) => lines);
+    const isEndless = ENDLESS.test(example);
+    const script = [...first, isEndless ? `timeout --foreground 3 ${line}` : line].join('\n');
+    const cwd = await createHome();
+    const { code, output } = await runInTerminal(['bash', '-eo', 'pipefail', '-c', script], {
+      cwd,
+      env: { ...cli.env, ...variables, HOME: cwd, XDG_CONFIG_HOME: cwd },
+      steps: answersFor(example),
+    });
+    assert.equal(code, isEndless ? 124 : 0, output.slice(-800));
+  }
+
+  for (const example of onOneStack) test(example, () => type(example));
+
+  describe('with Kubernetes', { skip: withoutKube }, () => {
+    before(() => addKubernetes(owned, world.stack));
+    for (const example of withKubernetes) test(example, () => type(example));
+  });
+});
