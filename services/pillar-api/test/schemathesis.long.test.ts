@@ -1,18 +1,23 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { writeFile } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import { OPERATIONS } from '@colonnade/contracts';
 import { ensureVenv } from '../../../test/support/python.ts';
-import { stackForTests, type TestStack } from '../../../test/support/stack.ts';
+import { enrolMaster, provisionSharedFiles } from '../../../test/support/shared-files.ts';
+import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
 import { plain, sendPlain } from './support.ts';
 
 /** Pinned: another release makes other requests. */
 const SCHEMATHESIS = 'schemathesis==4.32.5';
 const SEED = '4';
-/** Of one operation; and of one role's whole run, seconds. */
-const MAX_EXAMPLES = '6';
-const MAX_TIME_S = '45';
+/** Counts, not times, bound a run: a slow host sends as many requests as a fast one. */
+const THOROUGH = ['--phases', 'examples,coverage,fuzzing', '--max-examples', '6'];
+const BRIEF = ['--phases', 'examples,fuzzing', '--max-examples', '2'];
+const LIMIT = { timeout: 320_000 };
 
 /**
  * What an answer may not be. Left out: `positive_data_acceptance` (whether a collection exists is no matter of schemas),
@@ -31,67 +36,109 @@ expected-statuses = [400, 401, 403, 404, 405, 406, 409, 413, 415, 422, 428, 429,
 /** How bodies that are streams of records are made up and read. */
 const HOOKS = path.join(import.meta.dirname, 'schemathesis_hooks.py');
 
-type Run = { code: number; said: string };
+const authorize = (token: unknown) => `headers = { Authorization = "Bearer ${token}" }\n`;
 
-describe('requests that schemathesis makes up from the document', () => {
+describe('requests that schemathesis makes up from the document', { timeout: 1_200_000 }, () => {
+  const owned = new AsyncDisposableStack();
   let stack: TestStack;
   let python: string;
+  const at = (name: string) => path.join(stack.stack.dir, name);
+
+  async function create(
+    url: string,
+    body: Record<string, unknown>,
+    token: unknown = stack.stack.secrets.adminToken,
+  ) {
+    const answer = await sendPlain(stack.api, 'POST', url, body, { authorization: `Bearer ${token}` });
+    assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
+    return plain(answer);
+  }
 
   before(async () => {
     python = await ensureVenv('schemathesis', [SCHEMATHESIS]);
-    // With all its neighbours: explanations are a merger's, generations the hook-runner's.
-    stack = await stackForTests({ env: { DENIALS_PER_MINUTE: '1000000', LOG_LEVEL: 'info' } });
+    // WEBHOOK_ORIGINS must stay unset: then pillar-api refuses every made-up webhook, and calls no other host.
+    stack = owned.use(await stackForTests({ env: { DENIALS_PER_MINUTE: '1000000' }, exchangePort: 0 }));
+    await provisionSharedFiles(stack, 64);
     // What the document's examples name.
-    await sendPlain(stack.api, 'POST', '/collections', { id: 'web', name: 'Web' });
-    await sendPlain(stack.api, 'POST', '/masters', { id: 'salt-west' });
-    const minion = '/masters/salt-west/minions/web-1.example';
-    await sendPlain(stack.api, 'PUT', minion, { collections: ['web'] }, { 'if-none-match': '*' });
-  });
-  after(() => stack[Symbol.asyncDispose]());
-
-  const run = async (name: string, token: string): Promise<Run> => {
-    // In a file of mode 0600: arguments can be seen by everybody on the host.
-    const config = path.join(stack.stack.dir, `schemathesis-${name}.toml`);
-    await writeFile(config, `[headers]\nAuthorization = "Bearer ${token}"\n${REFUSALS}`, { mode: 0o600 });
-    const args = [
-      ...['-m', 'schemathesis.cli', '--config-file', config, 'run', `${stack.stack.api.url}/openapi.json`],
-      ...['--checks', CHECKS.join(','), '--phases', 'examples,coverage,fuzzing', '--seed', SEED],
-      ...[
-        '--max-examples',
-        MAX_EXAMPLES,
-        '--max-time',
-        MAX_TIME_S,
-        '--no-shrink',
-        // Its threads share Python's parser, which 3.11 does not bear.
-        '--workers',
-        '1',
-        '--warnings',
-        'off',
-      ],
-      ...['--generation-database', ':memory:', '--suppress-health-check', 'all'],
-    ];
-    return new Promise((resolve) => {
-      const env = { ...process.env, SCHEMATHESIS_HOOKS: HOOKS };
-      const options = { cwd: stack.stack.dir, env, timeout: 400_000, maxBuffer: 64 * 1024 * 1024 };
-      execFile(python, args, options, (error, stdout, stderr) => {
-        resolve({ code: error === null ? 0 : Number(error.code ?? -1), said: `${stdout}${stderr}` });
-      });
+    await create('/collections', { id: 'web', name: 'Web' });
+    await create('/masters', { id: 'salt-west' });
+    await create('/services', {
+      id: 'shop',
+      types: [{ type: 'order.placed' }],
+      subscription: { events: ['pillar.*'] },
     });
-  };
+    await writeEstate(stack.api).minion('salt-west', 'web-1.example', ['web']);
+  });
+  after(() => owned.disposeAsync());
 
-  for (const roles of [['viewer'], ['editor'], ['secret-reader'], ['scoped'], ['admin']]) {
-    test(`no fault and no broken promise for ${roles.join()}`, { timeout: 500_000 }, async () => {
-      const scoped_roles = [{ role: 'editor', collections: ['web'] }];
-      const body = roles[0] === 'scoped' ? { scoped_roles } : { roles };
-      const answered = await sendPlain(stack.api, 'POST', '/tokens', { sub: 'schema', ...body });
-      assert.equal(answered.status, 201);
-      const made = plain(answered);
-      const { code, said } = await run(roles.join(), String(made.token));
-      assert.equal(code, 0, said.slice(-20_000));
-      assert.match(said, /\d+ (?:generated|tested|test cases)/iu, said.slice(-2000));
-      // The admin comes last, and may have deleted the token of the first one.
-      const ready = await fetch(new URL('/readyz', stack.stack.api.url));
-      assert.equal(ready.status, 200, 'the service goes on');
+  async function fuzz(credentials: string, more: readonly string[], tokenId = ''): Promise<void> {
+    // In a file of mode 0600: arguments can be seen by everybody on the host.
+    await writeFile(at('fuzz.toml'), credentials + REFUSALS, { mode: 0o600 });
+    const args = [
+      ...[
+        '-m',
+        'schemathesis.cli',
+        '--config-file',
+        'fuzz.toml',
+        'run',
+        `${stack.stack.api.url}/openapi.json`,
+      ],
+      ...['--checks', CHECKS.join(','), '--seed', SEED, '--no-shrink', '--warnings', 'off'],
+      // Its threads share Python's parser, which 3.11 does not bear.
+      ...['--workers', '1', '--generation-database', ':memory:', '--suppress-health-check', 'all'],
+    ];
+    const env = { ...process.env, SCHEMATHESIS_HOOKS: HOOKS, ANSWERS_FILE: at('answers'), TOKEN_ID: tokenId };
+    const options = { cwd: stack.stack.dir, env, timeout: LIMIT.timeout, maxBuffer: 64 * 1024 * 1024 };
+    await promisify(execFile)(python, [...args, ...more], options).catch(({ stdout, stderr }) =>
+      assert.fail(`${stdout}${stderr}`.slice(-20_000)),
+    );
+  }
+
+  test('masters and services get only documented answers', LIMIT, async () => {
+    const enrol = async () => (await create('/services/shop/enrolments', {})).token;
+    const service = await create(
+      '/identity/enrol',
+      { secret: randomBytes(32).toString('base64url') },
+      await enrol(),
+    );
+    const others = {
+      '^/events': service.token,
+      '^/identity/token': service.key,
+      '^/identity/enrol': await enrol(),
+    };
+    const credentials = Object.entries(others).map(
+      ([paths, token]) => `[[operations]]\ninclude-path-regex = "${paths}"\n${authorize(token)}`,
+    );
+    const master = authorize(await enrolMaster(stack, 'salt-west'));
+    await fuzz(master + credentials.join(''), [
+      ...THOROUGH,
+      '--include-path-regex',
+      '^/(identity|events|shared-files)',
+    ]);
+  });
+
+  // The admin comes last, because it deletes tokens and bars keys.
+  for (const [who, rights, depth] of [
+    ['a reader of secrets', { roles: ['viewer', 'secret-reader'] }, BRIEF],
+    ['an editor of one collection', { scoped_roles: [{ role: 'editor', collections: ['web'] }] }, BRIEF],
+    ['an admin', { roles: ['admin'] }, THOROUGH],
+  ] as const) {
+    test(`${who} gets only documented answers`, LIMIT, async () => {
+      const { token, id } = await create('/tokens', { sub: 'schema', ...rights });
+      await fuzz(authorize(token), depth, String(id));
     });
   }
+
+  test('3,000 requests got past the check of rights, and they cover all operations', async (t) => {
+    const answers = (await readFile(at('answers'), 'utf8')).trimEnd().split('\n');
+    const admitted = answers.filter((line) => !/^40[135] /u.test(line));
+    t.diagnostic(`${answers.length} requests, ${admitted.length} admitted, ${OPERATIONS.length} operations`);
+    const reached = new Set(admitted.map((line) => line.slice(4).replaceAll(/\{(\w+)\}/gu, ':$1')));
+    assert.deepEqual(
+      OPERATIONS.map(({ name }) => name).filter((name) => !reached.has(name)),
+      [],
+    );
+    assert.ok(admitted.length >= 3000, `only ${admitted.length}`);
+    assert.equal((await fetch(new URL('/readyz', stack.stack.api.url))).status, 200);
+  });
 });

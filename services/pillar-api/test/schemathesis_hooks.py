@@ -1,6 +1,7 @@
 """Bodies that schemathesis cannot make up or read: streams of records, as imports take and exports give them."""
 
 import json
+import os
 
 import schemathesis
 from hypothesis import strategies as st
@@ -47,6 +48,23 @@ def deserialize(ctx, response):
 
 @schemathesis.hook
 def before_call(ctx, case, kwargs):
-    """A stream of changes has no end unless it is asked for once."""
+    """Keeps requests short, and the servers on this host."""
+    body = case.body if isinstance(case.body, dict) else {}
+    # Without a colon an issuer is no URL, so crypto-kms can never ask it for keys.
+    if isinstance(body.get("issuer"), str) and ":" in body["issuer"]:
+        case.body = {**body, "issuer": body["issuer"].replace(":", "_")}
+    if type(body.get("wait_s")) is int and 0 < body["wait_s"] <= 30:
+        case.body = {**case.body, "wait_s": 0}
+    # A run that deletes its own token gets only 401 from then on.
+    if case.path == "/tokens/{id}" and case.path_parameters.get("id") == os.environ["TOKEN_ID"]:
+        case.path_parameters = {"id": "0" * 16}
+    # A stream of changes has no end unless it is asked for once.
     if case.path == "/changes" and (case.query or {}).get("once") in (None, [], "false", ["false"], False):
         case.query = {**(case.query or {}), "once": "true"}
+
+
+@schemathesis.hook
+def after_call(ctx, case, response):
+    """Notes each answer, for the test to count."""
+    with open(os.environ["ANSWERS_FILE"], "a", encoding="utf-8") as file:
+        print(response.status_code, case.method.upper(), case.path, file=file)
