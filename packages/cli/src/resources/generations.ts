@@ -9,8 +9,9 @@ const WAIT_S = 3600;
 /** Policies compiled anew. */
 export const GENERATIONS = [
   apiCommand('generation get', {
-    summary: 'show one generation: whom it updated, and who keeps the old policies',
-    details: 'Who keeps the old ones is not told to refresh; the bridge serves the live pillar all the same.',
+    summary: 'show one generation, with the minions that it updated and those that failed',
+    details:
+      'A failed minion keeps its old policies, and is not told to refresh. It still gets the live pillar, unless its master serves generations.',
     args: { id: { help: 'when it began, as "generation list" shows it' } },
     examples: [['generation get 2026-01-31T12:00:00.000Z', 'one generation']],
     calls: 'GET /generations/:id',
@@ -36,7 +37,7 @@ export const GENERATIONS = [
     examples: [
       ['generation run', 'what may have changed'],
       ['generation run --wait', 'and wait for the result'],
-      ['generation run --all', 'everything, without looking whether it has'],
+      ['generation run --all', 'all policies, also unchanged ones'],
     ],
     calls: 'POST /generations',
     body: ({ options: { all } }) => ({ all }),
@@ -56,7 +57,7 @@ export const GENERATIONS = [
     calls: 'GET /generations/current',
     fields: ({ running = null, ...rest }) => {
       const { id = null, ...progress } = running === null ? {} : asObject(running);
-      return allFields({ running: id, ...progress, ...rest });
+      return [{ running: id }, progress, rest].flatMap(allFields);
     },
   }),
 ];

@@ -9,7 +9,7 @@ import { asList, asObject, LIMIT_OPTION, show, showList, textOf } from '../termi
 
 const args = { event: { help: 'name of the folder, such as node-post-acceptance' } } as const;
 const options = {
-  set: { value: 'NAME=VALUE', repeat: true, help: 'a variable of the event; several times' },
+  set: { value: 'NAME=VALUE', repeat: true, help: 'a variable of the event; repeatable' },
   master: { value: 'ID', help: 'with --minion: fill in what is known of this minion' },
   minion: { value: 'ID', help: 'with --master: fill in what is known of this minion' },
 } as const;
@@ -29,12 +29,12 @@ export const HOOKS = [
   defineCommand({
     path: 'hooks list',
     summary: 'list the events that have hooks, and the hooks of each in the order they run',
-    args: { event: { help: 'only this one, with its variables and timeouts', optional: true } },
+    args: { event: { help: 'show only this event, with its variables and timeouts', optional: true } },
     options: LIMIT_OPTION,
     examples: [
       ['hooks list', 'all events'],
-      ['hooks list policy-generation-node-ready', 'one, with what its hooks are told'],
-      ["hooks list --json | jq '.items[] | select(.hooks != []) | .event'", 'events something runs for'],
+      ['hooks list policy-generation-node-ready', 'one event, with the variables of its hooks'],
+      ["hooks list --json | jq '.items[] | select(.hooks != []) | .event'", 'the events that have hooks'],
     ],
     async run(session, given) {
       if (given.args.event !== undefined)
@@ -51,7 +51,7 @@ export const HOOKS = [
     path: 'hooks run',
     summary: 'run the hooks of an event by hand',
     details:
-      'They run as for the event, on the host of hook-runner, and are in the history and the audit. Nothing happens but what they do: no minion is deleted, no generation begins. The shipped hook of policy-generation-finished and -failed has masters refresh the minions of the last generation. What takes longer than a minute goes on: see "hooks history".',
+      'The hooks run on the host of hook-runner, and appear in the history and the audit log. The event itself does not happen: no minion is deleted, and no generation begins. The shipped hook of policy-generation-finished and -failed refreshes the minions of the last generation. Hooks that take over a minute continue in the background: see "hooks history".',
     args,
     options,
     examples: [
@@ -61,7 +61,7 @@ export const HOOKS = [
       ],
       [
         'hooks run policy-generation-node-ready --master salt-east --minion shop-1.example',
-        'on its policies in force',
+        'with the minion’s current policies',
       ],
     ],
     async run(session, given) {
@@ -155,7 +155,7 @@ function runFields({ run, status, results, not_run, fault }: ValueObject): (read
 }
 
 function trialFields({ folder, not_run, environment }: ValueObject): (readonly [string, string])[] {
-  const variables = Object.entries(asObject(environment));
+  const variables = Object.entries(asObject(environment)).sort(([a], [b]) => (a < b ? -1 : 1));
   return [
     ['folder', textOf(folder)],
     ['would run', textOf(not_run)],

@@ -77,9 +77,11 @@ export async function showLines(
   for (const line of lines(asObject(value))) await out.line(escapeLine(line));
 }
 
-/** Every field of an answer, as it is called there. */
+/** Every field of an answer, sorted by name: scripts rely on this order. */
 export function allFields(found: ValueObject): (readonly [string, string])[] {
-  return Object.entries(found).map(([name, value]) => [name, textOf(value)] as const);
+  return Object.keys(found)
+    .sort()
+    .map((name) => [name, textOf(found[name])] as const);
 }
 
 export function pillarFields(found: ValueObject): (readonly [string, string])[] {
@@ -90,7 +92,7 @@ export function pillarFields(found: ValueObject): (readonly [string, string])[] 
 }
 
 export const LIMIT_OPTION = {
-  limit: { value: 'N', help: 'at most so many rows (default: all)' },
+  limit: { value: 'N', help: 'maximum number of rows (default: all)' },
 } satisfies Record<string, OptionSpec>;
 
 export type PageRequest = { limit: number; cursor: string | undefined };

@@ -24,7 +24,7 @@ export const EVENT_STEPS: readonly Step[] = [
     args: (m) => [...service(m), 'pillar.*', 'shop:*', '--name-prefix', 'app_'],
     shows: /pillar\.\*, shop:\*/,
   },
-  { command: 'subscription get', args: service, shows: /app_[\s\S]*dead_letters +0/, reads: true },
+  { command: 'subscription get', args: service, shows: /dead_letters +0[\s\S]*app_/, reads: true },
   { command: 'subscription secret', args: service, shows: /secret +whsec_/ },
   {
     command: 'events list',

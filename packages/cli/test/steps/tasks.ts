@@ -60,7 +60,7 @@ export const TASK_STEPS: readonly Step[] = [
     shows: /^(?![\s\S]*eyJ)[\s\S]*jti +[\w-]+/,
     after: (m) => assertSaved(path.join(m.dir, 'again', 'token')),
   },
-  { command: 'task token', args: (m) => [m.kept.task ?? ''], shows: /token +eyJ\S{40}[\s\S]*jti +[\w-]+/ },
+  { command: 'task token', args: (m) => [m.kept.task ?? ''], shows: /jti +[\w-]+[\s\S]*token +eyJ\S{40}/ },
   { command: 'task state', args: (m) => [m.kept.task ?? '', 'running'], shows: /state +running/ },
   { command: 'task state', args: (m) => [m.kept.task ?? '', 'succeeded'], shows: /state +succeeded/ },
   { command: 'task delete', args: (m) => [m.kept.task ?? '', ...yesIn(m)], types: YES, shows: /./ },
