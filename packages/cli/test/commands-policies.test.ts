@@ -41,6 +41,11 @@ describe('commands for policies', () => {
     assert.match(await sh('colonnade directive create site b --root', 3), /use b\/1/);
   });
 
+  test('a rule that loses a directive says so', async () => {
+    const set = 'colonnade rule set two --root --directive a';
+    assert.match(await sh(`${set} --directive b; ${set}`), /warning: rule\/two loses b /);
+  });
+
   test('a pre-hook can refuse, and the commit holds only the technique', async () => {
     await sh(`colonnade technique init --repository 'my repo'; cd 'my repo'; rm ncf/*/*reload.sh
       printf '#!/bin/sh\necho "asked: $1|$2"; exit 3' > ncf/pre-hooks.d/pre.modify_technique.no.sh

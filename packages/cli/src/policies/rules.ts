@@ -7,6 +7,7 @@ import { pillarPath, requireTarget, TARGET_OPTIONS, type TargetOptions } from '.
 import type { Session } from '../session.ts';
 import { asList, asObject, columnsOf, PILLAR_COLUMNS, pillarFields, show } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
+import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { given } from '../terminal/option-values.ts';
 import { readLoaded } from './techniques.ts';
 
@@ -50,9 +51,10 @@ export const RULES = [
     args: { id: { help: 'rule' } },
     options: {
       ...TARGET_OPTIONS,
-      collection: { value: 'ID', repeat: true, help: 'for the minions of this collection; several times' },
-      directive: { value: 'ID', repeat: true, orArgument: true, help: 'a directive to apply; several times' },
+      collection: { value: 'ID', repeat: true, help: 'for the minions of this collection; repeatable' },
+      directive: { value: 'ID', repeat: true, orArgument: true, help: 'a directive to apply; repeatable' },
       name: { value: 'TEXT', help: 'orders the rules, such as "05. Base" (default: the id)' },
+      ...LOSS_OPTION,
     },
     examples: [['rule set base --collection web --collection db --directive welcome', 'for two collections']],
     async run(session, { args: { id }, options }) {
@@ -60,7 +62,7 @@ export const RULES = [
       const fields = given({ name, directives: directive.length > 0 ? [...directive] : undefined });
       const items: Value[] = [];
       for (const collection of collections.length > 0 ? collections : [undefined]) {
-        items.push(await putRule(session.api(), `rule/${id}`, { ...options, collection }, fields));
+        items.push(await putRule(session, `rule/${id}`, { ...options, collection }, fields));
       }
       await warnOfUnknown(session, directive);
       await (session.json
@@ -83,11 +85,12 @@ async function defaultName(api: ApiClient, technique: string): Promise<Value | u
 }
 
 async function putRule(
-  api: ApiClient,
+  session: Session,
   name: string,
-  options: TargetOptions,
+  options: TargetOptions & { yes: boolean },
   fields: ValueObject,
 ): Promise<Value> {
+  const api = session.api();
   const target = requireTarget(options);
   const url = await pillarPath(api, { args: { pillar: name }, options }).catch((thrown) => {
     if (thrown instanceof ColonnadeError && thrown.code === 'not_found') return undefined;
@@ -98,7 +101,10 @@ async function putRule(
     return asObject((await api.call('POST', '/pillars', { ...target, name, value: fields })).value);
   }
   const now = await api.call('GET', url);
-  const value = { ...asObject(asObject(now.value).value), ...fields };
+  const before = asObject(asObject(now.value).value);
+  const value = { ...before, ...fields };
+  const idsOf = ({ directives }: ValueObject) => asList(directives).map(String);
+  await confirmLoss(session.out, listChange([name, 'directives'], idsOf(before), idsOf(value)), options.yes);
   return asObject(
     (await api.call('PUT', url, { value }, { 'if-match': now.headers.get('etag') ?? '' })).value,
   );
