@@ -29,16 +29,24 @@ function typeOf(schema) {
   return schema.type === 'array' ? `list of ${typeOf(schema.items ?? {})}` : String(schema.type ?? 'any');
 }
 
-/** A value of a schema. Fields that the example of the request has too get its values. */
+/** A value of a schema. Its names and ids are those of the request's example. */
 function sample(schema = {}, known = {}) {
   const [first] = schema.anyOf ?? schema.oneOf ?? [];
   if (first !== undefined) return sample(first, known);
   if (schema.type === 'array') return [sample(schema.items)];
   if (schema.type === 'object') {
     const fields = Object.entries(schema.properties ?? {});
-    return Object.fromEntries(fields.map(([name, one]) => [name, known[name] ?? sample(one)]));
+    return Object.fromEntries(fields.map(([name, one]) => [name, sampleField(name, one, known)]));
   }
   return schema.const ?? schema.enum?.[0] ?? { integer: 1, number: 1.5, boolean: false }[schema.type] ?? '…';
+}
+
+/** It never repeats `value`, since an answer masks a secret. */
+function sampleField(name, schema, known) {
+  if (name === 'next_cursor') return null;
+  if (name.endsWith('_at')) return '2026-01-31T12:00:00.000Z';
+  const isRepeated = name !== 'value' && typeof known[name] === schema.type;
+  return isRepeated ? known[name] : sample(schema);
 }
 
 function fields({ parameters = [], requestBody }) {
@@ -103,7 +111,7 @@ function operation(method, path, it) {
   const answers = Object.entries(it.responses)
     .filter(([status]) => status !== 'default')
     .flatMap(([status, { content = {} }]) => [
-      element('h3', `Answer ${status}`),
+      element('h3', `Answer ${status}, with made-up values`),
       ...Object.entries(content).map((one) => element('pre', answerText(one, known))),
     ]);
   const verb = Object.assign(element('code', `${method.toUpperCase()} `), { className: method });
