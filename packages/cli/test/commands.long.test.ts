@@ -1,4 +1,4 @@
-// Every command in a pipe and on a terminal; the everyday files run them in a pipe.
+// Every command on a terminal; the everyday files run them in a pipe.
 import './commands-bulk.test.ts';
 import './commands-estate.test.ts';
 import './commands-history.test.ts';

@@ -15,7 +15,7 @@ const root = path.join(import.meta.dirname, '..', '..', '..');
 /** How a command is run: `pipe` with JSON where it changes something, and both ways where it only reads. */
 export type Mode = 'pipe' | 'terminal';
 /** On a terminal every command runs in `commands.long.test.ts` alone. */
-export const MODES: readonly Mode[] = isLongTest ? ['pipe', 'terminal'] : ['pipe'];
+export const MODES: readonly Mode[] = isLongTest ? ['terminal'] : ['pipe'];
 
 /** What a step may use: names of its own mode, and what earlier steps have kept. */
 export type Memory = {
