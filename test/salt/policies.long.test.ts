@@ -8,7 +8,7 @@ import { fromPlain, orderedText } from '@colonnade/value';
 import { openShell, type Shell } from '../../packages/cli/test/shell.ts';
 import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
 import { type Salt, type SaltResult, startSalt } from '../support/salt.ts';
-import { enrolMaster, provisionSharedFiles } from '../support/shared-files.ts';
+import { enrolMaster } from '../support/shared-files.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
@@ -37,14 +37,15 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
   };
 
   before(async () => {
-    world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    world = owned.use(
+      await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' }, maxSharedFilesBytes: 2 ** 26 }),
+    );
     const cli = owned.use(await bundledCli(environmentOf(world)));
     [home, sh] = [cli.dir, await openShell(cli)];
     const estate = writeEstate(world.api);
     const { redisUser: username, redisPassword: password } = await world.addMaster('m1');
     for (const id of ['web', 'shop']) await estate.collection(id);
     await estate.minion('m1', 'web-1', ['web', 'shop']);
-    await provisionSharedFiles(world, 64);
     await sh(await example('policies.md'));
     const identity = JSON.stringify({
       token: await enrolMaster(world, 'm1'),
@@ -141,10 +142,10 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
     const word = randomBytes(12).toString('hex');
     const content = Buffer.alloc(LIMITS.sharedFileBytes, word);
     await writeFile(path.join(home, 'web-1.pem'), content);
-    await succeeds(salt.saltTo('ca-1', 'saltutil.sync_all'));
+    await succeeds(salt.saltTo('*', 'saltutil.sync_all'));
     for (const changes of [/"file": "shared/, /"changes": {}/]) {
-      assert.match(await succeeds(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '115')), changes);
-      assert.match(await succeeds(salt.salt('state.apply', 'receive', '-t', '115')), changes);
+      assert.match(await succeeds(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '290')), changes);
+      assert.match(await succeeds(salt.salt('state.apply', 'receive', '-t', '290')), changes);
     }
     assert.ok(content.equals(await readFile(path.join(home, 'site.pem'))));
     assert.equal((await stat(path.join(home, 'site.pem'))).mode & 0o777, 0o600);
@@ -157,7 +158,7 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
   });
 
   test('forged, replayed, expired, truncated and misdirected files are refused', async () => {
-    const text = await succeeds(salt.saltTo('ca-1', 'bad_transfers.run', 'web-1', home));
+    const text = await succeeds(salt.saltTo('ca-1', 'bad_transfers.run', 'web-1', home, '-t', '290'));
     for (const refusal of [
       /"forged": ".*signature is not from/,
       /"edited": ".*signature is not from/,

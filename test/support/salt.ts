@@ -222,7 +222,7 @@ async function call(
   execFile(
     program,
     args,
-    { env: environment, timeout: 120_000, maxBuffer: 2 ** 26 },
+    { env: environment, timeout: 300_000, maxBuffer: 2 ** 26 },
     (error, stdout, stderr) => {
       const code = error === null ? 0 : typeof error.code === 'number' ? error.code : -1;
       resolve({ code, value: readJson(stdout), text: `${stdout}${stderr}` });

@@ -32,6 +32,8 @@ export type StackOptions = {
   /** Audit policy of all services; kubeconfig file of the webhook beside the log. Absolute paths. */
   auditPolicyFile?: string | undefined;
   auditWebhookFile?: string | undefined;
+  /** Space for files between minions. Default: none. */
+  maxSharedFilesBytes?: number;
   /** More environment: for all services, or what a function says for each. */
   env?: ServiceEnv | ((service: LaunchedService) => Promise<ServiceEnv>);
   /** Off only where a test restarts nothing: an acknowledged message then survives a power cut. */
@@ -201,7 +203,7 @@ async function launchRedis(options: StackOptions, secrets: InstallationSecrets):
 async function provisionPatiently(
   nats: NatsServer,
   secrets: InstallationSecrets,
-  { report, auditWebhookFile }: StackOptions,
+  { report, ...options }: StackOptions,
 ): Promise<void> {
   const hasEnded = watchEnd(nats);
   let why = '';
@@ -210,7 +212,7 @@ async function provisionPatiently(
   );
   for (;;) {
     try {
-      return await provision(nats, secrets, auditWebhookFile !== undefined);
+      return await provision(nats, secrets, options);
     } catch (error) {
       if (!(error instanceof ColonnadeError) || !error.retryable || hasEnded()) throw error;
       why = error.message;
@@ -224,7 +226,7 @@ async function provisionPatiently(
 async function provision(
   nats: NatsServer,
   secrets: InstallationSecrets,
-  auditWebhook: boolean,
+  { auditWebhookFile, maxSharedFilesBytes }: Omit<StackOptions, 'report'>,
 ): Promise<void> {
   const silent = { info: () => {}, warn: () => {}, error: () => {} };
   await using bus = await connectBus({
@@ -234,8 +236,8 @@ async function provision(
     name: 'provisioner',
     logger: silent,
   });
-  const sizes = { maxEventsBytes: 256 * MIB, maxAuditBytes: 2048 * MIB };
-  await bus.provisionStreams({ ...sizes, replicas: 1, auditWebhook });
+  const sizes = { maxEventsBytes: 256 * MIB, maxAuditBytes: 2048 * MIB, maxSharedFilesBytes };
+  await bus.provisionStreams({ ...sizes, replicas: 1, auditWebhook: auditWebhookFile !== undefined });
 }
 
 function common(name: ServiceProcess['name'], nats: NatsServer, secrets: InstallationSecrets) {

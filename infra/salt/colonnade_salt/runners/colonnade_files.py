@@ -54,7 +54,7 @@ def relay(request):
     except (AttributeError, KeyError, TypeError, ValueError):
         result = {"error": "the master cannot read the request: run saltutil.sync_all on the minion"}
     # Otherwise the master prints every piece.
-    return {**result, "outputter": "quiet"}
+    return {**result, "outputter": "colonnade_quiet"}
 
 
 def _relay(request):
@@ -74,7 +74,7 @@ def _relay(request):
 
 def _verify(request):
     """What the minion has signed, and the key that this master has accepted for it."""
-    protocol, text, signature = request.split(".")
+    protocol, text, signature = request.strip().split(".")
     asked = json.loads(base64.b64decode(text))
     if protocol != PROTOCOL:
         raise ValueError(protocol)

@@ -99,9 +99,9 @@ def _ask(step, **fields):
 
 
 def _sign(asked):
-    """One word, which Salt's parser of arguments leaves as it is."""
+    """One line. Without its line end, Salt would parse these megabytes as YAML three times."""
     text = f"{PROTOCOL}.{_base64(json.dumps(asked).encode())}"
-    return f"{text}.{_base64(_private_key().sign(text.encode(), padding.PKCS1v15(), hashes.SHA256()))}"
+    return f"{text}.{_base64(_private_key().sign(text.encode(), padding.PKCS1v15(), hashes.SHA256()))}\n"
 
 
 def _unwrap(key):
