@@ -66,7 +66,8 @@ def export_estate(opts, token_file, **arguments):
     send = _importer(options, token, records, choices.replace_secrets)
     say(f"checking {len(records)} records")
     preview = send(dry_run="true")
-    report = {**_report(plan, preview), "secrets": secrets, "warnings": list(_warnings(estate, plan, records, options))}
+    warnings = [*_warnings(estate, plan, records, options), *_other_sources(opts)]
+    report = {**_report(plan, preview), "secrets": secrets, "warnings": warnings}
     problems = [f"{_describe(records[one['line'] - 1])}: {one['detail']}" for one in preview["problems"]]
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
@@ -191,6 +192,16 @@ def _warnings(estate, plan, records, options):
         ),
     }
     return (f"{text}: {', '.join(sorted(names))}" for text, names in found.items() if names)
+
+
+def _other_sources(opts):
+    """Colonnade must take the place of the files among the sources, or another value wins after the move."""
+    others = ", ".join(name for entry in opts.get("ext_pillar") or [] for name in entry if name != "colonnade")
+    if others and opts.get("ext_pillar_first"):
+        yield f"in ext_pillar, put colonnade after: {others}"
+        yield f"the export keeps today's value of whatever the files read from: {others}"
+    elif others:
+        yield f"in ext_pillar, put colonnade before: {others}"
 
 
 def _bridge(opts):

@@ -2,6 +2,7 @@
 
 import copy
 import fnmatch
+import functools
 import json
 import os
 import pathlib
@@ -9,11 +10,45 @@ import signal
 import sys
 
 import salt.config
+import salt.loader.lazy
 import salt.pillar
+import salt.utils.entrypoints
+import salt.utils.jinja
 
 from .values import ENCRYPTED, matches_any, text_of
 
 MINION_LIMIT_S = 120
+# For each SLS that is being rendered, the outermost first: the texts that its Jinja has imported.
+_imported = []
+
+
+def _watch_imports():
+    """Ciphertext may stand in a file that an SLS imports."""
+    get_source = salt.utils.jinja.SaltCacheLoader.get_source
+
+    def watched(*args):
+        found = get_source(*args)
+        if _imported:
+            _imported[-1].append(found[0])
+        return found
+
+    salt.utils.jinja.SaltCacheLoader.get_source = watched
+
+
+def _list_modules_once():
+    """Salt lists its folders of modules many times for each minion. The modules themselves still load anew."""
+    entrypoints, loader_class = salt.utils.entrypoints, salt.loader.lazy.LazyLoader
+    entrypoints.iter_entry_points = functools.cache(entrypoints.iter_entry_points)
+    refresh, listed = loader_class._refresh_file_mapping, {}
+
+    def refresh_once(loader):
+        key = repr((loader.tag, loader.module_dirs, loader.static_modules, sorted(loader.disabled)))
+        if key not in listed:
+            refresh(loader)
+            listed[key] = loader.file_mapping, loader.suffix_map, loader.suffix_order
+        loader.file_mapping, loader.suffix_map, loader.suffix_order = map(copy.copy, listed[key])
+
+    loader_class._refresh_file_mapping = refresh_once
 
 
 class _WatchedGrains(dict):
@@ -44,7 +79,7 @@ class _Compiler(salt.pillar.Pillar):
 
     def __init__(self, opts, grains, minion):
         self.targets, self.files, self.encrypted, self.of_files = [], [], set(), {}
-        self._read, self._depth = getattr(grains, "read", set()), 0
+        self._read, self._encrypted_keys = getattr(grains, "read", set()), set()
         super().__init__(opts, grains, minion["id"], minion.get("saltenv"), pillarenv=minion.get("pillarenv"))
 
     def top_matches(self, top, *args, **kwargs):
@@ -56,16 +91,21 @@ class _Compiler(salt.pillar.Pillar):
         return matches
 
     def render_pstate(self, sls, saltenv, *args, **kwargs):
-        if self._depth == 0:
+        is_outermost = not _imported
+        if is_outermost:
             self._read.clear()
-        self._depth += 1
+            self._encrypted_keys.clear()
+        _imported.append([])
         state, mods, errors = super().render_pstate(sls, saltenv, *args, **kwargs)
-        self._depth -= 1
+        texts = _imported.pop()
         if isinstance(state, dict):
-            path = self.client.get_state(sls, saltenv).get("dest")
-            if path and ENCRYPTED.search(pathlib.Path(path).read_text(errors="replace")):
-                self.encrypted.update(map(str, state))
-            if self._depth == 0:
+            if path := self.client.get_state(sls, saltenv).get("dest"):
+                texts.append(pathlib.Path(path).read_text(errors="replace"))
+            if any(map(ENCRYPTED.search, texts)):
+                self._encrypted_keys.update(state)
+            if is_outermost:
+                # An include with `key` puts the keys of its file below another name.
+                self.encrypted.update(str(key) for key in state if _has_key({key: state[key]}, self._encrypted_keys))
                 self.files.append((saltenv, sls, self._decrypted(state), sorted(map(str, self._read))))
         return state, mods, errors
 
@@ -104,6 +144,10 @@ def _render(opts, minion, keep, watch):
     }
 
 
+def _has_key(value, keys):
+    return isinstance(value, dict) and any(key in keys or _has_key(item, keys) for key, item in value.items())
+
+
 class _NotExportable(Exception):
     def __init__(self, name, why):
         super().__init__(f"{name} {why}, or leave it in its file with keep={name}")
@@ -135,6 +179,8 @@ def main():
     # Other external pillars are not exported, but with ext_pillar_first the files may read them.
     others = [entry for entry in opts["ext_pillar"] or [] if "colonnade" not in entry]
     opts["ext_pillar"] = others if opts.get("ext_pillar_first") else []
+    _watch_imports()
+    _list_modules_once()
     for minion in order["minions"]:
         signal.alarm(MINION_LIMIT_S)
         try:
