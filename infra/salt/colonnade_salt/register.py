@@ -1,11 +1,6 @@
-"""
-Makes this folder importable as ``colonnade_salt``. Salt does not put a folder of ``module_dirs`` on Python's path, so
-each module runs this file before it imports from ``colonnade_salt.lib``.
-"""
+"""Modules that need the whole folder run this file before they import from ``colonnade_salt.lib``."""
 
-import importlib.util
-import os
-import sys
+import pathlib
+import runpy
 
-_spec = importlib.util.spec_from_file_location("colonnade_salt", os.path.abspath(f"{__file__}/../__init__.py"))
-sys.modules.setdefault(_spec.name, importlib.util.module_from_spec(_spec))
+runpy.run_path(str(pathlib.Path(__file__).parent / "pillar" / "colonnade.py"))["load_library"]()

@@ -122,6 +122,16 @@ class Failures(ModuleCase):
             wait_for(lambda: client.exists("colonnade:bridge:alive"), "the merger to come back")
         self.assertEqual(self.compile()["role"], "web")
 
+    def test_the_file_works_without_the_rest_of_its_folder(self):
+        self.merger()
+        code = (
+            f"import runpy; module = runpy.run_path({shutil.copy(MODULE, self.cachedir)!r}, "
+            f"{{'__opts__': {{'cachedir': {self.cachedir!r}}}}})\n"
+            f"print(module['ext_pillar']('web-1', {{}}, **{self.options(budget_ms=10_000)!r})['role'])"
+        )
+        done = subprocess.run([sys.executable, "-I", "-B", "-c", code], capture_output=True, text=True, timeout=30)
+        self.assertEqual(done.stdout, "web\n", done.stderr)
+
     def test_an_error_of_the_module_itself_tells_nothing(self):
         with mock.patch("colonnade_salt.lib.pillar.read_options", side_effect=KeyError(PASSWORD)):
             self.refuse("COLONNADE_INTERNAL")
@@ -136,13 +146,15 @@ class WithoutTheLibrary(unittest.TestCase):
             [sys.executable, "-I", "-S", "-B", "-c", code, str(module)], capture_output=True, text=True, timeout=30
         )
 
-    def test_the_file_alone_refuses_and_says_what_to_install(self):
+    def test_a_truncated_file_refuses_and_says_what_to_do(self):
         with tempfile.TemporaryDirectory() as folder:
             os.mkdir(f"{folder}/pillar")
             code = "import runpy, sys; runpy.run_path(sys.argv[1])['ext_pillar']('web-1', {})"
-            done = self.run_isolated(code, shutil.copy(MODULE, f"{folder}/pillar"))
+            file = shutil.copy(MODULE, f"{folder}/pillar")
+            os.truncate(file, 4096)
+            done = self.run_isolated(code, file)
         self.assertIn("RuntimeError: COLONNADE_MISCONFIGURED", done.stderr)
-        self.assertIn("install the whole folder", done.stderr)
+        self.assertIn("install it again", done.stderr)
 
     def test_it_loads_and_refuses_without_the_redis_package(self):
         done = self.run_isolated(

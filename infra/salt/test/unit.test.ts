@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
+import { SALT_PILLAR_FILE, saltPillarText } from '../../../scripts/salt-pillar.ts';
 import { ensureVenv } from '../../../test/support/python.ts';
 import { findForTests } from '../../../test/support/servers.ts';
 
@@ -19,6 +21,11 @@ const runs = [
   },
   { redis: '4.5.5', modules: ['test_engine', 'test_failures', 'test_transport'] },
 ];
+
+test('the external pillar carries the present library', async () => {
+  const stored = await readFile(new URL(`../../../${SALT_PILLAR_FILE}`, import.meta.url), 'utf8');
+  assert.ok(stored === saltPillarText(), `${SALT_PILLAR_FILE} is stale: run npm run generate`);
+});
 
 for (const { redis, modules } of runs) {
   describe(`the ext_pillar module with redis ${redis}`, () => {

@@ -18,7 +18,7 @@ import re
 import runpy
 import time
 
-runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
+runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
 from colonnade_salt.lib.options import given_options, read_options
 from colonnade_salt.lib.redis_client import import_redis, pool_for, translate

@@ -20,7 +20,7 @@ import stat
 import tempfile
 import time
 
-runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
+runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
 from colonnade_salt.lib.api import ApiError, call_api
 from colonnade_salt.lib.options import given_options

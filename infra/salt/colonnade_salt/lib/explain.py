@@ -5,6 +5,7 @@ It compiles the pillar once, exactly as the master does for the minion, and keep
 SLS files, Colonnade, any other external pillar. From pillar-api it asks which scope won each of Colonnade's keys.
 """
 
+import salt.loader
 import salt.pillar
 import salt.utils.minions
 
@@ -32,9 +33,10 @@ def explain_pillar(opts, minion, pillarenv, saltenv, key):
         "pillarenv": answer.get("pillarenv"),
         "clock": answer.get("clock"),
         "keys": keys,
-        # Salt looks here for how to show it: the module `output/colonnade.py`.
-        "outputter": "colonnade",
     }
+    # An installation of single files may lack output/colonnade.py.
+    if "colonnade" in salt.loader.outputters(opts):
+        result["outputter"] = "colonnade"
     if parts["errors"]:
         result["errors"] = parts["errors"]
         result["retcode"] = 1

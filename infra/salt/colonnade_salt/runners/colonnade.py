@@ -1,16 +1,16 @@
 """Runner: the commands ``salt-run colonnade.*``."""
 
+import importlib.util
 import pathlib
 import runpy
 
 from salt.exceptions import CommandExecutionError
 
-runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
+runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.explain import explain_pillar
-from colonnade_salt.lib.export.move import compare_estate, export_estate
 from colonnade_salt.lib.fleet import send_inventories
 
 # Otherwise Salt may offer what is imported as commands too.
@@ -69,7 +69,7 @@ def export(
         salt-run colonnade.export ~/api-token apply=True keep=motd secrets='licence,snmp*'
     """
     importing = {"apply": apply, "secrets": secrets, "plain": plain, "replace_secrets": replace_secrets}
-    return _run(export_estate, token_file, keep=keep, skip=skip, cached=cached, workers=workers, **importing)
+    return _run(_move().export_estate, token_file, keep=keep, skip=skip, cached=cached, workers=workers, **importing)
 
 
 def compare(keep=None, skip=None, cached=False, workers=None):
@@ -82,7 +82,7 @@ def compare(keep=None, skip=None, cached=False, workers=None):
 
         salt-run colonnade.compare keep=motd
     """
-    return _run(compare_estate, keep=keep, skip=skip, cached=cached, workers=workers)
+    return _run(_move().compare_estate, keep=keep, skip=skip, cached=cached, workers=workers)
 
 
 def inventory(tgt="*"):
@@ -96,6 +96,12 @@ def inventory(tgt="*"):
         salt-run colonnade.inventory 'web-*'
     """
     return _run(send_inventories, tgt)
+
+
+def _move():
+    if importlib.util.find_spec("colonnade_salt.lib.export") is None:
+        raise CommandExecutionError("single files cannot export: install the whole folder colonnade_salt, or use pip")
+    return importlib.import_module("colonnade_salt.lib.export.move")
 
 
 def _run(work, *args, **kwargs):

@@ -1,0 +1,5 @@
+// Copies the library of the Salt modules into the external pillar's file.
+import { writeFile } from 'node:fs/promises';
+import { SALT_PILLAR_FILE, saltPillarText } from './salt-pillar.ts';
+
+await writeFile(new URL(`../${SALT_PILLAR_FILE}`, import.meta.url), saltPillarText());
