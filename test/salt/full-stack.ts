@@ -54,7 +54,7 @@ export async function describeSalt(version: SaltVersion): Promise<void> {
         return status !== 404;
       }));
     test('a state renders a secret into a file', () => checkApply(scene));
-    test('the runner previews an export', () => checkExportPreview(scene));
+    test('the runner previews an export, or says that single files cannot', () => checkExportPreview(scene));
     test('the module is still there after Salt has synced its modules and cleared its caches', () =>
       checkSync(scene));
     test('the runner explains where each key came from', () => checkExplain(scene));

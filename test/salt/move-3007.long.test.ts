@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -15,7 +16,8 @@ const MINIONS = {
   'reports-1': { os_family: 'RedHat', roles: ['postgres'] },
 };
 const RUNNING = 'mail-1';
-const SECRETS = /hash-of-the-operator|password-of-the-shop/u;
+const OTHER_SOURCE = { cmd_json: `echo '{"rack": "r7", "place": "unknown"}'` };
+const SECRETS = /hash-of-the-operator|password-of-the-shop|opened-by-gpg/u;
 
 type Report = {
   summary: string;
@@ -54,6 +56,28 @@ async function run(command: 'export' | 'compare', ...args: string[]) {
   return { ...(value as Report), code, text };
 }
 
+const inKeyring = (program: string, args: string[], input = '') =>
+  execFileSync(program, ['--homedir', fileOf('etc', 'gpgkeys'), ...args], {
+    input,
+    stdio: 'pipe',
+  }).toString();
+
+/** Ciphertext under harmless names: in an SLS, in an import, below the key of an include, and for `decrypt_pillar`. */
+async function addEncryptedFiles(): Promise<void> {
+  await mkdir(fileOf('etc', 'gpgkeys'), { mode: 0o700 });
+  inKeyring('gpg', ['--batch', '--passphrase', '', '--quick-generate-key', 'master', 'future-default']);
+  const text = JSON.stringify(inKeyring('gpg', ['--armor', '--encrypt', '-r', 'master'], 'opened-by-gpg'));
+  const files = {
+    'licence.sls': `#!yaml|gpg\nlicence: ${text}`,
+    'postgres/direct.sls': `#!yaml|gpg\ndirect: ${text}`,
+    'values.yaml': `one: ${text}`,
+    'postgres/imported.sls': `#!jinja|yaml|gpg\n{% import_yaml 'values.yaml' as all %}\nimported: {{ all | json }}`,
+    'postgres/included.sls': "include: [licence: {key: included}]\nplace: {{ pillar['rack'] }}",
+    'postgres/late.sls': `late: ${text}`,
+  };
+  for (const [name, content] of Object.entries(files)) await writeFile(fileOf('pillars', name), content);
+}
+
 async function start(): Promise<void> {
   world = await stackForTests();
   const { redisUser: username, redisPassword: password, token } = await world.addMaster('m1');
@@ -63,7 +87,12 @@ async function start(): Promise<void> {
     secrets: { api: secrets.adminToken },
     colonnade: () => ({}),
     masterOptions: {
-      ...{ ext_pillar: [], minion_data_cache: true },
+      ...{
+        ext_pillar: [OTHER_SOURCE],
+        ext_pillar_first: true,
+        decrypt_pillar: ['late'],
+        minion_data_cache: true,
+      },
       nodegroups: { databases: 'db-* or G@roles:postgres' },
       colonnade: {
         master: 'm1',
@@ -77,6 +106,7 @@ async function start(): Promise<void> {
     },
   });
   await cp(path.join(import.meta.dirname, 'estate'), salt.dir, { recursive: true });
+  await addEncryptedFiles();
   for (const [id, grains] of Object.entries(MINIONS)) {
     highstates.set(id, await callAs(id, grains, 'state.show_highstate'));
     assert.match(highstates.get(id) ?? '', /hash-of-the-operator/u);
@@ -86,6 +116,7 @@ async function start(): Promise<void> {
 describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, () => {
   before(start);
   after(async () => {
+    if (salt) inKeyring('gpgconf', ['--kill', 'gpg-agent']);
     await salt?.stop();
     await world?.[Symbol.asyncDispose]();
   });
@@ -119,7 +150,15 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
       ...['m1.00-merge', 'm1.01-all', 'm1.01-all.os_family-debian', 'm1.01-all.os_family-redhat'],
       ...['m1.02-web', 'm1.03-site-dmz', 'm1.04-databases'],
     ]);
-    assert.deepEqual(Object.keys(secrets), ['users', 'postgres']);
+    assert.deepEqual(Object.keys(secrets).sort(), [
+      'direct',
+      'imported',
+      'included',
+      'late',
+      'postgres',
+      'users',
+    ]);
+    assert.ok(warnings.includes('in ext_pillar, put colonnade after: cmd_json'), text);
     assert.equal(warnings[0], 'a new minion needs its own value for: postgres:cluster_name');
     assert.match(await stored('/collections'), /"items":\[\]/u);
   });
@@ -149,10 +188,13 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
 
   test('without the files, every highstate is what it was', async () => {
     await writeFile(fileOf('pillars', 'top.sls'), '');
-    await configureMaster({ ext_pillar: [{ colonnade: {} }], minion_data_cache: false });
+    await configureMaster({ ext_pillar: [OTHER_SOURCE, { colonnade: {} }], minion_data_cache: false });
     await salt.restartMaster({ library: true });
     for (const [id, grains] of Object.entries(MINIONS))
       assert.equal(await callAs(id, grains, 'state.show_highstate'), highstates.get(id));
+    const { local } = JSON.parse(await callAs('db-1', MINIONS['db-1'], 'pillar.raw'));
+    const opened = [local.direct, local.imported.one, local.included.licence, local.late];
+    assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
   });
 
   test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {

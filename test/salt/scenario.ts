@@ -47,7 +47,7 @@ export async function startScene(
 ): Promise<Scene> {
   const salt = await startSalt({
     version,
-    install: version === '3006' ? 'folder' : 'package',
+    install: version === '3006' ? 'files' : 'package',
     minion: MINION,
     secrets: { password: bridge.password, token: bridge.token, 'api-token': api.token },
     colonnade: (file) => ({
@@ -224,8 +224,9 @@ export async function checkExplain({ saltRun }: Scene): Promise<void> {
 }
 
 /** The export renders the files with the grains of the running minion. */
-export async function checkExportPreview({ saltRun, dir }: Scene): Promise<void> {
+export async function checkExportPreview({ saltRun, dir, moduleFile }: Scene): Promise<void> {
   const { value, text } = await saltRun('colonnade.export', path.join(dir, 'secrets', 'api-token'));
+  if (moduleFile.includes('extmods')) return assert.match(text, /single files cannot export/);
   const { collections } = object(value, text);
   assert.equal(object(collections, text)['m1.01-all'], 'minions: 1; pillars: from_files, nginx');
 }

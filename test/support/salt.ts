@@ -18,8 +18,8 @@ export type SaltVersion = '3006' | '3007' | '3008';
 
 export type SaltOptions = {
   version: SaltVersion;
-  /** The folder of modules named in `module_dirs`, or the package installed with pip. */
-  install: 'folder' | 'package';
+  /** The folder of modules named in `module_dirs`, the package installed with pip, or single files on the file server. */
+  install: 'folder' | 'package' | 'files';
   /** Files only their owner may read, by name. */
   secrets: Readonly<Record<string, string>>;
   /** The ext_pillar entry's options, given where the secrets lie. */
@@ -150,6 +150,15 @@ async function installModule(
     const modules = path.join(dir, 'colonnade_salt');
     await cp(path.join(infra, 'colonnade_salt'), modules, { recursive: true });
     return path.join(modules, 'pillar', 'colonnade.py');
+  }
+  if (install === 'files') {
+    for (const kind of ['pillar', 'engines', 'runners', 'output']) {
+      const file = path.join(infra, 'colonnade_salt', kind, 'colonnade.py');
+      // The second is where a sync puts the first.
+      for (const folder of [`states/_${kind}`, `extmods/${kind}`])
+        await cp(file, path.join(dir, folder, 'colonnade.py'));
+    }
+    return path.join(dir, 'extmods', 'pillar', 'colonnade.py');
   }
   // Built from a copy: the build leaves files in its source.
   const source = path.join(dir, 'source');

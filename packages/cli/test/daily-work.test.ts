@@ -76,6 +76,7 @@ describe('the work of an operator', () => {
       ['set motd --collection shop --value other', 'motd --collection shop'],
       ['rename motd banner --collection shop', 'banner --collection shop'],
       ['move motd --collection shop --to-root', 'motd --root'],
+      ['move motd --collection shop --to-env dev', 'motd --env dev'],
     ]) {
       await run(`pillar ${change}`);
       assert.match(await run(`pillar undo ${pillar} --yes`), asBefore, change);
