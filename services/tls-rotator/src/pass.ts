@@ -6,6 +6,7 @@ import type { Recorder } from './record/recorder.ts';
 import { ownerOf, selectNamespaces } from './secrets/selection.ts';
 import type { SecretSync, SyncJob } from './secrets/sync.ts';
 import type { Prover } from './served/prover.ts';
+import { servedVerdict } from './served/verdict.ts';
 import { GRANT, type Source } from './source.ts';
 import { type Allowed, type IngressTls, judgeSpec, mayWorkOnNodes, type Spec } from './spec.ts';
 import type { Status } from './status.ts';
@@ -66,6 +67,16 @@ export function watchChanges(
 export function servedSince({ trust }: Status, source: Source | undefined): number | undefined {
   if (source === undefined || trust?.fingerprint !== trustSign(source)) return undefined;
   return Date.parse(trust.servedSince);
+}
+
+/** Whether a host serves another certificate than the source. Nodes then keep the old CA, which that certificate may need. */
+export function keepsOldCa(status: Status): boolean {
+  return servedVerdict(status).status === 'False';
+}
+
+/** From when `dropOldCAAfterSeconds` counts, in epoch milliseconds. Undefined: the old CA stays. */
+export function dropCountsFrom(status: Status, source: Source | undefined): number | undefined {
+  return keepsOldCa(status) ? undefined : servedSince(status, source);
 }
 
 /** What is served, whole: a leaf whose issuer was exchanged under it needs other CAs. */

@@ -1,7 +1,16 @@
 import { cleanUp, deleteAllOurs } from './clean-up.ts';
 import { FINALIZER, ingressTlsPath, MERGE_PATCH } from './kube/client.ts';
 import type { RollResult } from './nodes/plan-node.ts';
-import { isLeftBegun, type PassDeps, servedSince, syncJobFor, trustSign, watchChanges } from './pass.ts';
+import {
+  dropCountsFrom,
+  isLeftBegun,
+  keepsOldCa,
+  type PassDeps,
+  servedSince,
+  syncJobFor,
+  trustSign,
+  watchChanges,
+} from './pass.ts';
 import { withRemedy } from './remedies.ts';
 import { dropAt } from './rules/rollout.ts';
 import type { SyncJob, SyncResult } from './secrets/sync.ts';
@@ -9,6 +18,9 @@ import { readSource, type Source, type SourceResult } from './source.ts';
 import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
 import { nextConditions, nowInSeconds, type Status, sameStatus, statusPatch } from './status.ts';
 import { type Draft, judge } from './verdicts.ts';
+
+/** The shortest pause between two passes. */
+const SOON_MS = 100;
 
 /**
  * One pass over one IngressTLS: source, nodes, Secrets, status, in this order of trust.
@@ -23,8 +35,10 @@ export async function reconcile(name: string, deps: PassDeps): Promise<number> {
   if (ingress.metadata.deletionTimestamp !== undefined) return cleanUp(ingress, deps);
   if (!ingress.metadata.finalizers?.includes(FINALIZER)) await addFinalizer(ingress, deps);
   const draft = await pass(ingress, deps);
-  await writeStatus(watches.ingresses.get(name) ?? ingress, draft, deps);
+  const status = await writeStatus(watches.ingresses.get(name) ?? ingress, draft, deps);
   deps.telemetry.passEnded();
+  // Dropping the old CA may be overdue by now.
+  if (keepsOldCa((ingress.status ?? {}) as Status) && !keepsOldCa(status)) return SOON_MS;
   return Math.min(draft.againMs ?? resyncMs, resyncMs);
 }
 
@@ -36,7 +50,7 @@ async function pass(ingress: IngressTls, deps: PassDeps): Promise<Draft> {
   const source = found.ok ? found.source : undefined;
   const served = servedSince(status, source);
   const isOutdated = watchChanges(ingress, spec, deps);
-  const nodes = await rollNodes(ingress, deps, { spec, found, source, served, status, isOutdated });
+  const nodes = await rollNodes(ingress, deps, { spec, found, source, status, isOutdated });
   const base: Draft = {
     paused: spec.paused,
     verify: spec.verify,
@@ -53,7 +67,8 @@ async function pass(ingress: IngressTls, deps: PassDeps): Promise<Draft> {
   const check = { spec, namespaces, expected: found.source.facts.leafFingerprint };
   const proof = spec.verify.enabled ? deps.prover.latest(ingress, check) : undefined;
   const trust = trustAfter(spec, found.source, secrets, served);
-  const retryMs = secrets.retryAtMs === undefined ? undefined : Math.max(100, secrets.retryAtMs - Date.now());
+  const retryMs =
+    secrets.retryAtMs === undefined ? undefined : Math.max(SOON_MS, secrets.retryAtMs - Date.now());
   const waits = [base.againMs, retryMs, trust?.againMs, proof?.againMs].filter((ms) => ms !== undefined);
   return {
     ...base,
@@ -71,12 +86,11 @@ async function rollNodes(
     spec: Spec;
     found: SourceResult;
     source: Source | undefined;
-    served: number | undefined;
     status: Status;
     isOutdated: () => boolean;
   },
 ): Promise<RollResult | undefined> {
-  const { spec, found, source, served, status, isOutdated } = job;
+  const { spec, found, source, status, isOutdated } = job;
   const { enabled } = spec.apiServerOIDC;
   const { roller, isLeader, watches, stop } = deps;
   if (!enabled && !isLeftBegun(spec, status, deps.allowed)) return undefined;
@@ -92,7 +106,7 @@ async function rollNodes(
     ingress,
     oidc: spec.apiServerOIDC,
     source,
-    servedSinceMs: served,
+    servedSinceMs: dropCountsFrom(status, source),
     finishOnly,
     status,
     onProgress,
@@ -144,8 +158,8 @@ function trustAfter(
   const nowMs = Date.now();
   const at = dropAt({ source: '', servedSinceMs: since, dropAfterMs: dropOldCAAfterSeconds * 1000, nowMs });
   // Due at once: the next pass does it.
-  if (at === undefined) return servedSinceMs === undefined ? { ...base, againMs: 100 } : base;
-  return { ...base, dropOldAt: new Date(at).toISOString(), againMs: Math.max(100, at - nowMs) };
+  if (at === undefined) return servedSinceMs === undefined ? { ...base, againMs: SOON_MS } : base;
+  return { ...base, dropOldAt: new Date(at).toISOString(), againMs: Math.max(SOON_MS, at - nowMs) };
 }
 
 async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassDeps): Promise<void> {
@@ -157,7 +171,7 @@ async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassD
 }
 
 /** Writes what has changed, and tells of it; a status that says the same is not written. */
-async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): Promise<void> {
+async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): Promise<Status> {
   const before = (ingress.status ?? {}) as Status;
   const generation = ingress.metadata.generation ?? 0;
   const { fields, verdicts } = judge(before, draft);
@@ -165,7 +179,7 @@ async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): P
   const conditions = nextConditions(before.conditions ?? [], advised, generation, nowInSeconds());
   const after: Status = { ...fields, observedGeneration: generation, conditions };
   deps.telemetry.statusIs({ name: ingress.metadata.name, status: after });
-  if (sameStatus(before, after)) return;
+  if (sameStatus(before, after)) return after;
   const body = { status: statusPatch(before, after) };
   const written = await deps.client.request<IngressTls>(
     'PATCH',
@@ -177,4 +191,5 @@ async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): P
   );
   deps.watches.ingresses.note(written);
   await deps.recorder.statusChanged(ingress, before, after);
+  return after;
 }

@@ -51,7 +51,7 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
     case 'OtherSecretType':
       return `With createIfMissing, this is enough: kubectl -n NAMESPACE delete secret ${secretName}`;
     case 'OtherCertificate':
-      return `Read the log of the ingress controller, or restart it. Then run: ${retry}`;
+      return `No node drops an old CA meanwhile. Read the log of the ingress controller, or restart it. Then run: ${retry}`;
     case 'HostKeyRefused':
       return `Store the verified host keys of all nodes: ${store(oidc?.ssh?.knownHostsSecretRef)}`;
     case 'SSHKeyRefused':

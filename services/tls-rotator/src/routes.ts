@@ -9,7 +9,7 @@ import {
   tlsStatus,
   toColonnadeError,
 } from '@colonnade/contracts';
-import { type PassDeps, servedSince, syncJobFor } from './pass.ts';
+import { dropCountsFrom, keepsOldCa, type PassDeps, servedSince, syncJobFor } from './pass.ts';
 import { dropAt } from './rules/rollout.ts';
 import { readSource, type Source } from './source.ts';
 import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
@@ -90,7 +90,7 @@ async function planNodes(
   const { apiServerOIDC: oidc } = spec;
   if (!oidc.enabled) return { steps: [], done: 0, blocked: null };
   try {
-    const job = { ingress, oidc, source, servedSinceMs: servedSince(status, source), status };
+    const job = { ingress, oidc, source, servedSinceMs: dropCountsFrom(status, source), status };
     const { steps, stopped } = await roller.plan(job);
     const rows = steps.flatMap(({ name, does, why }): TlsStep[] =>
       does === 'done' ? [] : [{ kind: 'node', name, does, why }],
@@ -117,6 +117,7 @@ function dropOf({ apiServerOIDC: oidc }: Spec, source: Source, status: Status): 
   const servedSinceMs = servedSince(status, source);
   const step = (why: string): TlsStep[] => [{ kind: 'old-ca', name: 'every node', does: 'drop', why }];
   if (servedSinceMs === undefined) return step(`${seconds} s after every Secret has changed`);
+  if (keepsOldCa(status)) return step('not while a host serves another certificate');
   const at = dropAt({ source: '', servedSinceMs, dropAfterMs: seconds * 1000, nowMs: Date.now() });
   return at === undefined ? [] : step(`at ${new Date(at).toISOString()}`);
 }

@@ -212,3 +212,25 @@ function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): A
     },
   };
 }
+
+/** Sets the source, and waits until the IngressTLS `common` has brought it to nodes and Secrets. */
+export async function rotateTo(plane: ControlPlane, next: Material): Promise<void> {
+  await plane.cluster.setSecret('ingress', next);
+  await untilRotated(plane, next);
+}
+
+/** Waits until the Secrets hold this certificate, and the IngressTLS `common` is ready. */
+export async function untilRotated({ cluster }: ControlPlane, next: Material): Promise<void> {
+  const hasArrived = async () => (await cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt'];
+  await waitFor('the Secret', hasArrived, { ...LIMIT, limitMs: 240_000 });
+  await cluster.until('common', 'Ready', 'True Rotated');
+}
+
+/** Waits until every API server takes a token with a new signing key, for which it must trust the ingress. */
+export async function allTakeFreshTokens({ plane, takesFreshToken }: ControlPlane): Promise<void> {
+  for (const node of plane.nodes)
+    await waitFor(`${node.name} to take a token with a new key`, () => takesFreshToken(node), {
+      ...LIMIT,
+      everyMs: 500,
+    });
+}

@@ -256,7 +256,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   test('the uninstall section leaves only retained Secrets, also if the rotator went first', async () => {
     const [uninstall = 'false', release = 'false'] = blocksAfter('## Uninstall');
     await shell(uninstall.split('\n')[0] ?? 'false');
-    await cluster.apply('left', { ...SPEC, namespaces: ['blog'] });
+    await cluster.apply('left', { ...SPEC, namespaces: ['blog', 'kube-public'] });
     await cluster.until('left', 'Ready', 'True Rotated');
     await rotator[Symbol.asyncDispose]();
     await shell(release + uninstall);
@@ -266,6 +266,11 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       ),
       /tls/u,
     );
+    await untilKeyIn('blog', 'kube-public');
+  });
+
+  test('the manual finds the copies of the key, and removes one', async () => {
+    assert.match(await shell(blocksAfter('## Choose namespaces')[1] ?? 'false'), /^blog +ingress-tls/mu);
     await untilKeyIn('blog');
   });
 });

@@ -6,7 +6,14 @@ import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { CONFIG_PATH, type ControlPlane, startControlPlane } from './control-plane.ts';
+import {
+  allTakeFreshTokens,
+  CONFIG_PATH,
+  type ControlPlane,
+  rotateTo,
+  startControlPlane,
+  untilRotated,
+} from './control-plane.ts';
 import { type Rotator, startRotator } from './support.ts';
 
 const LIMIT = { limitMs: 200_000, everyMs: 200 };
@@ -33,28 +40,11 @@ describe('API servers that read their authentication configuration anew', {
   const reload = (more = {}) => ({
     reload: { enabled: true, configPath: CONFIG_PATH, issuerURL: plane.issuer.url, ...more },
   });
-  const until = (type: string, expected: string, message = /^/u) =>
-    waitFor(
-      `${type} ${expected} ${message}`,
-      async () => {
-        const is = await plane.cluster.condition('common', type);
-        const { conditions, ...rest } = await plane.cluster.status('common');
-        const found = conditions.find((c) => c.type === type);
-        if (is === expected && message.test(found?.message ?? '')) return true;
-        throw new Error(`${is}: ${JSON.stringify({ found, rest })}`);
-      },
-      LIMIT,
-    );
+  const until = (type: string, expected: string, message?: RegExp) =>
+    plane.cluster.until('common', type, expected, message);
   const nodes = () => [one, two];
   const configOn = (node: TestNode) => readFile(node.file(CONFIG_PATH), 'utf8');
   const pids = () => Promise.all(nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver')));
-  const allTakeFreshTokens = async () => {
-    for (const node of nodes())
-      await waitFor(`${node.name} to take a token with a new key`, () => plane.takesFreshToken(node), {
-        limitMs: 60_000,
-        everyMs: 500,
-      });
-  };
   /** What the API server of a node says it runs with, asked past the rotator. */
   const loadedOn = async (node: TestNode) => {
     const text = String(await plane.ask(node, '/metrics'));
@@ -64,18 +54,12 @@ describe('API servers that read their authentication configuration anew', {
   };
 
   test('are given the new CA beside the old one in their file, and no process is another one', async () => {
-    await allTakeFreshTokens();
+    await allTakeFreshTokens(plane);
     const before = await pids();
     await plane.cluster.apply('common', plane.spec(reload()));
     await until('Ready', 'True Rotated');
     const next = plane.newMaterial('second');
-    await plane.cluster.setSecret('ingress', next);
-    await waitFor(
-      'the Secret',
-      async () => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt'],
-      LIMIT,
-    );
-    await until('Ready', 'True Rotated');
+    await rotateTo(plane, next);
     for (const node of nodes()) {
       const text = await configOn(node);
       assert.match(text, /^# as an installer has left it\n/u);
@@ -83,7 +67,7 @@ describe('API servers that read their authentication configuration anew', {
         for (const line of ca.trim().split('\n')) assert.ok(text.includes(line), node.name);
       assert.equal(await loadedOn(node), createHash('sha256').update(text).digest('hex'));
     }
-    await allTakeFreshTokens();
+    await allTakeFreshTokens(plane);
     assert.deepEqual(await pids(), before);
     const steps = rotator.log().filter(({ msg }) => msg === 'node step');
     assert.deepEqual(
@@ -129,12 +113,7 @@ describe('API servers that read their authentication configuration anew', {
     await plane.cluster.setSecret('ingress', next);
     // Far less than the 180 s that the first one would have had.
     await waitFor('the next one', async () => (await configOn(one)) !== refused, { limitMs: 30_000 });
-    await waitFor(
-      'the Secret',
-      async () => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt'],
-      LIMIT,
-    );
-    await until('Ready', 'True Rotated');
+    await untilRotated(plane, next);
     const steps = rotator.log().filter(({ msg, node }) => msg === 'node step' && node === 'node-1');
     assert.deepEqual(
       steps.slice(-5).map(({ step }) => step),
@@ -155,7 +134,7 @@ describe('API servers that read their authentication configuration anew', {
     await until('Ready', 'True Rotated');
     const now = await pids();
     assert.ok(now.every((pid, i) => pid !== running[i]));
-    await allTakeFreshTokens();
+    await allTakeFreshTokens(plane);
     assert.equal(binding.status, 200);
   });
 });

@@ -1,57 +1,58 @@
 import assert from 'node:assert/strict';
-import { readFile, stat } from 'node:fs/promises';
+import { readFile, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { isLongTest } from '../../../test/support/generated-cases.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
+import { startRealBus } from '../../../test/support/real-bus.ts';
+import { runInPipe } from '../../../test/support/terminal.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ControlPlane, startControlPlane } from './control-plane.ts';
+import {
+  allTakeFreshTokens,
+  type ControlPlane,
+  type Material,
+  rotateTo,
+  startControlPlane,
+} from './control-plane.ts';
 import { fingerprintOf } from './pki.ts';
-import { type Rotator, startRotator } from './support.ts';
+import { startRotator } from './support.ts';
 
+const CLI = path.join(import.meta.dirname, '../../../packages/cli/src/main.ts');
 const LIMIT = { limitMs: 240_000, everyMs: 200 };
 
 describe('a control plane of three API servers', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_200_000,
 }, () => {
+  const owned = new AsyncDisposableStack();
   let plane: ControlPlane;
-  let rotator: Rotator;
+  let operator: Record<string, string>;
   before(async () => {
-    plane = await startControlPlane();
-    rotator = await startRotator(plane.kubeconfig, plane.env);
+    plane = owned.use(await startControlPlane());
+    const { nats, nkeySeedOf } = owned.use(await startRealBus());
+    const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: nkeySeedOf('tls-rotator') };
+    owned.use(await startRotator(plane.kubeconfig, { ...plane.env, ...bus }));
+    const dir = path.dirname(plane.kubeconfig);
+    const nkeyFile = path.join(dir, 'operator.nk');
+    await writeFile(nkeyFile, nkeySeedOf('operator'), { mode: 0o600 });
+    operator = { COLONNADE_NATS_URL: nats.url, COLONNADE_NATS_NKEY_FILE: nkeyFile, XDG_CONFIG_HOME: dir };
   });
-  after(async () => {
-    await rotator?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-  });
+  after(() => owned.disposeAsync());
 
+  const tls = async (command: string) =>
+    (await runInPipe([process.execPath, CLI, 'tls', command, 'common'], { env: operator })).stdout;
+  const serve = (material: Partial<Material> = {}) =>
+    plane.issuer.serve({ cert: material['tls.crt'] ?? '', key: material['tls.key'] ?? '' });
   const nodes = () => plane.plane.nodes;
-  const until = (type: string, expected: string) =>
-    waitFor(
-      `${type} ${expected}`,
-      async () => {
-        const is = await plane.cluster.condition('common', type);
-        if (is !== expected)
-          throw new Error(`${is}: ${JSON.stringify(await plane.cluster.status('common'))}`);
-        return true;
-      },
-      LIMIT,
-    );
-  const allTakeFreshTokens = async () => {
-    for (const node of nodes())
-      await waitFor(`${node.name} to take a token with a new key`, () => plane.takesFreshToken(node), {
-        limitMs: 60_000,
-        everyMs: 500,
-      });
-  };
+  const until = (type: string, expected: string) => plane.cluster.until('common', type, expected);
   const processesOf = async () =>
     Promise.all(
       nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver').then((text) => text.trim())),
     );
 
   test('that trusts the source already is left alone', async () => {
-    await allTakeFreshTokens();
+    await allTakeFreshTokens(plane);
     const before = await processesOf();
     const { hostname, port } = new URL(plane.issuer.url);
     const verify = { hosts: [hostname], port: Number(port) };
@@ -86,13 +87,7 @@ describe('a control plane of three API servers', {
         await new Promise((resolve) => setTimeout(resolve, 100));
       }
     })();
-    await plane.cluster.setSecret('ingress', next);
-    await waitFor(
-      'the Secret',
-      async () => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt'],
-      LIMIT,
-    );
-    await until('Ready', 'True Rotated');
+    await rotateTo(plane, next);
     over = true;
     await watching;
     assert.equal(most, 1, 'one at a time, and every one of them');
@@ -104,7 +99,7 @@ describe('a control plane of three API servers', {
       now.every((pid, i) => pid !== before[i]),
       'every API server is another process',
     );
-    await allTakeFreshTokens();
+    await allTakeFreshTokens(plane);
     const status = await plane.cluster.status('common');
     assert.deepEqual(
       status.nodes?.map(({ phase }) => phase),
@@ -133,12 +128,28 @@ describe('a control plane of three API servers', {
       status.served?.hosts[0]?.fingerprint,
       fingerprintOf((await plane.cluster.textsOf('ingress'))?.['tls.crt'] ?? ''),
     );
+    const shown = await tls('status');
+    for (const [index, file] of files.entries())
+      assert.match(
+        shown,
+        new RegExp(`^node-${index + 1} .* Done .* ${fingerprintOf(file).slice(0, 12)} `, 'mu'),
+      );
+  });
+
+  test('keeps the old CA beyond its time while the ingress serves the old certificate', async () => {
+    serve(plane.first);
+    await plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': 'now' });
+    await until('Served', 'False OtherCertificate');
+    await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
+    await until('Ready', 'True Rotated');
+    for (const node of nodes()) assert.ok((await plane.caOn(node)).includes(plane.first['ca.crt'].trim()));
+    assert.match(await tls('plan'), /1 +old-ca .* not while a host serves another certificate/u);
   });
 
   if (isLongTest)
-    test('drops the old CA in a later pass, and still takes tokens', async () => {
+    test('drops the old CA once the ingress serves the source, and still takes tokens', async () => {
       const pem = await plane.caOn(nodes()[0] as never);
-      await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
+      serve(await plane.cluster.textsOf('dex'));
       await waitFor(
         'the old CA to go',
         async () => {
@@ -148,7 +159,7 @@ describe('a control plane of three API servers', {
         LIMIT,
       );
       await until('Ready', 'True Rotated');
-      await allTakeFreshTokens();
+      await allTakeFreshTokens(plane);
       assert.equal((await plane.cluster.status('common')).trust?.dropOldAt, undefined);
     });
 

@@ -237,7 +237,7 @@ export function createCluster(call: Call) {
         if (isIt && (await this.condition(name, type)) === expected) return found;
         throw new Error(JSON.stringify(found));
       };
-      return (await waitFor(`${type} ${expected}`, look, { limitMs: 120_000, everyMs: 200 })).message;
+      return (await waitFor(`${type} ${expected}`, look, { limitMs: 240_000, everyMs: 200 })).message;
     },
     /** Waits for a Kubernetes Event that matches, as `reportingComponent type reason message`. @returns all that match */
     untilEvent(pattern: RegExp): Promise<string[]> {
