@@ -126,12 +126,13 @@ test('a record that is not in the audit log, one that is there twice, and a hole
   const history = createHistory();
   for (const auditId of ['a', 'b'])
     history.recorded.push({ auditId, stages: ['RequestReceived'], what: 'a write' });
+  history.merges.push({ client: 1, minion: 'm1/web', call: 0, return: 1, clock: 1, seen: new Map() });
   await checkRecords(history, log);
   await writeFile(`${log}.chain`, '{}\ne 1 0 0 x\ne 3 0 0 x\n');
   await checkJournal(history, `${log}.chain`, 3);
   assert.deepEqual(
     history.violations.map(({ kind }) => kind),
-    ['record twice', 'lost record', 'audit log'],
+    ['record twice', 'lost record', 'lost record', 'audit log'],
   );
 });
 

@@ -2,12 +2,14 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RunningServer } from '@colonnade/embedded/servers';
+import { waitFor } from '../support/wait-for.ts';
 import { type History, violate } from './history.ts';
 import type { Fault, Step } from './schedule.ts';
 import type { System } from './system.ts';
 
 const START_LIMIT_MS = 60_000;
 const START_AGAIN_MS = 200;
+const ELECTION = { limitMs: 60_000, everyMs: 250 };
 
 /** Does what a step says and returns when every fault of it is over: processes run again, connections may stand. */
 export async function carryOut(step: Step, system: System, history: History): Promise<void> {
@@ -16,6 +18,8 @@ export async function carryOut(step: Step, system: System, history: History): Pr
 
 async function carryOutOne({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
   if (kind === 'lock') return await holdLock(path.join(system.dir, target), ms);
+  if (kind === 'kill-leader' || kind === 'pause-leader')
+    return await failOver({ kind, target, ms }, system, history);
   if (kind === 'cut' || kind === 'stall') {
     const link = found(system.links, target);
     if (kind === 'cut') link.cut();
@@ -35,6 +39,21 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
     await delay(ms);
   }
   await bringBack(target, part, history);
+}
+
+/** Takes the leader of a group away until another server has led for `ms`. */
+async function failOver({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
+  const findLeader = found(system.leaders, target);
+  const leader = await waitFor(`a leader of ${target}`, () => findLeader(), ELECTION);
+  const isKilled = kind === 'kill-leader';
+  if (isKilled && target === 'nats') history.natsEndedAtMs.push(Date.now());
+  await leader.kill(isKilled ? 'SIGKILL' : 'SIGSTOP');
+  const isReplaced = async () => ((await findLeader(leader)) ?? leader) !== leader;
+  await waitFor(`another leader of ${target}`, isReplaced, ELECTION).catch((error: Error) =>
+    violate(history, 'no recovery', error.message),
+  );
+  await delay(ms);
+  await (isKilled ? bringBack(target, leader, history) : leader.kill('SIGCONT'));
 }
 
 /** Starts a part again as a supervisor does, once more if it ends while it starts. */

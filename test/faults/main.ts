@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import process from 'node:process';
 import { ColonnadeError } from '@colonnade/contracts';
+import { toolsCache } from '@colonnade/embedded/servers';
 import { readFaultOptions, usage } from './options.ts';
 import { type Outcome, runFaults } from './run.ts';
 
@@ -29,6 +30,8 @@ function describe({ faults, faultsByKind, operations, checked, refusals, ...rest
 async function main(args: readonly string[]): Promise<void> {
   const options = readFaultOptions(args, () => randomInt(1_000_000));
   if (options.help) return void process.stdout.write(usage);
+  // Services start again and again, and need not be compiled each time.
+  process.env.NODE_COMPILE_CACHE ??= path.join(toolsCache(process.env), 'compiled');
   const startedMs = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}\n`);

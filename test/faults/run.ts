@@ -27,7 +27,7 @@ export type RunOptions = {
   /** No new step begins after this, milliseconds. */
   limitMs: number;
   report: (text: string) => void;
-  /** A folder for the services' logs, should a promise be broken. */
+  /** A folder for all logs, should the run fail. */
   keepLogsIn?: string;
 };
 
@@ -50,6 +50,8 @@ export type Outcome = {
 
 const WRITERS = 3;
 const ASKERS_PER_MASTER = 2;
+/** The 22 processes of the cluster share this machine, so its clients pause up to this long between requests. */
+const CLUSTER_PAUSE_MS = 500;
 const RECOVERY_LIMIT_MS = 60_000;
 /** So often everything has to work again before the next step. */
 const RECOVER_EVERY = 8;
@@ -64,16 +66,18 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
   const history = createHistory();
   const canary = canaryOf(randomInt(2 ** 31));
   for (const [name, part] of system.parts) watchEnd(name, part, history);
-  const clients = await startClients(system, history, { seed, canary, ttlMs: 2000 });
+  let isChecked = false;
+  owner.defer(async () => {
+    if (!isChecked || history.violations.length > 0) await keepLogs(system, options);
+  });
+  const pace = options.cluster ? { pauseMs: CLUSTER_PAUSE_MS } : {};
+  const clients = await startClients(system, history, { seed, canary, ttlMs: 2000, ...pace });
   owner.defer(clients.stop);
   const done = await injectAll(options, system, history, clients.probe);
   await clients.stop();
   report('faults done; checking');
   const { checked, truth, events } = await checkRun(system, history, { canary, report });
-  if (history.violations.length > 0 && options.keepLogsIn !== undefined) {
-    await cp(path.join(system.dir, 'logs'), options.keepLogsIn, { recursive: true });
-    report(`the logs of the services: ${options.keepLogsIn}`);
-  }
+  isChecked = true;
   const outcomes = (wanted: string) => history.operations.filter((o) => o.outcome === wanted).length;
   const merges = history.merges.length;
   return {
@@ -84,6 +88,13 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
     violations: history.violations,
     evidence: { history, truth, events },
   };
+}
+
+async function keepLogs({ parts, auditLog }: System, { keepLogsIn, report }: RunOptions): Promise<void> {
+  if (keepLogsIn === undefined) return;
+  for (const [name, { logFile }] of parts) await cp(logFile, path.join(keepLogsIn, `${name}.log`));
+  await cp(path.dirname(auditLog), path.join(keepLogsIn, 'audit'), { recursive: true });
+  report(`the logs: ${keepLogsIn}`);
 }
 
 /** Makes an estate, and lets operators and masters work on it until `stop`. They note what they see in `history`. */
@@ -132,7 +143,7 @@ async function injectAll(
 ) {
   const untilMs = performance.now() + limitMs;
   const faultsByKind: Outcome['faultsByKind'] = {};
-  let [faults, longestRecoveryMs] = [0, 0];
+  let [faults, longestRecoveryMs, told] = [0, 0, 0];
   const recent: Step[] = [];
   const recover = async () => {
     const tookMs = await untilRecovered(system, history, probe, recent);
@@ -141,7 +152,10 @@ async function injectAll(
   };
   for (const step of planFaults(seed, wanted, system.targets)) {
     if (performance.now() > untilMs) break;
+    report(step.faults.map(({ kind, target }) => `${kind} ${target}`).join(', '));
     await carryOut(step, system, history);
+    for (const { kind, detail } of history.violations.slice(told)) report(`violation: ${kind}: ${detail}`);
+    told = history.violations.length;
     await delay(step.calmMs);
     recent.push(step);
     for (const { kind } of step.faults) faultsByKind[kind] = (faultsByKind[kind] ?? 0) + 1;

@@ -1,10 +1,14 @@
 import { createRandom, type Random } from '../support/random.ts';
 
+/** The leader of a group stays away until another server leads. Other faults are mostly too short for that. */
+const FAILOVERS = ['kill-leader', 'pause-leader'] as const;
+const FAILOVER_EVERY = 8;
+
 /** `kill` and `restart` and `pause` are of a process, `cut` and `stall` of a link, `lock` of the store's file. */
-export type FaultKind = 'kill' | 'restart' | 'pause' | 'cut' | 'stall' | 'lock';
+export type FaultKind = 'kill' | 'restart' | 'pause' | 'cut' | 'stall' | 'lock' | (typeof FAILOVERS)[number];
 export type Fault = {
   kind: FaultKind;
-  /** A part or a link, by its name. */
+  /** A part, a link or a group, by its name. */
   target: string;
   /** How long it lasts, milliseconds; of `kill` how long the process stays away, of `restart` nothing. */
   ms: number;
@@ -12,7 +16,13 @@ export type Fault = {
 /** Faults at the same time, and how long all is well afterwards, milliseconds. */
 export type Step = { faults: readonly Fault[]; calmMs: number };
 
-export type Targets = { parts: readonly string[]; links: readonly string[]; lockable: readonly string[] };
+export type Targets = {
+  parts: readonly string[];
+  links: readonly string[];
+  lockable: readonly string[];
+  /** Servers that elect a leader. */
+  groups?: readonly string[];
+};
 
 /** Times up to these, milliseconds; one in eight lasts up to `LONG` times as long: leases and claims run out. */
 const MOST_MS: Readonly<Record<FaultKind, number>> = {
@@ -22,22 +32,27 @@ const MOST_MS: Readonly<Record<FaultKind, number>> = {
   cut: 600,
   stall: 1000,
   lock: 800,
+  'kill-leader': 2000,
+  'pause-leader': 2000,
 };
 const LONG = 5;
 const CALM_MS = 500;
 
 /**
  * What is done to whom and when: the same for the same seed. Every kind meets every target before one comes again; one
- * step in four has two faults at once, one in sixteen three, each of another target.
+ * step in four has two faults at once, one in sixteen three, each of another target. Every eighth step is a failover alone.
  */
 export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
   const random = createRandom(seed);
   const all = pairsOf(targets);
+  const failovers = FAILOVERS.flatMap((kind) => (targets.groups ?? []).map((target) => ({ kind, target })));
   const steps: Step[] = [];
   let deck: Pick<Fault, 'kind' | 'target'>[] = [];
   for (let left = count; left > 0; ) {
-    const faults: Fault[] = [];
-    for (const wanted = Math.min(left, atOnce(random)); faults.length < wanted; ) {
+    const failover =
+      steps.length % FAILOVER_EVERY === 0 && failovers[(steps.length / FAILOVER_EVERY) % failovers.length];
+    const faults: Fault[] = failover ? [{ ...failover, ms: lastingMs(random, failover.kind) }] : [];
+    for (const wanted = failover ? 1 : Math.min(left, atOnce(random)); faults.length < wanted; ) {
       if (deck.length === 0) deck = shuffle(random, all);
       const at = deck.findIndex(({ target }) => faults.every((fault) => fault.target !== target));
       const [next] = at < 0 ? [random.pick(all)] : deck.splice(at, 1);

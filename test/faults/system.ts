@@ -21,6 +21,7 @@ import { untilReady } from './cluster/replicas.ts';
 import { type Link, openLink } from './link.ts';
 import type { Targets } from './schedule.ts';
 import { connectWitness, withWitness } from './witness.ts';
+import { HTTP_LIMIT_MS } from './workload/http.ts';
 
 export type StoreKind = 'sqlite' | 'mongo';
 
@@ -47,11 +48,14 @@ export type System = Observed & {
   parts: ReadonlyMap<string, RunningServer>;
   links: ReadonlyMap<string, Link>;
   targets: Targets;
+  /** For each of `targets.groups`. */
+  leaders: ReadonlyMap<string, FindLeader>;
 };
 
+/** Finds the server that leads a group now. The server that is `away` cannot be asked. */
+export type FindLeader = (away?: RunningServer) => Promise<RunningServer | undefined>;
+
 const MERGERS = 2;
-/** An answer that takes longer is none: longer than any request may wait for other services. */
-export const HTTP_LIMIT_MS = 8000;
 /** Short, so that many elections fit into a run. */
 export const ELECTION_TIMEOUT_MS = 2000;
 
@@ -105,7 +109,7 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
   };
   return {
     ...{ dir: stack.dir, auditLog: stack.auditLog, services },
-    ...{ parts, links, targets, witness, addMaster, directApi },
+    ...{ parts, links, targets, witness, addMaster, directApi, leaders: new Map() },
     api: createApiClient(`http://127.0.0.1:${http.port}`, adminToken, { timeoutMs: HTTP_LIMIT_MS }),
     folders: [dir, ...(mongo?.members ?? []).map((member) => member.dir)],
   };

@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import {
   findOnPath,
   type RunningServer,
@@ -45,7 +47,7 @@ type Launch = ReplicaSetOptions & { program: string; dir: string; port: number; 
 
 const NAME = 'colonnade';
 const START_LIMIT_MS = 120_000;
-const WAIT = { limitMs: START_LIMIT_MS, everyMs: 50 };
+const WAIT = { limitMs: START_LIMIT_MS, everyMs: 150 };
 
 /** The `mongod` of the PATH, else conda-forge's. @throws Error that says how to get it */
 export async function findMongod(): Promise<string> {
@@ -99,11 +101,13 @@ async function startMember(launch: Launch): Promise<ReplicaSetMember> {
 }
 
 async function startProcess(launch: Launch, logFile: string) {
-  const from = (await readFile(logFile, 'utf8').catch(() => '')).length;
+  const from = (await stat(logFile).catch(() => undefined))?.size ?? 0;
   const child = await startChild({ command: launch.program, args: await flagsOf(launch), logFile });
   // Its own word: on the port another process may be listening.
   const isReady = async () =>
-    (await readFile(logFile, 'utf8')).slice(from).includes('"Waiting for connections"') ? true : undefined;
+    (await text(createReadStream(logFile, { start: from }))).includes('"Waiting for connections"')
+      ? true
+      : undefined;
   await waitReady('mongod', child, logFile, isReady, { limitMs: START_LIMIT_MS });
   return child;
 }
@@ -113,6 +117,8 @@ async function flagsOf({ dir, port, tls, auth }: Launch): Promise<string[]> {
   // Several of them share a machine of few cores.
   flags.push('--wiredTigerCacheSizeGB', '0.25', '--oplogSize', '990');
   flags.push('--setParameter', 'diagnosticDataCollectionEnabled=false');
+  // By default a member waits 15 s after SIGTERM, and would be killed before it shuts down.
+  flags.push('--setParameter', 'shutdownTimeoutMillisForSignaledShutdown=500');
   if (auth?.()) flags.push('--auth', '--keyFile', path.join(dir, '..', 'member.key'));
   if (tls) {
     const both = path.join(dir, 'server.pem');

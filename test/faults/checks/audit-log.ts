@@ -52,14 +52,17 @@ type Line = {
   requestURI: string;
   requestReceivedTimestamp: string;
   stageTimestamp: string;
+  annotations?: Record<string, string>;
 };
 
 /** @returns how many lines the log has */
 export async function checkRecords(history: History, logPath: string): Promise<number> {
-  const lines = (await readFile(logPath, 'utf8')).trimEnd().split('\n');
+  const lines = (await readFile(logPath, 'utf8'))
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Line);
   const times = new Map<string, number[]>();
-  for (const line of lines) {
-    const { auditID, stage, requestURI, requestReceivedTimestamp, stageTimestamp } = JSON.parse(line) as Line;
+  for (const { auditID, stage, requestURI, requestReceivedTimestamp, stageTimestamp } of lines) {
     // What the KMS records of a request bears the id of that request, which may ask it twice.
     const record = `${auditID} ${stage} ${requestURI} ${requestReceivedTimestamp}`;
     times.set(record, [...(times.get(record) ?? []), Date.parse(stageTimestamp)]);
@@ -75,7 +78,21 @@ export async function checkRecords(history: History, logPath: string): Promise<n
         violate(history, 'lost record', `${stage} of ${what}, ${auditId}`);
     }
   }
+  checkMergeRecords(history, lines);
   return lines.length;
+}
+
+/** Each pillar that a master got has a record of its own, with the minion and the clock. */
+function checkMergeRecords(history: History, lines: readonly Line[]): void {
+  const records = Map.groupBy(
+    lines,
+    (line) => `${line.requestURI} at clock ${line.annotations?.['colonnade/clock']}`,
+  );
+  const merges = Map.groupBy(history.merges, ({ minion, clock }) => `/bridge/${minion} at clock ${clock}`);
+  for (const [merge, { length }] of merges) {
+    const { size } = new Set(records.get(merge)?.map(({ auditID }) => auditID));
+    if (size < length) violate(history, 'lost record', `${merge}: ${length} merges, ${size} records`);
+  }
 }
 
 /** A NATS that starts knows only the ids of the messages it still has, and AUDIT lets go of those that are in the file. */

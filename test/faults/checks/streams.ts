@@ -16,7 +16,11 @@ export type StreamedEvent = {
   data: Readonly<Record<string, unknown>>;
 };
 
-type StreamInfo = { created: string; state: { messages: number; first_seq: number; last_seq: number } };
+type StreamInfo = {
+  created: string;
+  cluster?: { leader?: string };
+  state: { messages: number; first_seq: number; last_seq: number };
+};
 
 export async function readStreamInfo(witness: NatsConnection, stream: string): Promise<StreamInfo> {
   return (await witness.request(`$JS.API.STREAM.INFO.${stream}`, '', { timeout: 5000 })).json<StreamInfo>();

@@ -16,16 +16,18 @@ import { type RedisWithSentinels, startRedisWithSentinels } from '../../support/
 import { startReplicaSet } from '../../support/replica-set.ts';
 import { tempDir } from '../../support/temp.ts';
 import { type Link, openLink } from '../link.ts';
-import { ELECTION_TIMEOUT_MS, HTTP_LIMIT_MS, type System } from '../system.ts';
+import { ELECTION_TIMEOUT_MS, type FindLeader, type System } from '../system.ts';
 import { connectWitness, withWitness } from '../witness.ts';
+import { HTTP_LIMIT_MS } from '../workload/http.ts';
 import { createBalancer } from './balancer.ts';
+import { findNatsLeader, findRedisPrimary } from './leaders.ts';
 import { CHECKOUT, provision, startReplicas } from './replicas.ts';
 
 /** Starts three servers each of MongoDB, NATS, Redis and Sentinel, and two processes of each service. `owner` stops them. */
 export async function startCluster(owner: AsyncDisposableStack): Promise<System> {
   const dir = owner.use(await tempDir('cluster')).path;
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
-  const { nats, redis, servers, env } = await startServers(dir, secrets, owner);
+  const { nats, redis, servers, leaders, env } = await startServers(dir, secrets, owner);
   await makeStreams(dir, secrets, nats.urls);
   const { replicas, auditLog } = await startReplicas(
     { dir, secrets, root: CHECKOUT, env: (id) => ({ ...env, KMS_STATE_DIR: path.join(dir, id) }) },
@@ -47,9 +49,14 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
   const parts = new Map([...servers, ...replicas]);
   const serverFolders = servers.map(([, { logFile }]) => path.dirname(logFile));
   return {
-    ...{ dir, auditLog, parts, links, witness, directApi },
+    ...{ dir, auditLog, parts, links, leaders, witness, directApi },
     services: [...replicas.values()],
-    targets: { parts: [...parts.keys()], links: [...links.keys()], lockable: [] },
+    targets: {
+      parts: [...parts.keys()],
+      links: [...links.keys()],
+      lockable: [],
+      groups: [...leaders.keys()],
+    },
     api: createBalancer(clients),
     addMaster: async (id) => owner.use(await addMaster(directApi, redis, id)),
     folders: [dir, ...serverFolders.filter((folder) => !folder.startsWith(dir))],
@@ -77,7 +84,12 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
     REDIS_SENTINELS: redis.sentinels.map(({ host, port }) => `${host}:${port}`).join(','),
     REDIS_SENTINEL_PASSWORD: redis.password,
   };
-  return { nats, redis, servers, env };
+  const leaders = new Map<string, FindLeader>([
+    ['redis', () => findRedisPrimary(redis)],
+    ['nats', (away) => findNatsLeader(nats, away)],
+    ['store', () => mongo.primary()],
+  ]);
+  return { nats, redis, servers, leaders, env };
 }
 
 async function makeStreams(dir: string, secrets: InstallationSecrets, NATS_URL: string): Promise<void> {

@@ -17,6 +17,11 @@ export type Send = (
   headers?: Record<string, string>,
 ) => Promise<Sent>;
 
+/** A request hangs if it takes longer: twice its own five seconds and the longest pause together. */
+const HANGS_MS = 20_000;
+/** Clients wait until they know that a request hangs. */
+export const HTTP_LIMIT_MS = HANGS_MS + 1000;
+
 /** Statuses that say: it is not as you think. Any other refusal would blame the caller for a fault of ours. */
 const REFUSED: ReadonlySet<number> = new Set([404, 409, 412]);
 
@@ -29,6 +34,8 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
       .send(method, where, body, { ...headers, 'audit-id': auditId })
       .catch(() => undefined);
     const times = { call, return: returnTime(), auditId };
+    if (times.return - call > HANGS_MS * 1000)
+      violate(history, 'hanging', `${method} ${where}, Audit-ID ${auditId}`);
     if (answer === undefined) {
       count(history.refusals, 'http: no answer');
       return { ...times, outcome: 'unknown' };
