@@ -90,7 +90,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
   },
   'tls-rotator': { asks: [], events: ['tls.node_rotated'] },
   'hook-runner': {
-    asks: ['merger.compile', 'merger.refresh', 'estate.list-touched'],
+    asks: ['merger.compile', 'merger.refresh', 'estate.list-touched', 'estate.totals'],
     events: ['generation.finished'],
     streams: [
       ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],

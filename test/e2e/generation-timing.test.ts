@@ -48,6 +48,8 @@ describe('the steps of a generation', () => {
 
   test('each has its metric, which moves with each generation, and its line in the log', async () => {
     const estate = writeEstate(world.api);
+    for (const name of ['rule/a', 'rule/b'])
+      await estate.pillar({ tgt_type: 'root' }, name, { directives: [] });
     await estate.minion('east', 'web-1', []);
     const first = await waitFor('a first generation', async () => {
       const steps = await scrape();
@@ -72,6 +74,9 @@ describe('the steps of a generation', () => {
       ({ namespace, msg }) => namespace === 'policy.generation.timing' && msg === 'Timing summary',
     );
     const { generation } = told.at(-1);
+    const own = lines.filter((line) => line.generation === generation);
+    assert.partialDeepStrictEqual(own[0], { nodes: 1, rules: 2, directives: 0, techniques: 0 });
+    assert.partialDeepStrictEqual(lines, [{ msg: 'Changed nodes will be written', nodesSoFar: 1 }]);
     assert.deepEqual(
       told.filter((line) => line.generation === generation).map(({ step }) => step),
       ALL,

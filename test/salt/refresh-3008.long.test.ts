@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { type Salt, startSalt } from '../support/salt.ts';
+import { createApiClient } from '@colonnade/embedded';
+import { orderedText } from '@colonnade/value';
+import { readSaltLogs, type Salt, startSalt } from '../support/salt.ts';
+import { enrolMaster } from '../support/shared-files.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
@@ -14,23 +17,29 @@ const DB = 'db-1';
 /** A file of the master that both minions' pillar takes in: who refreshes holds its newest text, who does not the one before. */
 const witness = (text: string) => `witness: ${text}\n`;
 
-describe('Salt refreshes the pillar of those whose policies changed', { skip: await reasonToSkip() }, () => {
+describe('the engines refresh pillars and deliver tokens', { skip: await reasonToSkip() }, () => {
   let world: TestStack;
   let estate: ReturnType<typeof writeEstate>;
   let salt: Salt;
   let motd: string;
+  let folder: string;
   before(async () => {
     world = await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50', HOOKS_GRACE_MS: '100' } });
     estate = writeEstate(world.api);
     const { redis, secrets } = world.stack;
     const { token, redisUser, redisPassword } = await world.addMaster(MASTER);
     for (const id of [WEB, DB]) await estate.minion(MASTER, id, []);
+    const identity = JSON.stringify({
+      token: await enrolMaster(world, MASTER),
+      expires_at: Date.now() / 1000 + 900,
+    });
+    folder = path.join(world.stack.dir, 'task-tokens');
     salt = await startSalt({
       version: '3008',
       install: 'package',
       minion: WEB,
       otherMinion: DB,
-      secrets: { password: redisPassword, token, 'api-token': secrets.adminToken },
+      secrets: { password: redisPassword, token, identity, 'api-token': secrets.adminToken },
       colonnade: (file) => ({
         master: MASTER,
         host: redis.host,
@@ -38,9 +47,16 @@ describe('Salt refreshes the pillar of those whose policies changed', { skip: aw
         username: redisUser,
         password_file: file('password'),
         token_file: file('token'),
+        identity_file: file('identity'),
+        api_url: world.stack.api.url,
         breaker: { cooldown_ms: 500 },
       }),
-      engine: { batch: 1, splay_ms: 10 },
+      masterOptions: {
+        engines: [
+          { colonnade: { batch: 1, splay_ms: 10 } },
+          { colonnade_tasks: { folder, interval_s: 2, renew_s: 5 } },
+        ],
+      },
       states: {},
       pillars: { 'top.sls': "base:\n  '*':\n    - app\n", 'app.sls': witness('first') },
     });
@@ -99,5 +115,48 @@ describe('Salt refreshes the pillar of those whose policies changed', { skip: aw
       JSON.stringify([DB]),
       JSON.stringify([WEB]),
     ]);
+  });
+
+  test('the token of a task is a private file on its minion, is renewed, and goes when the task ends', async () => {
+    const until = <T>(what: string, look: () => Promise<T>) =>
+      waitFor(what, look, { limitMs: 90_000, everyMs: 200 }).catch(async (cause) => {
+        throw new Error((await readSaltLogs(salt)).match(/.*\[ERROR.*/gu)?.join('\n'), { cause });
+      });
+    await salt.salt('saltutil.sync_modules');
+    await estate.collection('web');
+    await world.api.call(
+      'PUT',
+      `/masters/${MASTER}/minions/${WEB}`,
+      { collections: ['web'] },
+      { 'if-match': '*' },
+    );
+    const schema = { 'x-colonnade-identity': { file: true } };
+    await world.api.call('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema });
+    const pillars = [{ name: 'password', value: 'correct horse', is_secret: true }];
+    const created = await world.api.call('POST', '/tasks', {
+      tpl_id: 'deploy',
+      collections: ['web'],
+      pillars,
+    });
+    const { id } = created.value as { id: string };
+    const file = path.join(folder, `task-${id}.jwt`);
+    const read = () => readFile(file, 'utf8').catch(() => undefined);
+
+    const first = await until('the token', read);
+    await until('the next token', async () => (await read()) !== first);
+    assert.equal((await stat(file)).mode & 0o777, 0o600);
+    const own = await createApiClient(world.stack.api.url, await readFile(file, 'utf8')).call(
+      'GET',
+      '/identity/pillars',
+    );
+    assert.match(orderedText(own.value ?? null), /correct horse/u);
+
+    await world.api.call('POST', `/tasks/${id}/state`, { state: 'succeeded' });
+    await until('the file to go', async () => (await readdir(folder)).length === 0);
+    const holders = path.join(salt.dir, 'master', 'cache', 'colonnade', 'task-token-holders');
+    await until('the minion to confirm', async () => (await readFile(holders, 'utf8')) === '[]');
+    const { text } = await salt.saltRun('jobs.list_jobs', 'search_function=colonnade_tasks.sync');
+    assert.deepEqual([text.includes(`"${WEB}"`), text.includes(`"${DB}"`)], [true, false]);
+    assert.ok(!`${text}${await readSaltLogs(salt)}`.includes(String(first)));
   });
 });

@@ -42,7 +42,6 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
     extension_modules: path.join(dir, 'extmods'),
     ...(options.install === 'folder' ? { module_dirs: [path.join(dir, 'colonnade_salt')] } : {}),
     ext_pillar: [{ colonnade: options.colonnade(secretFile) }],
-    ...(options.engine === undefined ? {} : { engines: [{ colonnade: options.engine }] }),
     ...options.masterOptions,
   });
   const writeMinion = (id: string, role: string, file: string) =>

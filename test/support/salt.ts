@@ -27,8 +27,6 @@ export type SaltOptions = {
   minion: string;
   /** One more minion of the same master. */
   otherMinion?: string;
-  /** Options of the engine; absent: there is none. */
-  engine?: Readonly<Record<string, unknown>>;
   /** Settings of the master, over those of the tests. */
   masterOptions?: Readonly<Record<string, unknown>>;
   /** More folders for its file server. */

@@ -16,7 +16,7 @@ const runs = [
     redis: '8.1.0',
     modules: [
       ...['test_answers', 'test_breaker', 'test_engine', 'test_failures', 'test_identity', 'test_options'],
-      ...['test_export', 'test_inventory', 'test_output', 'test_transport'],
+      ...['test_export', 'test_inventory', 'test_output', 'test_task_tokens', 'test_transport'],
     ],
   },
   { redis: '4.5.5', modules: ['test_engine', 'test_failures', 'test_transport'] },

@@ -84,4 +84,21 @@ describe('commands for hooks and generations', () => {
     assert.equal(refused.code, 4);
     assert.match(refused.stderr, /hook:run/u);
   });
+
+  test('hooks test warns of variables of Rudder that a hook would find empty', async () => {
+    const event = 'policy-generation-failed';
+    const scripts = {
+      '60-old': 'echo "$RUDDER_NODE_IDS" "$RUDDER_NODEID" "$RUDDER_GENERATION_DATETIME"',
+      '70-good':
+        '# not $RUDDER_X\nRUDDER_OWN=1; . "$RUDDER_NODE_IDS_PATH"; echo $RUDDER_NODE_IDS $RUDDER_OWN',
+    };
+    for (const [name, text] of Object.entries(scripts))
+      await writeFile(path.join(stack.stack.hooksDir, event, name), text, { mode: 0o755 });
+    const { code, stderr } = await cli.pipe(['hooks', 'test', event]);
+    assert.equal(code, 0, stderr);
+    assert.deepEqual(stderr.match(/warning.*/gu), [
+      'warning: 60-old: RUDDER_NODE_IDS is empty until the hook runs: . "$RUDDER_NODE_IDS_PATH"',
+      'warning: 60-old: RUDDER_NODEID is not set for this event',
+    ]);
+  });
 });

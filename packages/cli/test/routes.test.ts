@@ -47,6 +47,7 @@ const WITHOUT: Readonly<Record<string, string>> = {
   'POST /identity/renew': WORKLOAD,
   'POST /identity/enrol': 'asked by a host, with the token of "master enrol" or "service enrol"',
   'GET /identity/pillars': WORKLOAD,
+  'GET /identity/tasks': WORKLOAD,
   'GET /identity/minions': WORKLOAD,
   'POST /shared-files': WORKLOAD,
   'PUT /shared-files/:id/pieces/:index': WORKLOAD,

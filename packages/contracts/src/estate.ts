@@ -53,3 +53,12 @@ export const estateListTouched = defineEndpoint({
   }),
   response: z.strictObject({ minions: z.array(zTouchedMinion), next: z.string().optional() }),
 });
+
+/** How large the estate is, for the log of a generation. Each version of a technique counts. */
+export const estateTotals = defineEndpoint({
+  subject: subjectOf('estate', 'totals'),
+  server: 'pillar-api',
+  callers: ['hook-runner'],
+  request: z.strictObject({}),
+  response: z.strictObject({ nodes: int(), rules: int(), directives: int(), techniques: int() }),
+});

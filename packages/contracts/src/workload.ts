@@ -34,10 +34,15 @@ export const zServiceName = z
 
 /**
  * What an identity is about. `owner`: the user who made the task; of the template's pillars the task has
- * those that this user saved.
+ * those that this user saved. A token that is delivered to minions has no owner.
  */
 export const zWorkload = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('task'), task: zTaskId, template: zTemplateId, owner: zUserSub }),
+  z.strictObject({
+    kind: z.literal('task'),
+    task: zTaskId,
+    template: zTemplateId,
+    owner: zUserSub.optional(),
+  }),
   z.strictObject({ kind: z.literal('minion'), master: zMasterId, minion: zMinionId }),
   z.strictObject({ kind: z.literal('master'), master: zMasterId }),
   z.strictObject({ kind: z.literal('service'), service: zServiceName }),
@@ -87,10 +92,9 @@ export function ownScopes(
   switch (workload.kind) {
     case 'task': {
       const { task, template, owner } = workload;
-      return [
-        { tgtType: 'task_tpl', tgtId: template, pillarenv: taskTemplateEnv(template, owner) },
-        { tgtType: 'task', tgtId: task, pillarenv: taskEnv(task) },
-      ];
+      const own = { tgtType: 'task', tgtId: task, pillarenv: taskEnv(task) } as const;
+      if (owner === undefined) return [own];
+      return [{ tgtType: 'task_tpl', tgtId: template, pillarenv: taskTemplateEnv(template, owner) }, own];
     }
     case 'minion': {
       const { master, minion } = workload;
@@ -164,6 +168,41 @@ export const kmsRenewWorkload = defineEndpoint({
   response: zIssued,
 });
 
+const tokenForm = { audience: zAudience.optional(), algorithm: z.enum(WORKLOAD_ALGORITHMS).optional() };
+
+/** A task's `identity` block. With `file`, its minions get its token as a file. */
+export const zIdentityBlock = z
+  .strictObject({ file: z.boolean('must be true or false'), ...tokenForm })
+  .refine(({ algorithm, audience }) => algorithm === undefined || audience !== undefined, {
+    path: ['audience'],
+    error: 'is needed with an algorithm',
+  });
+export type IdentityBlock = z.output<typeof zIdentityBlock>;
+
+/** Which token a task's minions get. `permit` proves that the task's creator allowed it; it is no credential by itself. */
+export const zTaskDelivery = z.strictObject({ ...tokenForm, permit: z.string().regex(/^[0-9a-f]{64}$/u) });
+export type TaskDelivery = z.output<typeof zTaskDelivery>;
+
+/** Allows masters to fetch tokens of a task for its minions, with a grant of the task's creator. */
+export const kmsPermitDelivery = defineGranted({
+  subject: subjectOf('kms', 'delivery-permit.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'task.issue',
+  request: z.strictObject({ grant: zGrant, task: zTaskId, template: zTemplateId, ...tokenForm }),
+  response: zTaskDelivery,
+});
+
+/** Gives a master's identity a token of a living task whose delivery was permitted. */
+export const kmsDeliverTask = defineEndpoint({
+  subject: subjectOf('kms', 'delivery-use.api'),
+  sealedAnswer: true,
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: zTaskDelivery.extend({ token: zWorkloadToken, task: zTaskId, template: zTemplateId }),
+  response: zIssued,
+});
+
 export const ENROLMENT_TOKEN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9_-]{43})$/u;
 /** The most a one-time token waits for its host, seconds. */
 export const ENROLMENT_LIFETIME_MAX_S = 7 * 86_400;
@@ -226,6 +265,8 @@ export const kmsOpenForWorkload = defineEndpoint({
 export const WORKLOAD_ENDPOINTS = [
   kmsIssueTask,
   kmsRenewWorkload,
+  kmsPermitDelivery,
+  kmsDeliverTask,
   kmsMakeEnrolment,
   kmsEnrol,
   kmsUseHostKey,

@@ -24,6 +24,6 @@ export { TASK_STATES } from './records/records.ts';
 export type * from './records/traces.ts';
 export { namedCollections } from './rules/memberships.ts';
 export type { Page } from './rules/page.ts';
-export { checkNextState, isEndState } from './rules/task.ts';
+export { checkNextState, isEndState, isLiveTask } from './rules/task.ts';
 export { openSqliteReader, openSqliteStore, type SqliteStoreOptions } from './sqlite/store.ts';
 export { findSqliteFault } from './sqlite/version.ts';

@@ -108,7 +108,7 @@ async function fill(store: EstateStore): Promise<void> {
       expect: 'absent',
       record: { id: 'tpl', name: 'T', schema: parseValue('{"$ref":1.0}') },
     },
-    { kind: 'task.create', record: task },
+    { kind: 'task.create', record: { ...task, delivery: '{}' } },
     { kind: 'task.create', record: { ...task, id: 'k2', minions: [], expiresAtMs: undefined } },
   );
   const service = {

@@ -8,7 +8,7 @@ const zMacFile = z.strictObject({
 });
 
 /** HMAC-SHA-256 of a digest under a key that never leaves this service; both as lower-case hex. */
-type Mac = (sha256Hex: string) => string;
+export type Mac = (digestHex: string) => string;
 
 /**
  * Loads `mac-key.json` of the state, and makes it at the first start. It is no derivative of the KEK: a change of
@@ -22,5 +22,5 @@ export async function loadMac(state: State): Promise<Mac> {
     key_hex: randomBytes(32).toString('hex'),
   }));
   const key = createSecretKey(key_hex, 'hex');
-  return (sha256Hex) => createHmac('sha256', key).update(sha256Hex, 'hex').digest('hex');
+  return (digestHex) => createHmac('sha256', key).update(digestHex, 'hex').digest('hex');
 }

@@ -13,6 +13,7 @@ import {
   kmsIssueTask,
   kmsMakeEnrolment,
   kmsOpenForApi,
+  kmsPermitDelivery,
   kmsPutReader,
   kmsReseal,
   kmsRevokeIdentity,
@@ -72,6 +73,11 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
   [kmsSetMinVersion, version, versionChanges],
   [kmsDestroyKey, version, versionChanges],
   [kmsUndestroyKey, version, versionChanges],
+  [
+    kmsPermitDelivery,
+    { task: 't1', template: 'deploy', algorithm: 'ES256' },
+    [{ task: 't2' }, { template: 'other' }, { algorithm: 'EdDSA' }],
+  ],
   [kmsIssueTask, { task: 't1', template: 'deploy' }, [{ task: 't2' }, { template: 'other' }]],
   [
     kmsMakeEnrolment,

@@ -7,11 +7,13 @@ import {
   ColonnadeError,
   encode,
   encodeTree,
+  kmsDeliverTask,
   kmsEnrol,
   kmsIssueTask,
   kmsMakeEnrolment,
   kmsOpenForMerger,
   kmsOpenForWorkload,
+  kmsPermitDelivery,
   kmsRenewWorkload,
   kmsRevokeIdentity,
   kmsRotateKey,
@@ -118,6 +120,32 @@ describe('a task', () => {
       results.slice(2).every((code) => code === 'kms_refused' || code === 'bad_request'),
       String(results),
     );
+  });
+
+  test('has its token delivered only by a master, as its creator permitted, while it lives', async () => {
+    const named = { task: 'delivered', template: 'deploy' };
+    for (const task of ['undelivered', named.task]) await say(task, true);
+    const ofTask = await issue(named.task);
+    await waitKnown(ofTask, await seal(taskTarget(named.task), 'own'));
+    const { permit } = await api.request(
+      kmsPermitDelivery,
+      await kms.granted(kmsPermitDelivery, named),
+      call(),
+    );
+    const once = await enrolment({ kind: 'master', master: 'm1' });
+    const { token } = await api.request(kmsEnrol, { token: once.token }, call());
+    const deliver = (change = {}) =>
+      api.request(kmsDeliverTask, { ...named, permit, token, ...change }, call());
+    await deliver();
+    for (const change of [
+      { task: 'undelivered' },
+      { template: 'other' },
+      { audience: 'kubernetes' },
+      { token: ofTask },
+    ])
+      await rejects(deliver(change), 'forbidden');
+    await say(named.task, false);
+    await waitFor('its end', async () => (await deliver().catch((thrown) => thrown)) instanceof Error);
   });
 
   test('that has ended, or is not known, opens nothing and gets no next token', async () => {

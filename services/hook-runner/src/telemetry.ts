@@ -39,6 +39,7 @@ function hookEvents(logger: Logger, metrics: Metrics) {
           for (const { name, why } of ignored) logger.debug({ ...about(name), why }, 'no hook');
         },
         onHeadFault: (hook, fault) => logger.warn({ ...about(hook), fault }, 'hook states a bad timeout'),
+        onUnsafe: (hook, why) => logger.warn({ ...about(hook), why }, 'hook is unsafe'),
         onLine: (hook, stream, line) => logger.info({ ...about(hook), stream, line }, 'hook says'),
         onSlow(hook, warnMs) {
           slow.inc({ event });
@@ -88,12 +89,16 @@ function generationEvents(logger: Logger, metrics: Metrics) {
   const general = logger.child({ namespace: 'policy.generation' });
   const timing = logger.child({ namespace: 'policy.generation.timing' });
   return {
-    generationBegan: (generation: string, touched: number, causes: readonly string[]) =>
-      general.info({ generation, touched, causes }, 'Start policy generation'),
-    generationPlanned: (generation: string, totals: Readonly<Record<string, number>>) =>
-      general.info({ generation, ...totals }, 'Totals'),
-    generationWrites: (generation: string, nodes: number) =>
-      general.info({ generation, nodes }, 'Changed nodes will be written'),
+    generationBegan: (
+      generation: string,
+      touched: number,
+      causes: readonly string[],
+      totals: object | undefined,
+    ) => general.info({ generation, ...totals, touched, causes }, 'Start policy generation'),
+    generationPlanned: (generation: string, nodes: number) =>
+      general.info({ generation, nodes }, 'Touched nodes will be compiled'),
+    generationWrites: (generation: string, nodes: number, nodesSoFar: number) =>
+      general.info({ generation, nodes, nodesSoFar }, 'Changed nodes will be written'),
     generationUnpublished: (err: unknown) =>
       general.warn({ err }, 'The event of a generation waits for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {

@@ -21,6 +21,7 @@ export type Watched = RunResult & {
   lines: string[];
   slow: string[];
   headFaults: string[];
+  unsafe: string[];
   ignored: readonly Ignored[];
 };
 
@@ -69,6 +70,7 @@ async function runWatched(
   const lines: string[] = [];
   const slow: string[] = [];
   const headFaults: string[] = [];
+  const unsafe: string[] = [];
   let ignored: readonly Ignored[] = [];
   const result = await runHooks(
     options,
@@ -77,6 +79,7 @@ async function runWatched(
         ignored = found;
       },
       onHeadFault: (hook, fault) => void headFaults.push(`${hook}: ${fault}`),
+      onUnsafe: (hook, why) => void unsafe.push(`${hook}: ${why}`),
       onLine: (hook, stream, line) => void lines.push(`${hook} ${stream}: ${line}`),
       onSlow: (hook) => void slow.push(hook),
       onEnd() {},
@@ -84,7 +87,7 @@ async function runWatched(
     ledger,
     signal,
   );
-  return { ...result, lines, slow, headFaults, ignored };
+  return { ...result, lines, slow, headFaults, unsafe, ignored };
 }
 
 /** The one result of a run with one hook. */

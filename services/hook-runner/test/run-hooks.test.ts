@@ -22,6 +22,14 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     );
   });
 
+  test('warns of a hook that every user can change', async () => {
+    await using hooks = await hookFolder();
+    await hooks.add('closed', 'true');
+    await hooks.add('open', 'true', 0o777);
+    const { status, unsafe } = await hooks.run();
+    assert.deepEqual([status, unsafe], ['ok', ['open: every user can change the file: run chmod o-w']]);
+  });
+
   for (const [code, status, ran] of [
     [0, 'ok', 2],
     [1, 'error', 1],

@@ -23,6 +23,7 @@ import { createChanges } from './estate/changes/changes.ts';
 import { createEstate } from './estate/estate.ts';
 import { type Relay, startRelay } from './estate/outbox-relay.ts';
 import { startRetention } from './estate/retention.ts';
+import { totalsRoute } from './estate/totals.ts';
 import { createApp } from './http/app.ts';
 import { createAudit, recordSuppressed } from './http/audit.ts';
 import { createDenialLimit } from './http/denials.ts';
@@ -84,7 +85,7 @@ export async function createPillarApi(
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
-  stack.use(await serveBus(bus, [register, listTouchedRoute(store)], events));
+  stack.use(await serveBus(bus, [register, listTouchedRoute(store), totalsRoute(store)], events));
   const retention = stack.use(createRetention(config, store, auditor, events));
   const rewrap = stack.use(createRewrap(config, store, kms, auditor, events));
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));

@@ -130,6 +130,7 @@ const ALLOWED: Readonly<Record<string, readonly Role[]>> = {
   'POST /identity/renew': [],
   'POST /identity/enrol': [],
   'GET /identity/pillars': [],
+  'GET /identity/tasks': [],
   'GET /identity/minions': [],
   'POST /shared-files': [],
   'PUT /shared-files/:id/pieces/:index': [],

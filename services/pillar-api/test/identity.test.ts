@@ -273,8 +273,8 @@ describe('identities of workloads', () => {
       return plain(made) as { id: string; token: string };
     };
     const enrol = (token: string) => as(token).send('POST', '/identity/enrol');
-    const masterToken = async () => {
-      const { id, token } = await enrolment();
+    const masterToken = async (master = 'm1') => {
+      const { id, token } = await enrolment(master);
       return { id, token: String(plain(await enrol(token)).token) };
     };
 
@@ -326,6 +326,63 @@ describe('identities of workloads', () => {
         ['of web-1'],
       );
       assertProblem(await as(minion).send('GET', '/identity/minions'), 403, 'forbidden');
+    });
+
+    const delivered = async (master: { token: string }) =>
+      plain(await as(master.token).send('GET', '/identity/tasks')).items;
+    const fetchToken = (master: { token: string }, task: string) =>
+      sendPlain(as(master.token), 'POST', '/identity/renew', { task });
+
+    test('it fetches the token of a task with an identity block, if the task is for its minions', async () => {
+      const [m1, m2, revoked] = [await masterToken(), await masterToken('m2'), await masterToken()];
+      const { id } = await newTask(ann, { identity: { file: true } });
+      assertProblem(await fetchToken(m1, (await newTask()).id), 404, 'not_found');
+      assertProblem(await fetchToken(m2, id), 404, 'not_found');
+      assert.deepEqual([await delivered(m1), await delivered(m2)], [[{ id, minions: ['web-1'] }], []]);
+      const minion = as(String(plain(await fetchToken(revoked, id)).token));
+      const own = plain(await minion.send('GET', '/identity/pillars')).items as Own[];
+      assert.deepEqual(
+        own.map(({ value }) => value),
+        [SECRET, 80],
+        "without the creator's defaults",
+      );
+      await world.admin.call('DELETE', `/masters/m1/tokens/${revoked.id}`);
+      assertProblem(await minion.send('GET', '/identity'), 401, 'unauthorized');
+      await end(id);
+      assert.deepEqual(await delivered(m1), []);
+      assertProblem(await fetchToken(m1, id), 404, 'not_found');
+    });
+
+    test('a template’s identity block holds unless the task has its own, and outlasts export and import', async () => {
+      const m1 = await masterToken();
+      const block = { file: true, audience: 'kubernetes', algorithm: 'ES256' };
+      const template = (identity: object) =>
+        sendPlain(ann, 'POST', '/tasks/templates', {
+          id: 'kube',
+          name: 'kube',
+          schema: { 'x-colonnade-identity': identity },
+        });
+      assertProblem(await template({ file: '/etc/token' }), 422, 'unprocessable', 'schema');
+      await template(block);
+      const body = { tpl_id: 'kube', minions: MINIONS, pillars: [] };
+      assertProblem(await sendPlain(eve, 'POST', '/tasks', body), 403, 'forbidden', 'identity');
+      await newTask(eve, { ...body, identity: { file: false } });
+      const { id } = await newTask(ann, body);
+      assert.deepEqual(plain(await ann.send('GET', `/tasks/${id}`)).identity_block, block);
+      assert.equal(decodeJwt(String(plain(await fetchToken(m1, id)).token)).aud, 'kubernetes');
+
+      const headers = {
+        authorization: `Bearer ${world.adminToken}`,
+        'content-type': 'application/x-ndjson',
+      };
+      const exported = await (await fetch(`${world.api.url}/export?format=json`, { headers })).text();
+      await end(id);
+      await ann.call('DELETE', `/tasks/${id}`, undefined, { 'if-match': '*' });
+      const line = exported.split('\n').find((one) => one.includes(id)) ?? '';
+      const imported = await (
+        await fetch(`${world.api.url}/import`, { method: 'POST', headers, body: line })
+      ).text();
+      assert.deepEqual(await delivered(m1), [{ id, minions: ['web-1'] }], imported);
     });
 
     test('taking the enrolment back ends its identities, those of its minions too, and what waits to enrol', async () => {

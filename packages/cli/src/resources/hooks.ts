@@ -73,7 +73,8 @@ export const HOOKS = [
   defineCommand({
     path: 'hooks test',
     summary: 'show which hooks would run for an event, with their variables',
-    details: 'A variable that is missing, or not the event\'s, is an error, as it would be for "hooks run".',
+    details:
+      'A missing or unknown variable is an error, as for "hooks run". Both warn of hooks that use a RUDDER_ variable which the event lacks, or that other users can change.',
     args,
     options,
     examples: [
@@ -95,7 +96,12 @@ type Asked = {
 };
 
 async function askToRun(session: Session, asked: Asked, more: ValueObject): Promise<ValueObject> {
-  const parameters = await hookParameters(session.api(), asked);
+  const given = givenParameters(asked);
+  const folder = await hookFolder(session.api(), asked.args.event);
+  for (const { name, faults } of asList(folder.hooks).map(asObject)) {
+    for (const fault of asList(faults)) session.out.note(`warning: ${textOf(name)}: ${textOf(fault)}`);
+  }
+  const parameters = { ...(await knownParameters(session.api(), folder, asked)), ...given };
   const path = `/hooks/${encodeURIComponent(asked.args.event)}/run`;
   return asObject((await session.api().call('POST', path, { parameters, ...more })).value);
 }
@@ -163,17 +169,16 @@ function trialFields({ folder, not_run, environment }: ValueObject): (readonly [
   ];
 }
 
-/**
- * The event's variables: those of the command line over those of the minion, and now for when a generation or an event was. What
- * the event does not know is not sent, unless it was set.
- * @throws ColonnadeError `misconfigured`, `not_found`
- */
-async function hookParameters(api: ApiClient, asked: Asked): Promise<Record<string, string>> {
-  const { set, master, minion } = asked.options;
-  const given = Object.fromEntries(set.map(parseSetting));
+/** The variables of `--set`. @throws ColonnadeError `misconfigured` */
+function givenParameters({ options: { set, master, minion } }: Asked): Record<string, string> {
   if ((master === undefined) !== (minion === undefined))
     throw usageError('--minion and --master go together');
-  const { parameters } = await hookFolder(api, asked.args.event);
+  return Object.fromEntries(set.map(parseSetting));
+}
+
+/** The event's variables that follow from the minion and the time. @throws ColonnadeError `not_found` */
+async function knownParameters(api: ApiClient, { parameters }: ValueObject, asked: Asked) {
+  const { master, minion } = asked.options;
   const names = new Set(namesIn(parameters));
   const now = new Date().toISOString();
   const known: Record<string, string> = {
@@ -184,8 +189,7 @@ async function hookParameters(api: ApiClient, asked: Asked): Promise<Record<stri
     COLONNADE_EVENT_CLOCK: '',
     ...(master === undefined || minion === undefined ? {} : await minionParameters(api, master, minion)),
   };
-  const fitting = Object.entries(known).filter(([name]) => names.has(name));
-  return { ...Object.fromEntries(fitting), ...given };
+  return Object.fromEntries(Object.entries(known).filter(([name]) => names.has(name)));
 }
 
 function parseSetting(text: string): [string, string] {

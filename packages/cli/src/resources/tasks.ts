@@ -3,7 +3,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { checkFolder, saveCredentials } from '../host/token-files.ts';
 import { allFields, asObject, show, textOf } from '../terminal/answers.ts';
-import { NAMED_VALUES_OPTIONS, readNamedValues } from '../terminal/input.ts';
+import { NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { given, listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
 
 const args = { id: { help: 'task' } } as const;
@@ -34,6 +34,10 @@ export const TASKS = [
         help: 'use your saved default with this name, plain or secret; repeatable',
       },
       save: { value: 'DIR', help: 'write its identity to the file "token" there, mode 0600' },
+      identity: {
+        value: 'FILE',
+        help: 'its identity block, YAML or JSON, such as {file: true}; "-": standard input',
+      },
       'save-as-defaults': { help: 'also save the values as your defaults' },
       'expires-in': {
         value: 'SPAN',
@@ -54,6 +58,7 @@ export const TASKS = [
         collections: listIfGiven(collection),
         from_defaults: listIfGiven(options.default),
         save_as_defaults: options['save-as-defaults'] || undefined,
+        identity: options.identity === undefined ? undefined : await readDocument(options.identity),
         expires_in_s: secondsIfGiven('expires-in', options['expires-in']),
       });
       const api = session.api();

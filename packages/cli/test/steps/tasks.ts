@@ -11,6 +11,7 @@ const at = (m: Memory, name: string) => path.join(m.dir, '..', name);
 export const TASK_FILES: Readonly<Record<string, string>> = {
   'schema.json': '{"type":"object","properties":{"version":{"type":"string"},"key":{"type":"string"}}}',
   'values.yaml': 'version: "1.0"\n',
+  'identity.yaml': 'file: true\n',
   'secrets.yaml': 'key: s3cret\n',
 };
 
@@ -44,6 +45,8 @@ export const TASK_STEPS: readonly Step[] = [
       at(m, 'values.yaml'),
       '--default',
       'key',
+      '--identity',
+      at(m, 'identity.yaml'),
       '--save',
       path.join(m.dir, 'identity'),
     ],
@@ -53,7 +56,12 @@ export const TASK_STEPS: readonly Step[] = [
     after: (m) => assertSaved(path.join(m.dir, 'identity', 'token')),
   },
   { command: 'task list', args: () => ['--state', 'created'], shows: /TEMPLATE[\s\S]*-deploy/, reads: true },
-  { command: 'task get', args: (m) => [m.kept.task ?? ''], shows: /pillars .*"version"/, reads: true },
+  {
+    command: 'task get',
+    args: (m) => [m.kept.task ?? ''],
+    shows: /identity_block .*true[\s\S]*pillars .*"version"/,
+    reads: true,
+  },
   {
     command: 'task token',
     args: (m) => [m.kept.task ?? '', '--save', path.join(m.dir, 'again')],

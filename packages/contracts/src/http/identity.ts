@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { zHostSecret } from '../host-keys.ts';
-import { zMinionId, zTgtType } from '../names.ts';
+import { zMinionId, zTaskId, zTgtType } from '../names.ts';
 import { ENROLMENT_LIFETIME_MAX_S, WORKLOAD_ALGORITHMS, zAudience, zWorkload } from '../workload.ts';
 import { pageOf, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
@@ -29,6 +29,7 @@ export const zIdentityRenew = z
     audience: zAudience.optional(),
     algorithm: z.enum(WORKLOAD_ALGORITHMS, `must be one of ${WORKLOAD_ALGORITHMS.join(', ')}`).optional(),
     minion: zMinionId.optional(),
+    task: zTaskId.optional(),
   })
   .optional();
 
@@ -79,6 +80,9 @@ export const IDENTITY_OPERATIONS = [
     scope: 'none',
     idempotency: 'refused',
     body: zIdentityRenew,
+    fields: {
+      task: 'Of a master only: a task of `GET /identity/tasks`. Its `identity` block sets audience and algorithm.',
+    },
     answer: zIdentityToken,
     status: 201,
     example: { bearer: '$task_token', body: { algorithm: 'ES256' } },
@@ -141,5 +145,13 @@ export const IDENTITY_OPERATIONS = [
       bearer: '$master_token',
       params: { id: 'web-1.example' },
     },
+  }),
+  operation('GET /identity/tasks', {
+    summary: 'Lists the living tasks whose tokens the calling master delivers, with its minions of each',
+    permission: 'identity:minions',
+    scope: 'none',
+    query: zPageQuery,
+    answer: pageOf(z.strictObject({ id: z.string(), minions: z.array(z.string()) })),
+    example: { bearer: '$master_token', query: { limit: '100' } },
   }),
 ] as const;

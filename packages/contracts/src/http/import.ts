@@ -10,6 +10,7 @@ import {
   zUserSub,
 } from '../names.ts';
 import { KEY_ORDER } from '../secret-order.ts';
+import { zTaskDelivery } from '../workload.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { secretField, secretIfMarked, zTimeAsked } from './common.ts';
 import { zInventoryFacts } from './inventories.ts';
@@ -81,6 +82,7 @@ export const zTaskRecord = z.strictObject({
   ...taskTargets,
   expires_at: zTimeAsked.nullable().optional(),
   ended_at: zTimeAsked.nullable().optional(),
+  delivery: zTaskDelivery.optional(),
 });
 
 /** What it may publish; hosts of it enrol anew, since nothing they prove themselves with is exported. */

@@ -3,6 +3,7 @@ import { int } from '../codec.ts';
 import { ERROR_CODES } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zTemplateId } from '../names.ts';
+import { zIdentityBlock } from '../workload.ts';
 import { pageOf, zCursor, zPageLimitText, zTime } from './common.ts';
 import { zIdentityToken } from './identity.ts';
 import { operation } from './operation.ts';
@@ -35,6 +36,7 @@ export const zTaskCreate = z.strictObject({
   save_as_defaults: z.boolean('must be true or false').optional(),
   /** Seconds until nobody gets its pillars any more, whatever its state. */
   expires_in_s: int({ min: 1, max: 366 * 86400 }).optional(),
+  identity: zIdentityBlock.optional(),
 });
 export type TaskCreate = z.infer<typeof zTaskCreate>;
 
@@ -48,6 +50,8 @@ export const zTaskView = z.strictObject({
   collections: z.array(z.string()),
   /** The environment of its pillars, for whoever runs it. */
   pillarenv: z.string(),
+  /** Absent if its minions get no token. */
+  identity_block: zIdentityBlock.optional(),
   created_by: z.string(),
   updated_by: z.string(),
   created_at: zTime,
@@ -87,6 +91,10 @@ export const TASK_OPERATIONS = [
     idempotency: 'kept',
     body: zTaskCreate,
     answer: zTaskCreated,
+    fields: {
+      identity:
+        "With `file`, the minions get the task's token as a file. Default: `x-colonnade-identity` in the template's schema.",
+    },
     status: 201,
     example: {
       after: ['PUT /masters/:master/minions/:id'],

@@ -14,6 +14,8 @@ export type MinionFilter = {
 export type TaskFilter = { templateId?: string; state?: TaskState };
 export type InventoryFilter = { master?: string; accepted?: boolean };
 
+const COUNT_MAX = 1_000_000;
+
 export type RecordReads = ReturnType<typeof createRecordReads>;
 
 /** The part of the port that reads records, on every database. Pages and lists are in the order of their keys. */
@@ -29,6 +31,16 @@ export function createRecordReads(read: Read) {
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', key(master, id))),
     listMinions: ({ search, ...filter }: MinionFilter, ask: PageAsk) =>
       page('minions', { ...filter, id: { like: search } }, ask),
+    countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
+    /** Pillars that a generation can hold, whose names begin with the prefix. */
+    countPillarsNamed: (prefix: string) =>
+      read((rows) =>
+        rows.count(
+          'pillars',
+          { tgtType: ['root', 'collection', 'minion'], name: { begins: prefix } },
+          COUNT_MAX,
+        ),
+      ),
     getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', key(master, id))),
     listInventories: (filter: InventoryFilter, ask: PageAsk) => page('inventories', filter, ask),
     getToken: (id: string) => read((rows) => rows.get('tokens', id)),

@@ -96,6 +96,8 @@ export type TaskRecord = TaskTargets & {
   expiresAtMs: number | undefined;
   /** When it came to one of the states that are an end. */
   endedAtMs: number | undefined;
+  /** Which token its minions get, as text that pillar-api reads. Absent: none. */
+  delivery?: string;
   tick: number;
 };
 
@@ -200,7 +202,7 @@ const TABLES = {
   templates: { id: 'text', name: 'text', schema: 'json', ...written, tick: 'number' },
   tasks: {
     ...{ id: 'text', templateId: 'text', state: 'text', minions: 'minions', collections: 'list' },
-    ...{ expiresAtMs: 'time?', endedAtMs: 'time?', ...written, tick: 'number' },
+    ...{ expiresAtMs: 'time?', endedAtMs: 'time?', delivery: 'text??', ...written, tick: 'number' },
   },
   inventories: {
     ...{ master: 'text', id: 'text', facts: 'json', receivedBy: 'text', accepted: 'flag' },

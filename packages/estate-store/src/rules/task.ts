@@ -14,6 +14,14 @@ export function isEndState(state: TaskState): boolean {
   return AFTER[state].length === 0;
 }
 
+/** Whether a task has neither ended nor expired. */
+export function isLiveTask(
+  { state, expiresAtMs }: Pick<TaskRecord, 'state' | 'expiresAtMs'>,
+  nowMs: number,
+): boolean {
+  return !isEndState(state) && (expiresAtMs === undefined || expiresAtMs > nowMs);
+}
+
 /** @throws ColonnadeError conflict */
 export function checkNextState(from: TaskState, to: TaskState): void {
   if (AFTER[from].includes(to)) return;

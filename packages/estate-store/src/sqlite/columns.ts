@@ -37,6 +37,7 @@ export function selectValue(table: string): string {
   return `coalesce(iif(is_secret, (SELECT (${joined}) FROM (SELECT NULL AS key_order)), NULL), value)`;
 }
 
-/** The column `serve` of a master, which may be missing in the same way. */
-export const SELECT_SERVE =
-  '(SELECT (SELECT serve FROM main.masters o WHERE o.id = masters.id) FROM (SELECT NULL AS serve))';
+/** A column of a record, which may be missing in the same way. */
+export function selectAdded(table: string, column: string): string {
+  return `(SELECT (SELECT ${column} FROM main.${table} o WHERE o.id = ${table}.id) FROM (SELECT NULL AS ${column}))`;
+}

@@ -280,6 +280,7 @@ export const SCHEMA_VERSION = MIGRATIONS.length;
 /** What came after schema 10, by name: a table, or a column as `table.column`. Each is added where it is missing. */
 export const ADDITIONS: Readonly<Record<string, string>> = {
   'masters.serve': 'ALTER TABLE masters ADD COLUMN serve TEXT',
+  'tasks.delivery': 'ALTER TABLE tasks ADD COLUMN delivery TEXT',
   'pillars.key_order': 'ALTER TABLE pillars ADD COLUMN key_order TEXT',
   'pillar_versions.key_order': 'ALTER TABLE pillar_versions ADD COLUMN key_order TEXT',
   'import_rows.key_order': 'ALTER TABLE import_rows ADD COLUMN key_order TEXT',

@@ -28,6 +28,13 @@ async function withFleet(create: h.CreateHarness, run: Parameters<typeof h.withS
 }
 
 export function testTasks(create: h.CreateHarness): void {
+  test('minions are counted, and pillars by the beginning of their names', () =>
+    withFleet(create, async (store) => {
+      const names = ['rule/a', 'rule/b', 'a/rule/c'];
+      await h.writeTick(store, ...names.map((name, i) => h.createPillar(`p${i}`, { name })));
+      assert.deepEqual([await store.countMinions(), await store.countPillarsNamed('rule/')], [2, 2]);
+    }));
+
   test('a template is made, changed and deleted; its schema comes back exactly', async () => {
     await withFleet(create, async (store) => {
       const first = await store.getTemplate('t1');

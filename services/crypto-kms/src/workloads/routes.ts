@@ -27,7 +27,7 @@ import type { Telemetry } from '../telemetry.ts';
 import type { HostKeys } from './host-keys.ts';
 import type { Enrolments, WorkloadTokens } from './tokens.ts';
 
-type IdentityDeps = {
+export type IdentityDeps = {
   tokens: WorkloadTokens;
   enrolments: Enrolments;
   hostKeys: HostKeys;
@@ -48,7 +48,7 @@ const GROUP_OF: Readonly<Record<Workload['kind'], string>> = {
 };
 
 /** How a workload reads on record. */
-function userOf({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
+export function userOf({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
   return { username: sub, groups: [GROUP_OF[workload.kind]] };
 }
 
@@ -86,16 +86,18 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
     const { workload, sid, gen } = identity;
     return onRecord(begin(userOf(identity), refOf(workload)), async () => {
       if (workload.kind === 'task') await tasks.requireLive(workload.task);
-      if (audience !== undefined && (audience === WORKLOAD_AUDIENCE || !audiences.includes(audience)))
-        throw new ColonnadeError(
-          'forbidden',
-          'no token is made for this audience; see KMS_IDENTITY_AUDIENCES',
-        );
+      checkAudience(audience, audiences);
       return tokens.issue(minion === undefined ? workload : minionOf(workload, minion), {
         ...{ sid, audience, algorithm, gen },
       });
     });
   });
+}
+
+/** @throws ColonnadeError `forbidden` for an audience that is not allowed */
+export function checkAudience(audience: string | undefined, allowed: readonly string[]): void {
+  if (audience === undefined || (audience !== WORKLOAD_AUDIENCE && allowed.includes(audience))) return;
+  throw new ColonnadeError('forbidden', 'no token is made for this audience; see KMS_IDENTITY_AUDIENCES');
 }
 
 function minionOf(workload: Workload, minion: string): Workload {

@@ -7,10 +7,12 @@ import type { Keys } from '../envelope.ts';
 import type { GrantGuard } from '../grants.ts';
 import { rootKeysOf } from '../keyring/configured-keys.ts';
 import { type Keyring, openKeyring } from '../keyring/keyring.ts';
+import type { Mac } from '../mac-key.ts';
 import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { State } from '../state/state.ts';
 import type { Telemetry } from '../telemetry.ts';
+import { deliveryRoutes } from './deliveries.ts';
 import { type HostKeys, openHostKeys } from './host-keys.ts';
 import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { createSigningKeys } from './signing-keys.ts';
@@ -47,6 +49,7 @@ export function createWorkloads(
   parts: {
     bus: Pick<Bus, 'readEntries'>;
     keys: Keys;
+    mac: Mac;
     revocations: Revocations;
     guard: GrantGuard;
     limit: RateLimit;
@@ -67,6 +70,7 @@ export function createWorkloads(
   return {
     routes: [
       ...workloadRoutes({ ...parts, tokens, enrolments, hostKeys, tasks, audiences }),
+      ...deliveryRoutes({ ...parts, tokens, signing, tasks, audiences }),
       openForWorkloadRoute({ ...parts, tokens, tasks }),
     ],
     tokens,

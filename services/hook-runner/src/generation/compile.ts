@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   type ErrorCode,
   estateListTouched,
+  estateTotals,
   LIMITS,
   mergerCompile,
   startCall,
@@ -22,6 +23,12 @@ const BUDGET_MS = 10_000;
 const COMPILE_BUDGET_MS = 20_000;
 /** Requests on their way at once; the queue group spreads them over the mergers. */
 const AT_ONCE = 4;
+const TOTALS_BUDGET_MS = 2000;
+
+/** How large the estate is. Only the log needs it, so a failure gives undefined. */
+export function findTotals(bus: Asker) {
+  return bus.request(estateTotals, {}, startCall(TOTALS_BUDGET_MS)).catch(() => undefined);
+}
 
 /** The minions of all of these, each once. @throws ColonnadeError `unavailable` */
 export async function findTouched(bus: Asker, touched: readonly Touched[]): Promise<TouchedMinion[]> {

@@ -6,7 +6,7 @@ import type { Runner } from '../runner.ts';
 import type { Again, GenerationRecord, GenerationStore, Refresh } from '../store/generation-store.ts';
 import { type MinionName, nameOf, type Pending } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { compileMinions, findTouched } from './compile.ts';
+import { compileMinions, findTotals, findTouched } from './compile.ts';
 import { createGenerationHooks, type GenerationHooks } from './generation-hooks.ts';
 import { infoFiles, nodeIdsText, writeFailure, writeMinions, writeNodeIds } from './info-files.ts';
 import { createMinionStep } from './minion-step.ts';
@@ -54,7 +54,7 @@ export async function generate(
     progress,
     telemetry,
   });
-  telemetry.generationBegan(id, pending.touched.length, causes);
+  telemetry.generationBegan(id, pending.touched.length, causes, await findTotals(deps.bus));
   await step.runOwed();
   for (const event of ['policy-generation-pre-start', 'policy-generation-started'] as const) {
     const reason = await watch.time(STEPS.startHooks, () => hooks.run(event, id));
@@ -65,7 +65,7 @@ export async function generate(
   }
   const minions = await watch.time(STEPS.findTouched, () => findTouched(deps.bus, pending.touched));
   progress.minions = minions.length;
-  telemetry.generationPlanned(id, { nodes: minions.length });
+  telemetry.generationPlanned(id, minions.length);
   doubtReturned(pending, minions, store);
   await compileMinions(timed(deps.bus, watch), minions, step.take, deps.stop.taking, pending.rewrite);
   const gone = () => removeGone(pending, minions, config, store);

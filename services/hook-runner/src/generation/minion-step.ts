@@ -31,6 +31,7 @@ export function createMinionStep(
   const { stateDir } = config;
   const { store, hooks, watch } = deps;
   const failed: Failure[] = [];
+  let changedSoFar = 0;
   // Answers of several mergers are worked on at once.
   const forEach = createForEach(config.concurrency);
   const putting = { ...deps, stateDir, hooksTime: { leftMs: config.generationHooksMs } };
@@ -54,7 +55,8 @@ export function createMinionStep(
       const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store));
       deps.progress.done += compiled.length - changed.length;
       if (changed.length === 0) return;
-      deps.telemetry.generationWrites(deps.generation, changed.length);
+      changedSoFar += changed.length;
+      deps.telemetry.generationWrites(deps.generation, changed.length, changedSoFar);
       const has = await findNodeHooks(hooks);
       const put = async (some: readonly Next[]) => {
         failed.push(...(await putPolicies(some, has, putting)));

@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Auditor } from '@colonnade/audit';
-import { estateListTouched } from '@colonnade/contracts';
+import { estateListTouched, estateTotals } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -37,14 +37,17 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
     else await rename(path.join(folder, name), path.join(folder, `${name}.disabled`));
   }
   const store = owned.use(openRunStore(path.join(dir, 'hooks.sqlite')));
-  const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
-  const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
+  const log: { namespace?: string }[] = [];
+  const destination = { write: (line: string) => log.push(JSON.parse(line)) };
+  const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination });
+  const telemetry = createTelemetry(silent, createMetrics('hook-runner'), 'info');
   const auditor = { begin: () => ({ completeBatched: async () => {} }) } as unknown as Auditor;
   const runner = createRunner(config, { store, auditor, telemetry, env: process.env });
   const told: unknown[] = [];
   const request = (async (endpoint: unknown, asked: { generation?: string; minions: unknown }) => {
     const minion = { master: 'east', id: 'a', hostname: 'a', agent_type: 'salt', roles: [] };
     if (endpoint === estateListTouched) return { minions: [minion] };
+    if (endpoint === estateTotals) throw new Error('a pillar-api of 0.1 does not answer');
     if (asked.generation === undefined)
       return { clock: 1, items: [{ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } }] };
     told.push(asked.minions);
@@ -68,7 +71,7 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const said = run?.results.flatMap(({ message }) => (message === '' ? [] : [message]));
   const { failed } = viewGenerationDetail({ id: ID }, generations);
   const message = await readFile(infoFiles(dir).failure, 'utf8').catch(() => '');
-  return { before, told, ran, notRun: run?.not_run, said, failed, message, atEnd: store.history(1)[0] };
+  return { log, before, told, ran, notRun: run?.not_run, said, failed, message, atEnd: store.history(1)[0] };
 }
 
 test('a failing hook of a user does not keep Salt from being told; the history names the hooks that did not run', async () => {
@@ -105,4 +108,12 @@ test('what a hook says that refuses new policies reaches the generation and the 
   const reason = "20-check: exit code 1: line 12: syntax error near 'banner'";
   assert.deepEqual(failed, [{ master: 'east', minion_id: 'a', reason, refresh: 'withheld' }]);
   assert.ok(message.endsWith(`east/a: ${reason}\n`), message);
+});
+
+test('the log of generations has a level of its own', async () => {
+  const { log } = await generateWith({});
+  assert.deepEqual(
+    [...new Set(log.map(({ namespace }) => namespace))],
+    ['policy.generation', 'policy.generation.timing'],
+  );
 });

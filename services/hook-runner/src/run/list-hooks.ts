@@ -1,4 +1,4 @@
-import { constants } from 'node:fs';
+import { constants, type Stats } from 'node:fs';
 import { access, open, readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -35,6 +35,8 @@ export type Hook = {
   stated: StatedTimeouts;
   /** Why it cannot be run although it is one; it then counts as failed, not as absent. */
   fault: string | undefined;
+  /** Why other users could make it run what they like. It runs all the same. */
+  unsafe: string | undefined;
 };
 
 /** Something in the folder that is no hook, and why. */
@@ -87,9 +89,17 @@ async function classify(folder: string, bytes: Buffer, suffixes: readonly string
     name,
     file: path.join(folder, name),
     stated: await readHead(where),
+    unsafe: whyUnsafe('the file', facts) ?? whyUnsafe('its folder', await stat(folder).catch(() => facts)),
     // Node.js takes names of programs as text only.
     fault: exact ? undefined : 'could not be started: its name is not UTF-8',
   };
+}
+
+function whyUnsafe(what: string, { mode, uid }: Stats): string | undefined {
+  if ((mode & constants.S_IWOTH) !== 0) return `every user can change ${what}: run chmod o-w`;
+  if (process.getuid?.() === 0 && uid !== 0)
+    return `it runs as root, but user ${uid} owns ${what}: run chown root`;
+  return undefined;
 }
 
 /** A hook that may be run but not read states nothing. */

@@ -30,6 +30,7 @@ export type RunLedger = {
 export type RunWatch = {
   onIgnored(ignored: readonly Ignored[]): void;
   onHeadFault(hook: string, fault: string): void;
+  onUnsafe(hook: string, why: string): void;
   onLine(hook: string, stream: 'stdout' | 'stderr', line: string): void;
   onSlow(hook: string, warnMs: number): void;
   onEnd(result: HookResult): void;
@@ -160,6 +161,7 @@ async function run(
   const { name, file, stated, fault } = hook;
   if (fault !== undefined) return notStarted('error', fault);
   for (const one of stated.faults) watch.onHeadFault(name, one);
+  if (hook.unsafe !== undefined) watch.onUnsafe(name, hook.unsafe);
   const timeouts = {
     warnMs: stated.warnMs ?? options.timeouts.warnMs,
     killMs: stated.killMs ?? options.timeouts.killMs,

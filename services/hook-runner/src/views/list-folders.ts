@@ -3,6 +3,9 @@ import { ColonnadeError, type HookFolder } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS, type HookEventName } from '../run/hook-events.ts';
 import { listHooks } from '../run/list-hooks.ts';
+import { warnOfUnsetVariables } from './unset-variables.ts';
+
+type Config = Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes' | 'allowedEnv'>;
 
 /** @throws ColonnadeError `bad_request` */
 export function eventNamed(name: string): HookEventName {
@@ -12,16 +15,13 @@ export function eventNamed(name: string): HookEventName {
 }
 
 /** What would run for each event, in which order, and what is in the folders besides. */
-export async function listHookFolders(
-  config: Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes'>,
-  event: string | undefined,
-): Promise<HookFolder[]> {
+export async function listHookFolders(config: Config, event: string | undefined): Promise<HookFolder[]> {
   const names = event === undefined ? HOOK_EVENT_NAMES : [eventNamed(event)];
   return await Promise.all(names.map((name) => viewFolder(config, name)));
 }
 
 async function viewFolder(
-  { hooksDir, ignoredSuffixes }: Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes'>,
+  { hooksDir, ignoredSuffixes, allowedEnv }: Config,
   event: HookEventName,
 ): Promise<HookFolder> {
   const { when, veto, parameters, timeouts } = HOOK_EVENTS[event];
@@ -33,17 +33,19 @@ async function viewFolder(
   };
   try {
     const { hooks, ignored } = await listHooks(path.join(hooksDir, event), ignoredSuffixes);
-    return {
-      ...about,
-      hooks: hooks.map(({ name, stated, fault }) => ({
-        name,
-        warn_ms: Math.ceil(stated.warnMs ?? timeouts.warnMs),
-        kill_ms: Math.ceil(stated.killMs ?? timeouts.killMs),
-        faults: [...stated.faults],
-        ...(fault === undefined ? {} : { fault }),
-      })),
-      ignored: [...ignored],
-    };
+    const given = [...Object.keys(parameters), ...allowedEnv];
+    const views = hooks.map(async ({ name, file, stated, fault, unsafe }) => ({
+      name,
+      warn_ms: Math.ceil(stated.warnMs ?? timeouts.warnMs),
+      kill_ms: Math.ceil(stated.killMs ?? timeouts.killMs),
+      faults: [
+        ...stated.faults,
+        ...(unsafe === undefined ? [] : [unsafe]),
+        ...(await warnOfUnsetVariables(file, given)),
+      ],
+      ...(fault === undefined ? {} : { fault }),
+    }));
+    return { ...about, hooks: await Promise.all(views), ignored: [...ignored] };
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     return { ...about, hooks: [], ignored: [], fault: thrown.message };

@@ -6,7 +6,7 @@ import {
   WORKLOAD_AUDIENCE,
   type Workload,
 } from '@colonnade/contracts';
-import { type EstateStore, isEndState } from '@colonnade/estate-store';
+import { type EstateStore, isLiveTask } from '@colonnade/estate-store';
 import {
   createWorkloadVerifier,
   type KeySet,
@@ -14,7 +14,7 @@ import {
   type WorkloadIdentity,
 } from '@colonnade/identity';
 
-type StateStore = Pick<EstateStore, 'getTask' | 'getMaster' | 'getMinion' | 'getService'>;
+type StateStore = Pick<EstateStore, 'getTask' | 'getMaster' | 'listMasters' | 'getMinion' | 'getService'>;
 
 /** Who comes with an identity of a workload, or with a one-time token or a host's key to get one. */
 export type WorkloadCredential =
@@ -71,8 +71,9 @@ async function isAlive(
   switch (workload.kind) {
     case 'task': {
       const task = await store.getTask(workload.task);
-      if (task === undefined || isEndState(task.state) || task.templateId !== workload.template) return false;
-      return task.expiresAtMs === undefined || task.expiresAtMs > nowMs;
+      if (task?.templateId !== workload.template || !isLiveTask(task, nowMs)) return false;
+      // A token that a master delivered ends with that master's enrolment.
+      return sid === undefined || (await store.listMasters()).some(({ tokenIds }) => tokenIds.includes(sid));
     }
     case 'minion':
       if ((await store.getMinion(workload.master, workload.minion)) === undefined) return false;

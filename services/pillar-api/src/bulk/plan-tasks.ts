@@ -1,6 +1,7 @@
 import { checkNextState, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
 import { taskEvent, templateEvent } from '../estate/estate-events.ts';
 import { viewTime } from '../resources/views.ts';
+import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
 import { isUnchanged, may, type Of, type Planned, type Planning, refuse, shown } from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (no JSON Schema) | forbidden */
@@ -38,12 +39,15 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
     if (isLive && (await lookup.getTemplate(copy.templateId)) === undefined) {
       throw refuse('tpl_id', 'no such template; it must be in the estate, or stand before in the file');
     }
+    // The file chooses which minions get the token.
+    if (isLive && copy.delivery !== undefined) may(principal, 'secret:reveal');
     return {
       ...planned,
       change: { kind: 'task.copy', record: copy },
       event: taskEvent('task.created', copy),
     };
   }
+  if (found.delivery !== copy.delivery) throw refuse('delivery', 'of a task is not changed');
   const { state: _before, ended_at: _ended, ...before } = viewOf(found);
   for (const [field, value] of Object.entries(before)) {
     const now = viewOf(copy)[field as keyof typeof before];
@@ -74,6 +78,7 @@ function copyOf(asked: Of<'task'>, found: TaskRecord | undefined): TaskCopy {
   if (ended !== undefined && !isOver) throw refuse('ended_at', `a task that is ${state} has not ended`);
   return {
     ...{ id, templateId, state, minions: targets, collections },
+    ...storeDelivery(asked.delivery),
     expiresAtMs: readTime(asked.expires_at),
     endedAtMs: isOver ? (ended ?? found?.endedAtMs ?? Date.now()) : undefined,
   };
@@ -94,6 +99,7 @@ function viewOf(task: TaskCopy) {
     state: task.state,
     minions: task.minions.map((one) => ({ master: one.master, minion_id: one.id })),
     collections: [...task.collections],
+    ...viewIdentityBlock(task),
     expires_at: task.expiresAtMs === undefined ? null : viewTime(task.expiresAtMs),
     ended_at: task.endedAtMs === undefined ? null : viewTime(task.endedAtMs),
   };

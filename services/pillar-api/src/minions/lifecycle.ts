@@ -7,11 +7,11 @@ import {
   type HookRun,
   hooksRun,
   type InventoryFacts,
-  restartCall,
   zInventoryFacts,
 } from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
+import { waitForHooks } from '../estate/wait-for-hooks.ts';
 
 /** What happens around the registration and the deletion of a minion. */
 export type Lifecycle = {
@@ -31,9 +31,6 @@ export type Lifecycle = {
 
 export const DELETION_HOOKS = ['required', 'off'] as const;
 
-/** Longer than other requests may take: hooks ask other systems. Who asks again meanwhile joins the same run. */
-const HOOKS_BUDGET_MS = 60_000;
-
 export function createLifecycle(
   estate: Pick<Estate, 'store'>,
   bus: Pick<Bus, 'request'>,
@@ -48,17 +45,15 @@ export function createLifecycle(
       if (hooks === 'off') return;
       const { master, id, tick } = minion;
       const path = `/masters/${master}/minions/${encodeURIComponent(id)}`;
-      const result = await bus.request(
-        hooksRun,
-        {
-          event: 'node-pre-deletion',
-          run: `${master}/${id}@${tick}`,
-          subject: path,
-          by,
-          parameters: parametersOf(minion, facts),
-        },
-        restartCall(HOOKS_BUDGET_MS, call),
-      );
+      const asked = {
+        event: 'node-pre-deletion',
+        run: `${master}/${id}@${tick}`,
+        subject: path,
+        by,
+        parameters: parametersOf(minion, facts),
+      } as const;
+      const advice = 'the minion stays; ask again now to wait for the same run';
+      const result = await waitForHooks(call, advice, (longer) => bus.request(hooksRun, asked, longer));
       if (result.status === 'error') throw refusalOf(result);
     },
   };

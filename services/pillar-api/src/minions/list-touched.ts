@@ -6,7 +6,8 @@ import {
   type TouchedMinion,
   zInventoryFacts,
 } from '@colonnade/contracts';
-import type { CollectionRecord, EstateStore, MinionRecord } from '@colonnade/estate-store';
+import type { EstateStore, MinionRecord } from '@colonnade/estate-store';
+import { withAllBelow } from './reach.ts';
 
 type Store = Pick<EstateStore, 'getMinion' | 'listMinions' | 'listCollections' | 'getInventory'>;
 
@@ -30,18 +31,8 @@ async function pageOf(
   }
   const { rows, next } = await store.listMinions({}, page);
   if (touched.kind === 'all') return { rows, next };
-  const ids = subtree(await store.listCollections(), touched.id);
+  const ids = await withAllBelow(store, [touched.id]);
   return { rows: rows.filter(({ collections }) => collections.some((id) => ids.has(id))), next };
-}
-
-/** A collection and all below it. */
-function subtree(all: readonly CollectionRecord[], root: string): ReadonlySet<string> {
-  const ids = new Set([root]);
-  for (let before = 0; before < ids.size; ) {
-    before = ids.size;
-    for (const { id, parentId } of all) if (parentId !== undefined && ids.has(parentId)) ids.add(id);
-  }
-  return ids;
 }
 
 async function describe(store: Store, { master, id }: MinionRecord): Promise<TouchedMinion> {

@@ -79,7 +79,11 @@ async function readTargets(store: Store, { minions, collections }: TaskTargets):
 
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
-async function withAllBelow(store: Store, ids: readonly string[]): Promise<ReadonlySet<string>> {
+/** These collections, and all below them. */
+export async function withAllBelow(
+  store: Pick<Store, 'listCollections'>,
+  ids: readonly string[],
+): Promise<ReadonlySet<string>> {
   const found = new Set(ids);
   if (found.size === 0) return found;
   const children = Map.groupBy(await store.listCollections(), ({ parentId }) => parentId);

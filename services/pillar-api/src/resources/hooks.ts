@@ -8,15 +8,12 @@ import {
   hooksPolicyDiff,
   hooksProgress,
   hooksTry,
-  restartCall,
   toColonnadeError,
 } from '@colonnade/contracts';
+import { waitForHooks } from '../estate/wait-for-hooks.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
-
-/** Hooks ask other systems; what takes longer goes on, and is in the history. */
-const RUN_BUDGET_MS = 60_000;
 
 /** Hooks and generations of policies, which are hook-runner's: what there is, what became of them, and a run by hand. */
 export function hookRoutes({ bus }: Parts): readonly Route[] {
@@ -60,7 +57,8 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     // Whoever runs hooks tells them what he likes, so it is a right of its own.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
       const asked = { ...body, event, by: principal.sub };
-      return { body: await bus.request(hooksTry, asked, restartCall(RUN_BUDGET_MS, call)) };
+      const advice = 'see "colonnade hooks history"';
+      return { body: await waitForHooks(call, advice, (longer) => bus.request(hooksTry, asked, longer)) };
     }),
   ];
 }

@@ -11,9 +11,10 @@ import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { noteAcceptedKey } from '../auth/key-rates.ts';
 import type { Estate } from '../estate/estate.ts';
-import { pageOptions, writeCursor } from '../http/pages.ts';
+import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { readOwnPillars } from '../identity/own-pillars.ts';
+import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
 import { viewIssued } from '../tasks/task-identities.ts';
 import type { Parts } from './parts.ts';
 import { viewTime } from './views.ts';
@@ -25,8 +26,14 @@ export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] 
       const { sub, workload, sid = null, jti, expiresAtMs } = requireIdentity(principal).identity;
       return { body: { sub, workload, sid, jti, expires_at: viewTime(expiresAtMs) } };
     }),
-    implement('POST /identity/renew', async ({ principal, body = {}, call }) => {
+    implement('POST /identity/renew', async ({ principal, body: { task, ...body } = {}, call }) => {
       const { identity, token } = requireIdentity(principal);
+      if (task !== undefined) {
+        if (Object.keys(body).length > 0)
+          throw new ColonnadeError('unprocessable', 'task: must be the only field', { field: 'task' });
+        const delivery = await findDelivery(estate.store, masterOf(identity.workload), task);
+        return { body: viewIssued(await kms.deliverTask({ token, ...delivery }, call)) };
+      }
       if (body.minion !== undefined) await findOwnMinion(estate, identity.workload, body.minion);
       return { body: viewIssued(await kms.renewWorkload({ token, ...body }, call)) };
     }),
@@ -53,6 +60,11 @@ export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] 
       const { rows, next } = await estate.store.listMinions({ master }, pageOptions(query));
       const items = rows.map(({ id, collections }) => ({ id, collections: [...collections] }));
       return { body: { items, next_cursor: writeCursor(next) } };
+    }),
+    implement('GET /identity/tasks', async ({ principal, query }) => {
+      const all = await listDeliveries(estate.store, masterOf(requireIdentity(principal).identity.workload));
+      const { rows, next } = cutPage(all, pageOptions(query), ({ id }) => id);
+      return { body: { items: [...rows], next_cursor: writeCursor(next) } };
     }),
     implement('GET /identity/minions/:id/pillars', async ({ principal, params, call }) => {
       const { identity, token } = requireIdentity(principal);

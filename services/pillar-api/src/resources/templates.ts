@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
-import { fromPlain } from '@colonnade/value';
+import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn, type Target } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
@@ -8,6 +8,7 @@ import { pillarEvent, templateEvent } from '../estate/estate-events.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
+import { readTemplateBlock } from '../tasks/identity-block.ts';
 import { asDefaultsRace, draftDefaults, readDefaults } from '../tasks/template-defaults.ts';
 import type { Parts } from './parts.ts';
 import { requireNamePermission } from './pillars.ts';
@@ -25,6 +26,10 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     target: ({ id }) => itself(id),
     large: { cursorOf: ({ id }) => id, shown: ({ schema }) => schema },
   });
+  const checkSchema = async (principal: Principal, schema: Value) => {
+    await schemas.check(principal.rateKey, schema);
+    readTemplateBlock(schema);
+  };
   const readSaved = async (principal: Principal, templateId: string) => {
     const isVisible = await selectOn(principal, 'estate:read');
     return (await readDefaults(estate.store, templateId, principal.sub)).filter(isVisible);
@@ -39,7 +44,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
       const { principal, body, conditions } = input;
       const id = body.id ?? randomBytes(12).toString('hex');
       await requireOn(principal, 'pillar:write', itself(id));
-      await schemas.check(principal.rateKey, body.schema);
+      await checkSchema(principal, body.schema);
       const { replayed, view } = await idempotency.once(
         input,
         'POST /tasks/templates',
@@ -77,7 +82,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     implement(
       'PUT /tasks/templates/:tpl_id',
       templates.change(async (template, { principal, body }) => {
-        await schemas.check(principal.rateKey, body.schema);
+        await checkSchema(principal, body.schema);
         const record = { id: template.id, ...body };
         return {
           record: { ...template, ...body },

@@ -19,7 +19,7 @@ import {
 import {
   type ApiTokenRecord,
   type CollectionRecord,
-  isEndState,
+  isLiveTask,
   type MasterRecord,
   type MinionRecord,
   namedCollections,
@@ -36,6 +36,7 @@ import { serveField } from '../policies/serve.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
 import { typesOf } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
+import { viewIdentityBlock } from '../tasks/identity-block.ts';
 
 /** What a record looks like in an answer. The one place where a secret's value becomes the mask. */
 
@@ -191,10 +192,11 @@ export function viewTask(task: TaskRecord, incarnation: string, nowMs: number): 
   const { id, state, expiresAtMs, endedAtMs, tick } = task;
   return {
     ...{ id, tpl_id: task.templateId, state },
-    live: !isEndState(state) && (expiresAtMs === undefined || expiresAtMs > nowMs),
+    live: isLiveTask(task, nowMs),
     minions: task.minions.map((minion) => ({ master: minion.master, minion_id: minion.id })),
     collections: [...task.collections],
     pillarenv: taskEnv(id),
+    ...viewIdentityBlock(task),
     ...viewWritten(task),
     expires_at: expiresAtMs === undefined ? null : viewTime(expiresAtMs),
     ended_at: endedAtMs === undefined ? null : viewTime(endedAtMs),

@@ -10,6 +10,7 @@ import {
   keepOrder,
   kmsCheck,
   kmsDeleteReader,
+  kmsDeliverTask,
   kmsDestroyKey,
   kmsEnrol,
   kmsIssueMaster,
@@ -20,6 +21,7 @@ import {
   kmsMakeEnrolment,
   kmsOpenForApi,
   kmsOpenForWorkload,
+  kmsPermitDelivery,
   kmsPutReader,
   kmsRenewWorkload,
   kmsReseal,
@@ -132,6 +134,10 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     revokeIdentity: (by: Granter, jti: string, call: Call) => askFor(by, kmsRevokeIdentity, { jti }, call),
     issueTask: (by: Granter, asked: Ungranted<typeof kmsIssueTask.request>, call: Call) =>
       askFor(by, kmsIssueTask, asked, call),
+    permitDelivery: (by: Granter, asked: Ungranted<typeof kmsPermitDelivery.request>, call: Call) =>
+      askFor(by, kmsPermitDelivery, asked, call),
+    deliverTask: (message: z.output<typeof kmsDeliverTask.request>, call: Call) =>
+      ask(kmsDeliverTask, message, call),
     renewWorkload: (message: z.output<typeof kmsRenewWorkload.request>, call: Call) =>
       ask(kmsRenewWorkload, message, call),
     makeEnrolment: (by: Granter, asked: Ungranted<typeof kmsMakeEnrolment.request>, call: Call) =>

@@ -8,6 +8,7 @@ import type { Input } from '../http/route.ts';
 import type { Kms } from '../secrets/kms.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
+import { readTemplateBlock, storeDelivery } from './identity-block.ts';
 import { draftDefaults, readDefaults } from './template-defaults.ts';
 import type { Schemas } from './templates/schemas.ts';
 
@@ -40,8 +41,9 @@ export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: numbe
   await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId: target.tgtId });
   const values = [...body.pillars, ...(await takeDefaults(deps, asked, template))];
   await checkValues(deps, asked, template, values);
+  const delivery = await permitDelivery(deps.kms, asked, template, target.tgtId);
   const drafts: TaskDrafts = {
-    record: draftOf(body, target.tgtId, nowMs),
+    record: { ...draftOf(body, target.tgtId, nowMs), ...storeDelivery(delivery) },
     ...{ pillars: [], mutations: [], events: [] },
   };
   drafts.mutations.push({ kind: 'task.create', record: drafts.record });
@@ -60,6 +62,26 @@ export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: numbe
   drafts.mutations.push(...saved.mutations);
   drafts.events.push(...saved.events);
   return drafts;
+}
+
+/** A token for the minions decrypts the task's secrets, so its creator needs the right to reveal them. */
+async function permitDelivery(
+  kms: Kms,
+  { principal, body, call }: Asked,
+  template: TemplateRecord,
+  task: string,
+) {
+  const { file, ...form } = body.identity ?? readTemplateBlock(template.schema) ?? { file: false };
+  if (!file) return undefined;
+  try {
+    requirePermission(principal.permissions, 'secret:reveal');
+    await requireOn(principal, 'secret:reveal', { tgtType: 'task', tgtId: task });
+    return await kms.permitDelivery(principal, { task, template: template.id, ...form }, call);
+  } catch (cause) {
+    if (!(cause instanceof ColonnadeError)) throw cause;
+    const why = `identity: the minions cannot get the task's token: ${cause.message}`;
+    throw new ColonnadeError(cause.code, why, { field: 'identity', cause });
+  }
 }
 
 function draftOf(body: TaskCreate, id: string, nowMs: number): TaskDraft {

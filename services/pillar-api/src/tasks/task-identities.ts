@@ -34,13 +34,10 @@ export function createTaskIdentities(parts: {
     async issue(principal, id, call) {
       const task = await store.getTask(id);
       if (task === undefined) return without(new ColonnadeError('not_found', 'the task is gone'));
-      const [{ token, fault }] = await Promise.all([
-        issueTo(kms, principal, task, call),
-        taskStates.announce(task),
-      ]);
-      if (token !== null) return { identity: token, identity_refused: null };
-      if (fault !== undefined) events.taskWithoutIdentity({ task: id, code: fault.code });
-      return without(fault ?? new ColonnadeError('unavailable', 'crypto-kms gave none'));
+      const [issued] = await Promise.all([issueTo(kms, principal, task, call), taskStates.announce(task)]);
+      if (!(issued instanceof ColonnadeError)) return { identity: issued, identity_refused: null };
+      events.taskWithoutIdentity({ task: id, code: issued.code });
+      return without(issued);
     },
   };
 }
@@ -55,15 +52,15 @@ async function issueTo(
   principal: Principal,
   task: Pick<TaskRecord, 'id' | 'templateId'>,
   call: Call,
-): ReturnType<typeof tryIssueTaskToken> {
+): Promise<IdentityToken | ColonnadeError> {
   const { tgtType, tgtId } = taskTarget(task.id);
   try {
     requirePermission(principal.permissions, 'secret:reveal');
     await requireOn(principal, 'secret:reveal', { tgtType, tgtId });
+    return await issueTaskToken(kms, principal, task, call);
   } catch (thrown) {
-    return { token: null, fault: toColonnadeError(thrown) };
+    return toColonnadeError(thrown);
   }
-  return await tryIssueTaskToken(kms, principal, task, call);
 }
 
 type IdentityToken = z.output<typeof zIdentityToken>;
@@ -76,21 +73,6 @@ export async function issueTaskToken(
   call: Call,
 ): Promise<IdentityToken> {
   return viewIssued(await kms.issueTask(principal, { task: task.id, template: task.templateId }, call));
-}
-
-/**
- * As issueTaskToken, for a task that is made and stays made: who cannot have an identity for it (an API token from before
- * there were any, a user of the issuer's, a KMS without a keyring) has none, and the task is read by the master as
- * before.
- */
-async function tryIssueTaskToken(
-  ...[kms, principal, task, call]: Parameters<typeof issueTaskToken>
-): Promise<{ token: IdentityToken | null; fault?: ColonnadeError }> {
-  try {
-    return { token: await issueTaskToken(kms, principal, task, call) };
-  } catch (thrown) {
-    return { token: null, fault: toColonnadeError(thrown) };
-  }
 }
 
 /** What crypto-kms made, as HTTP shows it. */

@@ -1,0 +1,70 @@
+import { hash, timingSafeEqual } from 'node:crypto';
+import { type Route, route } from '@colonnade/bus';
+import { ColonnadeError, kmsDeliverTask, kmsPermitDelivery, type Ungranted } from '@colonnade/contracts';
+import { type BeginAs, onRecord, verifyOnRecord } from '../audit-trail.ts';
+import type { Mac } from '../mac-key.ts';
+import { checkAudience, type IdentityDeps, userOf } from './routes.ts';
+import type { SigningKeys } from './signing-keys.ts';
+
+type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard' | 'trail'> & {
+  signing: Pick<SigningKeys, 'signer'>;
+  mac: Mac;
+};
+
+/** Tokens of tasks for their minions: the creator permits them once, and masters fetch them while the task lives. */
+export function deliveryRoutes(deps: DeliveryDeps): Route[] {
+  return [permitRoute(deps), deliverRoute(deps)];
+}
+
+function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
+  return route(kmsPermitDelivery, (message, call) => {
+    const { task, audience, algorithm } = message;
+    const reveals = [{ tgt_type: 'task' as const }];
+    const asked = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: refOf(task) };
+    return guard(asked, onRecord, async () => {
+      checkAudience(audience, audiences);
+      // The creator learns now of a missing key, instead of the masters later.
+      await signing.signer(algorithm ?? 'EdDSA');
+      return { audience, algorithm, permit: permitOf(mac, message) };
+    });
+  });
+}
+
+function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): Route {
+  return route(kmsDeliverTask, async (message, call) => {
+    const { task, template, audience, algorithm } = message;
+    const begin: BeginAs = (user) =>
+      trail.begin({
+        verb: 'renew',
+        endpoint: kmsDeliverTask,
+        call,
+        user,
+        caller: 'pillar-api',
+        objectRef: refOf(task),
+      });
+    const caller = await verifyOnRecord(begin, () => tokens.verify(message.token));
+    return onRecord(begin(userOf(caller)), async () => {
+      const { workload, sid, gen } = caller;
+      if (workload.kind !== 'master') throw new ColonnadeError('forbidden', 'only masters deliver tokens');
+      if (!timingSafeEqual(Buffer.from(message.permit), Buffer.from(permitOf(mac, message)))) {
+        throw new ColonnadeError(
+          'forbidden',
+          "the task's identity block was not permitted here; create the task again",
+        );
+      }
+      await tasks.requireLive(task);
+      checkAudience(audience, audiences);
+      return tokens.issue({ kind: 'task', task, template }, { sid, gen, audience, algorithm });
+    });
+  });
+}
+
+/** Of a SHA-512, because pillar-api may ask for the MAC of any SHA-256. */
+function permitOf(mac: Mac, asked: Ungranted<typeof kmsPermitDelivery.request>): string {
+  const { task, template, audience, algorithm } = asked;
+  return mac(hash('sha512', JSON.stringify(['colonnade/delivery/v1', task, template, audience, algorithm])));
+}
+
+function refOf(task: string) {
+  return { resource: 'tasks', name: task, subresource: 'delivery' };
+}

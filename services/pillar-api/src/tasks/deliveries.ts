@@ -1,0 +1,47 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { type EstateStore, isLiveTask, type TaskRecord } from '@colonnade/estate-store';
+import { everyRow } from '../estate/estate.ts';
+import { withAllBelow } from '../minions/reach.ts';
+import { deliveryOf } from './identity-block.ts';
+
+type Store = Pick<EstateStore, 'getTask' | 'listTasks' | 'getMinion' | 'listMinions' | 'listCollections'>;
+
+/** The living tasks whose token goes to minions of this master, with those minions. */
+export async function listDeliveries(store: Store, master: string) {
+  const found = new Map<string, string[]>();
+  // In this order, a task that starts running meanwhile is not missed.
+  for (const state of ['created', 'running'] as const) {
+    for await (const task of everyRow((page) => store.listTasks({ state }, page))) {
+      const minions = await receiversOf(store, task, master);
+      if (minions.length > 0) found.set(task.id, minions);
+    }
+  }
+  return [...found].map(([id, minions]) => ({ id, minions }));
+}
+
+/** What crypto-kms needs to give this master a token of a task. @throws ColonnadeError `not_found` */
+export async function findDelivery(store: Store, master: string, id: string) {
+  const task = await store.getTask(id);
+  const delivery = task && deliveryOf(task);
+  if (task && delivery && (await receiversOf(store, task, master)).length > 0) {
+    return { task: id, template: task.templateId, ...delivery };
+  }
+  throw new ColonnadeError(
+    'not_found',
+    'no living task of this id delivers a token to minions of this master',
+  );
+}
+
+async function receiversOf(store: Store, task: TaskRecord, master: string): Promise<string[]> {
+  if (task.delivery === undefined || !isLiveTask(task, Date.now())) return [];
+  const ids = new Set<string>();
+  for (const minion of task.minions) {
+    if (minion.master === master && (await store.getMinion(master, minion.id))) ids.add(minion.id);
+  }
+  if (task.collections.length > 0) {
+    const collections = [...(await withAllBelow(store, task.collections))];
+    for await (const { id } of everyRow((page) => store.listMinions({ master, collections }, page)))
+      ids.add(id);
+  }
+  return [...ids].sort();
+}
