@@ -24,7 +24,10 @@ test('what the README says of a terminal runs as written, beside npm start', {
 }, async () => {
   await using dir = await tempDir('terminal');
   const main = path.join(checkout, 'packages', 'embedded', 'src', 'main.ts');
-  const started = spawn(process.execPath, [main], { cwd: dir.path, stdio: ['ignore', 'pipe', 'pipe'] });
+  const started = spawn(process.execPath, [main, '--exchange', '0'], {
+    cwd: dir.path,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   const ended = new Promise((resolve) => started.once('close', resolve));
   let told = '';
   for (const stream of [started.stdout, started.stderr])
@@ -41,6 +44,7 @@ test('what the README says of a terminal runs as written, beside npm start', {
       { limitMs: 120_000 },
     );
     assert.ok(told.includes('. .colonnade/data/cli.env; npx . status'), told);
+    assert.match(told, / {2}exchange +nats:\/\/127\.0\.0\.1:\d+/u);
     const [, page, code] = / {2}console .* (http\S+)#\S+code=(\w+)\n/u.exec(told) ?? [];
     const signedIn = await fetch(`${page}sign-in`, {
       method: 'POST',
