@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { Await, Rows } from '../records/rows.ts';
 import { packText } from '../records/text.ts';

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { Await } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';

@@ -1,4 +1,4 @@
-import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
+import { ColonnadeError, hasEncMarker } from '@colonnade/contracts/basics';
 import { canonicalText, orderedText, parseValue, type Value, ValueError } from '@colonnade/value';
 import { ALL_TABLES, FIELDS } from './records.ts';
 

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 
 /** @throws ColonnadeError conflict: the token is gone, expired or no admin's */
 export function checkAdmin(

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Clock } from '../records/traces.ts';
 
 /** The clock as a transaction sees it; changes at or before `changesFloor` are forgotten. */

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { CollectionRecord } from '../records/records.ts';
 
 /** What an adapter finds out about the place a collection is put in; asked for only when it has a parent. */

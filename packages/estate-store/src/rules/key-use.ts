@@ -1,4 +1,4 @@
-import { ColonnadeError, ENC_MARKER } from '@colonnade/contracts';
+import { ColonnadeError, ENC_MARKER } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 
 /** The key a value is sealed under; undefined: it is not sealed. */

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 
 /** @throws ColonnadeError bad_request */
 export function checkTtl(ttlMs: number): void {

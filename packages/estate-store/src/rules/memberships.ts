@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { MinionRecord } from '../records/records.ts';
 
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;

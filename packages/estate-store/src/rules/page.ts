@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 
 export type PageAsk = { after: string | undefined; limit: number };
 /** A page; `next` goes into the following call. Order is by key, so rows that change do not move. */

@@ -4,7 +4,7 @@ import {
   minionEnv,
   parseEnv,
   type ResolvedTarget,
-} from '@colonnade/contracts';
+} from '@colonnade/contracts/basics';
 
 /** The record a pillar hangs on, which must be there; a root pillar hangs on none. */
 export type NeededTarget =

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Retention } from '../port-history.ts';
 import type { VersionOp } from '../records/pillars.ts';
 

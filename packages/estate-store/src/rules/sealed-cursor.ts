@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 
 /** Where a walk over sealed values is: pillars by pid, then versions by pid and tick. */
 export type SealedCursor = { table: 'pillars' | 'versions'; pid: string; tick: number };

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, taskEnv, taskTemplateEnv, zUserSub } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, taskEnv, taskTemplateEnv, zUserSub } from '@colonnade/contracts/basics';
 import type { TaskRecord, TaskState, TaskTargets } from '../records/records.ts';
 
 const AFTER: Readonly<Record<TaskState, readonly TaskState[]>> = {

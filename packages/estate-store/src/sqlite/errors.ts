@@ -1,4 +1,4 @@
-import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
+import { ColonnadeError, type ErrorCode } from '@colonnade/contracts/basics';
 
 /** Primary result codes of SQLite (https://sqlite.org/rescode.html) that say: not now, or not with this file. */
 const UNAVAILABLE = new Map<number, string>([

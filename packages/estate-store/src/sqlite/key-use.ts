@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 import { type RewrapProgress, SEALED_BYTES, type SealedRow } from '../port-keys.ts';
 import { readText } from '../records/text.ts';
 import { stillUsed } from '../rules/key-use.ts';

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 import { RECORD_TABLES } from '../records/records.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import type { Db } from './connection.ts';

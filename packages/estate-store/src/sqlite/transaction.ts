@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Transaction } from '../mutations/batch.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey, Clock } from '../records/traces.ts';

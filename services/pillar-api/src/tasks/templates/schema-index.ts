@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import { canonicalBytes, type Value, type ValueObject } from '@colonnade/value';
 import {
   childrenOf,

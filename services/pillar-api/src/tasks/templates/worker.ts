@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { toColonnadeError } from '@colonnade/contracts';
+import { toColonnadeError } from '@colonnade/contracts/basics';
 import { orderedText, parseValue, type Value } from '@colonnade/value';
 import type { PatternNote } from './pattern-watch.ts';
 import type { SchemaAnswer, SchemaJob, SchemaReply } from './schema-thread.ts';
