@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
 import { type Value, valuesEqual } from '@colonnade/value';
+import { generatedCases } from '../support/generated-cases.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 
-const PAIRS = 1000;
+const PAIRS = generatedCases(1000, 100);
 const root = { tgt_type: 'root' };
 
 describe('a merge that starts after a write was acknowledged returns that write, on every merger', () => {

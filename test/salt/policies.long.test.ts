@@ -13,7 +13,7 @@ import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts'
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
 
-const version = process.env.SALT_VERSION === '3008' ? '3008' : '3006';
+const version = process.env.SALT_VERSION === '3006' ? '3006' : '3008';
 const read = (...parts: string[]) => readFile(path.resolve(import.meta.dirname, ...parts), 'utf8');
 
 describe(`policies and shared files on Salt ${version}`, { skip: await reasonToSkip() }, () => {

@@ -1,0 +1,2 @@
+// All writes; the everyday file makes a tenth of them.
+import './read-your-writes.test.ts';
