@@ -26,7 +26,13 @@ export type TestStack = AsyncDisposable & {
 export async function stackForTests(
   options: Pick<
     StackOptions,
-    'mergers' | 'exchangePort' | 'env' | 'syncAlways' | 'auditPolicyFile' | 'auditWebhookFile'
+    | 'mergers'
+    | 'maxSharedFilesBytes'
+    | 'exchangePort'
+    | 'env'
+    | 'syncAlways'
+    | 'auditPolicyFile'
+    | 'auditWebhookFile'
   > = {},
 ): Promise<TestStack> {
   const owned = new AsyncDisposableStack();

@@ -41,7 +41,12 @@ describe('a control plane of three API servers', {
   after(() => owned.disposeAsync());
 
   const tls = async (command: string) =>
-    (await runInPipe([process.execPath, CLI, 'tls', command, 'common'], { env: operator })).stdout;
+    (
+      await runInPipe([process.execPath, CLI, 'tls', command, 'common'], {
+        env: operator,
+        cwd: import.meta.dirname,
+      })
+    ).stdout;
   const serve = (material: Partial<Material> = {}) =>
     plane.issuer.serve({ cert: material['tls.crt'] ?? '', key: material['tls.key'] ?? '' });
   const nodes = () => plane.plane.nodes;
