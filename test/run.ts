@@ -66,15 +66,19 @@ const cores = Math.max(2, availableParallelism());
 const concurrency = files.some(isLong) ? cores : 2 * cores;
 const start = Date.now();
 
-async function work(): Promise<void> {
-  for (let file = queue.shift(); file && !stopping.signal.aborted; file = queue.shift()) {
+async function work(next: () => string | undefined): Promise<void> {
+  for (let file = next(); file && !stopping.signal.aborted; file = next()) {
     const result = await runFile(root, file, stopping.signal);
     addResult(tally, result);
     printFile(result, `${tally.results.length}/${files.length}`, requireAll);
   }
 }
 
-await Promise.all(Array.from({ length: concurrency }, work));
+await Promise.all([
+  ...Array.from({ length: concurrency }, () => work(() => queue.shift())),
+  // The last files mostly wait for nodes and timers. Left to the end, they would leave the cores idle.
+  work(() => queue.pop()),
+]);
 const again = stopping.signal.aborted ? emptyTally() : tally;
 const shaky = await takeSecondLook(again, async (file) => {
   const result = await runFile(root, file, stopping.signal);
