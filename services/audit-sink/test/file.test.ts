@@ -151,8 +151,9 @@ describe('the file', () => {
       await (await fetch(`${running.url}/metrics`)).text(),
       /audit_sink_failing\{backend="file",service="audit-sink"\} 1/u,
     );
-    const before = (await readIds(log)).length;
-    assert.ok(before < wanted.length, 'all of it fitted');
+    // Each further try leaves a torn line for a moment.
+    const before = await waitFor('whole lines', () => readIds(log));
+    assert.ok(before.length < wanted.length, 'all of it fitted');
     await rm(filler);
     assert.deepEqual((await has(wanted)).sort(), [...wanted].sort());
     await waitFor('ready', async () => (await status(running)) === 200);

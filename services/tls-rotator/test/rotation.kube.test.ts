@@ -137,7 +137,7 @@ describe('a control plane of three API servers', {
     for (const [index, file] of files.entries())
       assert.match(
         shown,
-        new RegExp(`^node-${index + 1} .* Done .* ${fingerprintOf(file).slice(0, 12)} `, 'mu'),
+        new RegExp(`^node-${index + 1} .* Done .* ${fingerprintOf(file).slice(0, 12)}$`, 'mu'),
       );
   });
 
