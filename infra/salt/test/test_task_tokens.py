@@ -42,6 +42,6 @@ class Deliveries(unittest.TestCase):
             raise ApiError("no answer")
 
         tokens = TaskTokens(api, 300)
-        with self.assertLogs(level="ERROR"):
+        with self.assertLogs("colonnade_salt", level="ERROR"):
             found = [tokens.by_minion(now)["web"]["t1"] for now in (0, 10, 20, 310, 320)]
         self.assertEqual(found, [None, "first", "first", "first", "second"])
