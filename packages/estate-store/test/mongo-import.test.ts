@@ -5,9 +5,11 @@ import { after, before, describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, type ImportChange, openMongoStore } from '@colonnade/estate-store';
+import { parseValue } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { putCollection, putMaster } from './adapter-suite/harness.ts';
 
 /** The switch of an import is the one long transaction on MongoDB, and others write meanwhile. */
 
@@ -35,6 +37,48 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     // On a busy machine the client takes seconds to find the members.
     return { url, user, password, database: mongo.freshDatabase(), selectTimeoutMs: 30_000 };
   };
+
+  test('puts many minions with few queries, by the rules for one', async () => {
+    let queries = 0;
+    await using store = await openMongoStore({ ...place(), onCommand: () => void queries++ });
+    const head = { by: 'ada', atMs: 1, events: [] };
+    const put = (id: string, collections = ['web'], master = 'm1') =>
+      ({
+        kind: 'minion.put',
+        expect: 'absent',
+        record: { master, id, collections, registeredBy: 'ada' },
+      }) as const;
+    const run = async (id: string, changes: readonly ImportChange[]) => {
+      await store.stageImport(id, changes);
+      return store.applyImport(id, { ...head, changes: changes.length });
+    };
+    await store.write({
+      ...head,
+      mutations: [
+        ...[putMaster('m1'), putCollection('web'), putCollection('ruled')],
+        { ...put('old', []), byRule: ['ruled'] },
+        {
+          kind: 'inventory.put',
+          expect: 'absent',
+          record: { master: 'm1', id: 'n7', facts: parseValue('{}') },
+        },
+      ],
+    });
+
+    queries = 0;
+    const added = Array.from({ length: 199 }, (_, n) => put(`n${n}`));
+    const { clock } = await run('many', [...added, { ...put('old'), expect: undefined }]);
+    assert.ok(queries < 100, `${queries} queries`);
+    assert.deepEqual(await store.getMinion('m1', 'n198'), { ...put('n198').record, tick: clock.tick });
+    assert.deepEqual((await store.getMinion('m1', 'old'))?.collections, ['ruled', 'web']);
+    assert.equal((await store.getInventory('m1', 'n7'))?.accepted, true);
+
+    await assert.rejects(run('there', [put('a'), put('old')]), { code: 'precondition_failed' });
+    await assert.rejects(run('twice', [put('a'), put('a')]), { code: 'precondition_failed' });
+    await assert.rejects(run('collection', [put('a', ['none'])]), { code: 'not_found' });
+    await assert.rejects(run('master', [put('a', [], 'none')]), { code: 'unknown_master' });
+    assert.equal(await store.getMinion('m1', 'a'), undefined);
+  });
 
   test('comes to its end though another process writes all the time', { timeout: 240_000 }, async () => {
     const options = place();

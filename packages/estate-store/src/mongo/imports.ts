@@ -7,6 +7,7 @@ import { checkPidUnused } from '../rules/pillar-target.ts';
 import type { Connection } from './connection.ts';
 import { fromPillar, type ImportDocument, toNumber } from './documents.ts';
 import { brokenKey } from './errors.ts';
+import { putMinions } from './put-minions.ts';
 import { INDEX } from './schema.ts';
 import { packStoredValue, readStoredValue, type StoredValue, unsetBeside } from './stored-value.ts';
 import { flush, type Group } from './transaction.ts';
@@ -87,6 +88,7 @@ export function stagedImport(group: Group, id: string): Staged {
       for await (const changes of read({ 'change.body': { $exists: true } }))
         yield changes.map(({ body }): PackedMutation => JSON.parse(body));
     },
+    putMinions: (tx, puts) => putMinions(group, tx, puts),
     async movePillars(tx) {
       const targets = new Set<string>();
       for await (const changes of read({ 'change.body': { $exists: false } })) {

@@ -153,7 +153,8 @@ function addAfter(table: Table, filter: Document, after: string): Document {
 }
 
 /** Marks are versions, and fences leases, seen in part. */
-function collectionOf(tables: Tables, table: Table): Collection<Document> {
+/** The collection that holds a table. */
+export function collectionOf(tables: Tables, table: Table): Collection<Document> {
   const name = table === 'marks' ? 'versions' : table === 'fences' ? 'leases' : table;
   return tables[name] as unknown as Collection<Document>;
 }

@@ -18,6 +18,12 @@ export type ImportChange = Exclude<
 
 export type PackedChange = Packed<ImportChange>;
 
+export type MinionPut = Extract<PackedMutation, { kind: 'minion.put' }>;
+
+/** A minion with a quota must count those before it, so it is put alone. */
+const isPlainMinionPut = (change: PackedMutation): change is MinionPut =>
+  change.kind === 'minion.put' && change.maxOfMaster === undefined;
+
 /** The staged changes of one import, as an adapter keeps them. */
 export type Staged = {
   /** How many there are; undefined: there is no such import. */
@@ -26,6 +32,8 @@ export type Staged = {
   findKid(kids: readonly string[]): Await<string | undefined>;
   /** All but those of pillars, in their order. */
   readOthers(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
+  /** Has the effect of applying each, with fewer queries. */
+  putMinions?(tx: Tx, puts: readonly MinionPut[]): Promise<void>;
   /** Creates and changes the pillars, many at a time. @throws what tells that a pillar is not as expected any more */
   movePillars(tx: Tx): Promise<void>;
   /** From then on there is no such import. */
@@ -56,8 +64,11 @@ export async function applyImport(
   if (kid !== undefined) refuseClosed([kid], closed);
   return await transaction.makeTick(batch, async (tx) => {
     try {
-      for await (const changes of staged.readOthers())
-        for (const change of changes) await applyMutation(tx, change);
+      for await (const changes of staged.readOthers()) {
+        const minions = changes.filter(isPlainMinionPut);
+        if (staged.putMinions && minions.length === changes.length) await staged.putMinions(tx, minions);
+        else for (const change of changes) await applyMutation(tx, change);
+      }
       await staged.movePillars(tx);
     } catch (thrown) {
       throw asImportError(thrown);
