@@ -20,6 +20,14 @@ async function siteOf(t: TestContext, text: string, createSecrets = true) {
   return openInstallation(file, { version: '1', signal: t.signal, say: () => {}, createSecrets });
 }
 
+/** Writes the files of a description. @returns what reads one */
+async function written(t: TestContext, text: string) {
+  const site = await siteOf(t, text);
+  const dir = path.join(site.dir, 'out');
+  writeFiles(site, dir);
+  return (name: string) => readFileSync(path.join(dir, name), 'utf8');
+}
+
 test('a wrong description is refused with what is right', async (t) => {
   const cases = {
     '': /needs either "hosts" or "kubernetes"/u,
@@ -91,4 +99,15 @@ test('commands refuse a folder that is not theirs', async (t) => {
   assert.throws(() => writeFiles(site, site.dir), /has other files/u);
   await assert.rejects(examine(site), /admin-token is missing/u);
   await assert.rejects(verifyBackup(site.dir), /not a complete backup/u);
+});
+
+test('each NATS of a cluster has its own name, a monitoring port, and routes with TLS and a password', async (t) => {
+  const read = await written(t, THREE);
+  for (const name of ['a.example', 'b.example', 'c.example']) {
+    const config = read(`${name}/etc/colonnade/nats/nats.conf`);
+    assert.ok(config.includes(`server_name: "${name}"`));
+    assert.match(config, /^http: "127\.0\.0\.1:8222"/mu);
+    assert.match(config, /^cluster \{.*password: "[^"]{16,}".*tls \{.*routes-ca\.crt/msu);
+    assert.equal(config.match(/nats-route:/gu)?.length, 2);
+  }
 });
