@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { parse } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
 import { filesOf } from '../src/config/files.ts';
 import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
@@ -110,4 +111,18 @@ test('each NATS of a cluster has its own name, a monitoring port, and routes wit
     assert.match(config, /^cluster \{.*password: "[^"]{16,}".*tls \{.*routes-ca\.crt/msu);
     assert.equal(config.match(/nats-route:/gu)?.length, 2);
   }
+});
+
+test('services stop before the NATS of their host, and a single NATS is killed', async (t) => {
+  const file = 'etc/colonnade/compose.yaml';
+  const four = await written(t, 'hosts: [a, b, c, d]\nimage: i');
+  const { services } = parse(four(`a/${file}`));
+  assert.deepEqual(services['pillar-api'].depends_on, ['nats']);
+  assert.equal(services.nats.stop_signal, undefined);
+  assert.doesNotMatch(four(`d/${file}`), /nats/u);
+  const one = await written(t, 'hosts: [a]\nimage: i');
+  assert.equal(parse(one(`a/${file}`)).services.nats.stop_signal, 'SIGKILL');
+  const units = await written(t, ONE);
+  assert.match(units(`${host}/etc/systemd/system/colonnade-nats.service`), /^KillSignal=SIGKILL$/mu);
+  assert.doesNotMatch(units(`${host}/etc/systemd/system/colonnade-audit-sink.service`), /SIGKILL/u);
 });

@@ -1,5 +1,5 @@
-import { accountOf, type Installation, imageOf, partsOn, stateDir } from '../installation.ts';
-import { CONFIG_ROOT, configDir, type Part, PORTS } from '../parts.ts';
+import { accountOf, type Installation, imageOf, partsOn, stateDir, stopsByKill } from '../installation.ts';
+import { CONFIG_ROOT, configDir, isService, type Part, PORTS } from '../parts.ts';
 import { toYaml } from '../text.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -8,6 +8,7 @@ const COMPOSE = `docker compose -f ${FILE}`;
 
 /** One Compose file for a host, with the same folders and ports as under systemd. */
 export function compose(site: Installation, host: string): Runtime {
+  const parts = partsOn(site, host);
   const owner = (part: Part) => {
     // Made from the port, so that it stays the same when parts are added.
     const id = 30_000 + PORTS[accountOf(site, part)];
@@ -23,19 +24,22 @@ export function compose(site: Installation, host: string): Runtime {
     read_only: true,
     cap_drop: ['ALL'],
     security_opt: ['no-new-privileges:true'],
+    // Compose then stops the services before NATS.
+    ...(isService(part) && parts.includes('nats') && { depends_on: ['nats'] }),
+    ...(stopsByKill(site, part) && { stop_signal: 'SIGKILL' }),
     stop_grace_period: '40s',
     ulimits: { core: 0, nofile: 65536 },
     logging: { driver: 'local' },
     tmpfs: ['/tmp'],
     volumes: [`${configDir(part)}:${configDir(part)}:ro`, `${stateDir(site, part)}:${stateDir(site, part)}`],
   });
-  const services = Object.fromEntries(partsOn(site, host).map((part) => [part, service(part)]));
+  const services = Object.fromEntries(parts.map((part) => [part, service(part)]));
   return {
     files: () => ({ [FILE]: toYaml({ name: 'colonnade', services }) }),
     owner,
     load: () => `${COMPOSE} config --quiet`,
-    restart: (part) => `${COMPOSE} up --detach --force-recreate ${part}`,
-    start: (part) => `${COMPOSE} start ${part}`,
+    restart: (part) => `${COMPOSE} up --detach --no-deps --force-recreate ${part}`,
+    start: (part) => `${COMPOSE} up --detach --no-deps --no-recreate ${part}`,
     stop: (part) => `${COMPOSE} stop ${part}`,
     remove: (part) => `${COMPOSE} rm --stop --force ${part}`,
     log: (part) => `${COMPOSE} logs --tail 3 ${part}`,

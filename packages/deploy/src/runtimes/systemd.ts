@@ -1,4 +1,4 @@
-import { accountOf, type Installation, stateDir } from '../installation.ts';
+import { accountOf, type Installation, stateDir, stopsByKill } from '../installation.ts';
 import { configDir, isService, type Part, SERVERS } from '../parts.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -10,7 +10,7 @@ export function systemd(site: Installation): Runtime {
   const user = (part: Part) => `colonnade-${accountOf(site, part)}`;
   return {
     files: (part, code) => ({
-      [fileOf(part)]: unit(part, user(part), stateDir(site, part), isService(part) ? code : '/'),
+      [fileOf(part)]: unit(site, part, user(part), isService(part) ? code : '/'),
       [`/etc/sysusers.d/${user(part)}.conf`]: `u ${user(part)} - Colonnade ${stateDir(site, part)}\n`,
     }),
     owner: (part) => `${user(part)}:${user(part)}`,
@@ -23,7 +23,9 @@ export function systemd(site: Installation): Runtime {
   };
 }
 
-function unit(part: Part, user: string, state: string, workdir: string): string {
+function unit(site: Installation, part: Part, user: string, workdir: string): string {
+  const state = stateDir(site, part);
+  const kill = stopsByKill(site, part) ? 'KillSignal=SIGKILL\nSuccessExitStatus=SIGKILL\n' : '';
   return `[Unit]
 Description=Colonnade: ${part}
 Wants=network-online.target
@@ -39,7 +41,7 @@ ExecStart=/bin/sh -e ${configDir(part)}/start
 Restart=always
 RestartSec=2
 KillMode=mixed
-TimeoutStopSec=40
+${kill}TimeoutStopSec=40
 SyslogIdentifier=colonnade-${part}
 UMask=0077
 LimitNOFILE=65536
