@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import {
@@ -9,6 +9,7 @@ import {
   hooksConsumer,
   startCall,
 } from '@colonnade/contracts';
+import { apiRole, mergerRole } from '@colonnade/estate-store';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
@@ -16,6 +17,11 @@ const SCRIPT = path.join(import.meta.dirname, '../../scripts/provision.ts');
 const DONE = 'streams and consumers are as they should be\n';
 
 type Outcome = { code: unknown; stdout: string; stderr: string };
+
+test('provision.ts mongo-roles prints both roles for the database', () => {
+  const printed = execFileSync(process.execPath, [SCRIPT, 'mongo-roles', 'shop'], { encoding: 'utf8' });
+  assert.deepEqual(JSON.parse(printed), [apiRole('shop'), mergerRole('shop')]);
+});
 
 describe('provision.ts streams', () => {
   let bus: RealBus;

@@ -126,3 +126,12 @@ test('services stop before the NATS of their host, and a single NATS is killed',
   assert.match(units(`${host}/etc/systemd/system/colonnade-nats.service`), /^KillSignal=SIGKILL$/mu);
   assert.doesNotMatch(units(`${host}/etc/systemd/system/colonnade-audit-sink.service`), /SIGKILL/u);
 });
+
+test('the manifests limit disruptions and connections, and scale the stateless services', async (t) => {
+  const read = await written(t, 'kubernetes: colonnade\nimage: i\nurl: https://a.example');
+  const kinds = (part: string) => read(`${part}.yaml`).match(/(?<=^kind: )\w+/gmu);
+  const guards = ['PodDisruptionBudget', 'NetworkPolicy'];
+  assert.deepEqual(kinds('nats'), ['Service', 'StatefulSet', ...guards]);
+  for (const part of ['pillar-api', 'pillar-merger'])
+    assert.deepEqual(kinds(part), ['Service', 'Deployment', 'HorizontalPodAutoscaler', ...guards]);
+});

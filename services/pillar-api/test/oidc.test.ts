@@ -33,7 +33,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
       env: {
         ...{ OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: AUDIENCE, OIDC_ROLES_FILE: file },
         DENIALS_PER_MINUTE: '1000',
-        ...{ OIDC_GROUPS_CLAIM: 'realm.groups', OIDC_ALGORITHMS: 'RS256', OIDC_MAX_TOKEN_AGE_S: '600' },
+        ...{ OIDC_GROUPS_CLAIM: 'realm.groups', OIDC_ALGORITHMS: 'RS256' },
       },
     });
   });
@@ -95,7 +95,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     await refused(await tokenOf(['admins'], { nbf: nowS() + 120 }), /"nbf"/u);
     await refused(await tokenOf(['admins'], { iat: nowS() + 120 }), /"iat"/u);
     await refused(
-      await tokenOf(['admins'], { iat: nowS() - 700, exp: nowS() + 300 }),
+      await tokenOf(['admins'], { iat: nowS() - 5800, exp: nowS() + 300 }),
       /OIDC_MAX_TOKEN_AGE_S/u,
     );
     await refused(await tokenOf(['admins'], { exp: undefined as never }), /"exp"/u);
@@ -112,6 +112,13 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
       await tokenOf([], { _claim_names: { 'realm.groups': 'src1' } }),
       /too many groups.*app roles/u,
     );
+  });
+
+  test('a token is accepted 62 minutes after its issue, unless a lower age is set', async () => {
+    const token = await tokenOf(['staff'], { iat: nowS() - 62 * 60, exp: nowS() + 13 * 60 });
+    assert.equal((await client(token).send('GET', '/whoami')).status, 200);
+    const strict = await world.startApi({ OIDC_MAX_TOKEN_AGE_S: '600' });
+    assertProblem(await createApiClient(strict.url, token).send('GET', '/whoami'), 401, 'unauthorized');
   });
 
   test('clocks may differ by half a minute', async () => {

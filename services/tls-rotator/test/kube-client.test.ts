@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { createKubeClient } from '../src/kube/client.ts';
+import { makeCa } from './pki.ts';
+
+test('a write names the rotator as field manager, and with its version as User-Agent', async () => {
+  await using dir = await tempDir('kube-client');
+  const ca = makeCa(dir.path, 'ca');
+  const { cert, key } = ca.issue('apiserver');
+  await using server = createServer({ cert, key }, ({ url, headers }, response) => {
+    response.end(JSON.stringify({ url, agent: headers['user-agent'] }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const file = path.join(dir.path, 'kubeconfig');
+  await writeFile(
+    file,
+    `clusters: [{name: c, cluster: {server: "https://127.0.0.1:${port}", certificate-authority: "${ca.certFile}"}}]
+users: [{name: u, user: {token: t}}]
+contexts: [{name: x, context: {cluster: c, user: u}}]
+current-context: x`,
+  );
+  using client = createKubeClient(file);
+  const seen = await client.request<{ url: string; agent: string }>('POST', '/secrets', { body: {} });
+  assert.equal(seen.url, '/secrets?fieldManager=colonnade-tls-rotator');
+  assert.match(seen.agent, /^colonnade-tls-rotator\/\d+\.\d+\.\d+/u);
+});
