@@ -219,6 +219,10 @@ export const zPublicJwk = z.union([
     ...{ kty: z.literal('EC'), crv: z.literal('P-256'), x: z.string(), y: z.string() },
     ...{ kid: z.string(), use: z.literal('sig'), alg: z.literal('ES256') },
   }),
+  z.strictObject({
+    ...{ kty: z.literal('RSA'), n: z.string(), e: z.string() },
+    ...{ kid: z.string(), use: z.literal('sig'), alg: z.literal('RS256') },
+  }),
 ]);
 export type PublicJwk = z.output<typeof zPublicJwk>;
 

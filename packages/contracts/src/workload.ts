@@ -13,8 +13,12 @@ export const WORKLOAD_TOKEN_TYP = 'colonnade-workload+jwt';
 export const WORKLOAD_AUDIENCE = 'colonnade';
 /** The most a token may live, seconds; who needs longer renews it. */
 export const WORKLOAD_LIFETIME_S = 15 * 60;
-/** EdDSA by default; ES256 for those who do not take it, such as kube-apiserver. */
-export const WORKLOAD_ALGORITHMS = ['EdDSA', 'ES256'] as const;
+/** EdDSA is the default. kube-apiserver needs ES256 or RS256. RS256 is only for other audiences. */
+const WORKLOAD_ALGORITHMS = ['EdDSA', 'ES256', 'RS256'] as const;
+export const zWorkloadAlgorithm = z.enum(
+  WORKLOAD_ALGORITHMS,
+  `must be one of ${WORKLOAD_ALGORITHMS.join(', ')}`,
+);
 export type WorkloadAlgorithm = (typeof WORKLOAD_ALGORITHMS)[number];
 /** Seconds by which the clocks of two hosts may differ. */
 export const WORKLOAD_SKEW_S = 5;
@@ -162,13 +166,13 @@ export const kmsRenewWorkload = defineEndpoint({
   request: z.strictObject({
     token: zWorkloadToken,
     audience: zAudience.optional(),
-    algorithm: z.enum(WORKLOAD_ALGORITHMS).optional(),
+    algorithm: zWorkloadAlgorithm.optional(),
     minion: zMinionId.optional(),
   }),
   response: zIssued,
 });
 
-const tokenForm = { audience: zAudience.optional(), algorithm: z.enum(WORKLOAD_ALGORITHMS).optional() };
+const tokenForm = { audience: zAudience.optional(), algorithm: zWorkloadAlgorithm.optional() };
 
 /** A task's `identity` block. With `file`, its minions get its token as a file. */
 export const zIdentityBlock = z

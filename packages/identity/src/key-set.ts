@@ -11,7 +11,7 @@ import {
 } from '@colonnade/contracts';
 
 /** A public key, and the one algorithm it is for. */
-export type VerifyKey = { alg: 'EdDSA' | 'ES256'; publicKey: KeyObject };
+export type VerifyKey = { alg: PublicJwk['alg']; publicKey: KeyObject };
 
 /** Keys are kept as long as they are the same: who compares them does not check every signature anew after each read. */
 export type KeySet = {

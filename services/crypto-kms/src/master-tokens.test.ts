@@ -98,7 +98,11 @@ describe('a forged or wrong one is refused', () => {
       () => hmac(publicKey().export({ format: 'pem', type: 'spki' })),
       /not a token/u,
     ],
-    ['HMAC with the public key itself', () => hmac(keys.jwks.keys[0]?.x as string), /not a token/u],
+    [
+      'HMAC with the public key itself',
+      () => hmac((keys.jwks.keys[0] as { x?: string }).x as string),
+      /not a token/u,
+    ],
     [
       'another key under our kid',
       () => sign({ key: generateKeyPairSync('ed25519').privateKey }),

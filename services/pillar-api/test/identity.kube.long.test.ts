@@ -9,6 +9,7 @@ import { makeAuthority } from '../../../test/support/certificates.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { freePort } from '../../../test/support/free-port.ts';
 import { startKube } from '../../../test/support/kube.ts';
+import { writeRsaKey } from '../../../test/support/rsa-key.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
@@ -38,7 +39,7 @@ async function startFront(
   };
 }
 
-test('a real kube-apiserver takes an ES256 identity, by discovery alone, and no other', {
+test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and its service accounts get identities', {
   skip: await skipWithoutKube(),
 }, async () => {
   await using stack = new AsyncDisposableStack();
@@ -48,7 +49,11 @@ test('a real kube-apiserver takes an ES256 identity, by discovery alone, and no 
   const issuer = `https://127.0.0.1:${port}`;
   const world = stack.use(
     await startWorld({
-      kmsEnv: { KMS_IDENTITY_ISSUER: issuer, KMS_IDENTITY_AUDIENCES: 'kubernetes,elsewhere' },
+      kmsEnv: {
+        KMS_IDENTITY_ISSUER: issuer,
+        KMS_IDENTITY_AUDIENCES: 'kubernetes,elsewhere',
+        KMS_IDENTITY_RSA_KEY_FILES: await writeRsaKey(dir, 'rsa'),
+      },
     }),
   );
   stack.use(await startFront(port, await authority.issue('front'), () => world.api.url));
@@ -104,6 +109,7 @@ test('a real kube-apiserver takes an ES256 identity, by discovery alone, and no 
   const { userInfo } = (await review(token)).value.status ?? assert.fail();
   assert.equal(userInfo.username, `colonnade:task:${made.id}`);
   assert.ok(userInfo.groups.includes('colonnade:tasks'), String(userInfo.groups));
+  assert.equal((await review(await renew('kubernetes', 'RS256'))).status, 201);
   const [header, payload, signature = ''] = token.split('.');
   const bad = [
     // It takes no EdDSA: that is what ES256 is there for.
@@ -113,4 +119,22 @@ test('a real kube-apiserver takes an ES256 identity, by discovery alone, and no 
     `${header}.${payload}.${signature.slice(0, -4)}AAAA`,
   ];
   for (const one of bad) assert.equal((await review(one)).status, 401);
+
+  await sendPlain(world.admin, 'POST', '/services', { id: 'shop', types: [] });
+  const trust = await sendPlain(world.admin, 'POST', '/services/shop/trusts', {
+    issuer: 'https://kubernetes.default.svc',
+    subject: 'system:serviceaccount:default:shop',
+    audience: 'colonnade',
+    jwks: JSON.stringify(toPlain((await kube.call('GET', '/openid/v1/jwks')).value)),
+  });
+  const tradeTokenOf = async (name: string) => {
+    const accounts = '/api/v1/namespaces/default/serviceaccounts';
+    await kube.call('POST', accounts, { body: { metadata: { name } } });
+    const { value } = await kube.call('POST', `${accounts}/${name}/token`, {
+      body: { spec: { audiences: ['colonnade'] } },
+    });
+    const key = `${plain(trust).key_prefix}${(value as { status: { token: string } }).status.token}`;
+    return (await createApiClient(world.api.url, key).send('POST', '/identity/token')).status;
+  };
+  assert.deepEqual([await tradeTokenOf('shop'), await tradeTokenOf('other')], [201, 401]);
 });

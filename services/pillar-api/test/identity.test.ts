@@ -13,6 +13,8 @@ import {
   jwtVerify,
   SignJWT,
 } from 'jose';
+import { writeRsaKey } from '../../../test/support/rsa-key.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
 
@@ -30,8 +32,10 @@ describe('identities of workloads', () => {
   let eve: ApiClient;
   let bob: ApiClient;
   before(async () => {
+    await using dir = await tempDir('rsa');
+    const rsaFiles = [await writeRsaKey(dir.path, 'new'), await writeRsaKey(dir.path, 'old')];
     world = await startWorld({
-      kmsEnv: { KMS_IDENTITY_AUDIENCES: 'kubernetes' },
+      kmsEnv: { KMS_IDENTITY_AUDIENCES: 'kubernetes', KMS_IDENTITY_RSA_KEY_FILES: rsaFiles.join() },
       // Much is denied here.
       env: { DENIALS_PER_MINUTE: '1000' },
     });
@@ -264,6 +268,23 @@ describe('identities of workloads', () => {
     }[];
     assert.equal(first?.id, second?.id);
     assert.notEqual(first?.identity.jti, second?.identity.jti);
+  });
+
+  test('another audience can have RS256, and finds its key by discovery', async () => {
+    const task = as(identityOf(await newTask()).token);
+    const renew = (body: object) =>
+      sendPlain(task, 'POST', '/identity/renew', { algorithm: 'RS256', ...body });
+    const published = async (name: string) => (await fetch(`${world.api.url}/.well-known/${name}`)).text();
+    const token = String(plain(await renew({ audience: 'kubernetes' })).token);
+    const { keys } = JSON.parse(await published('jwks.json'));
+    const [first, ...others] = keys.filter(({ kty }: { kty: string }) => kty === 'RSA');
+    await jwtVerify(token, createLocalJWKSet({ keys: [first] }), { algorithms: ['RS256'] });
+    assert.deepEqual(Object.keys(others[0]).sort(), ['alg', 'e', 'kid', 'kty', 'n', 'use']);
+    assert.match(await published('openid-configuration'), /"RS256"/u);
+    assertProblem(await as(token).send('GET', '/identity'), 401, 'unauthorized');
+    const refused = await renew({});
+    assertProblem(refused, 422, 'unprocessable');
+    assert.match(String(plain(refused).detail), /RS256 needs an audience/u);
   });
 
   describe('of masters', () => {

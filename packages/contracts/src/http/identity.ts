@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { zHostSecret } from '../host-keys.ts';
 import { zMinionId, zTaskId, zTgtType } from '../names.ts';
-import { ENROLMENT_LIFETIME_MAX_S, WORKLOAD_ALGORITHMS, zAudience, zWorkload } from '../workload.ts';
+import { ENROLMENT_LIFETIME_MAX_S, zAudience, zWorkload, zWorkloadAlgorithm } from '../workload.ts';
 import { pageOf, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 
@@ -27,7 +27,7 @@ export const zIdentityView = z.strictObject({
 export const zIdentityRenew = z
   .strictObject({
     audience: zAudience.optional(),
-    algorithm: z.enum(WORKLOAD_ALGORITHMS, `must be one of ${WORKLOAD_ALGORITHMS.join(', ')}`).optional(),
+    algorithm: zWorkloadAlgorithm.optional(),
     minion: zMinionId.optional(),
     task: zTaskId.optional(),
   })

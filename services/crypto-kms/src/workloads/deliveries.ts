@@ -22,7 +22,7 @@ function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
     const reveals = [{ tgt_type: 'task' as const }];
     const asked = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: refOf(task) };
     return guard(asked, onRecord, async () => {
-      checkAudience(audience, audiences);
+      checkAudience(message, audiences);
       // The creator learns now of a missing key, instead of the masters later.
       await signing.signer(algorithm ?? 'EdDSA');
       return { audience, algorithm, permit: permitOf(mac, message) };
@@ -53,7 +53,7 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
         );
       }
       await tasks.requireLive(task);
-      checkAudience(audience, audiences);
+      checkAudience(message, audiences);
       return tokens.issue({ kind: 'task', task, template }, { sid, gen, audience, algorithm });
     });
   });

@@ -18,7 +18,7 @@ const toNumber = (bytes: Uint8Array) => BigInt(`0x${Buffer.from(bytes).toString(
 test('a seed gives the keys another implementation gives', async () => {
   const { jwk: ed25519, kid } = await deriveEd25519(SEED);
   const { jwk: p256 } = await deriveP256(SEED);
-  assert.deepEqual([ed25519.x, p256.x, 'y' in p256 && p256.y], VECTOR);
+  assert.deepEqual(['x' in ed25519 && ed25519.x, 'x' in p256 && p256.x, 'y' in p256 && p256.y], VECTOR);
   assert.equal(kid, ed25519.kid);
 });
 

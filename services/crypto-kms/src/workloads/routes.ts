@@ -25,7 +25,7 @@ import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { HostKeys } from './host-keys.ts';
-import type { Enrolments, WorkloadTokens } from './tokens.ts';
+import type { Enrolments, IssueOptions, WorkloadTokens } from './tokens.ts';
 
 export type IdentityDeps = {
   tokens: WorkloadTokens;
@@ -86,7 +86,7 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
     const { workload, sid, gen } = identity;
     return onRecord(begin(userOf(identity), refOf(workload)), async () => {
       if (workload.kind === 'task') await tasks.requireLive(workload.task);
-      checkAudience(audience, audiences);
+      checkAudience({ audience, algorithm }, audiences);
       return tokens.issue(minion === undefined ? workload : minionOf(workload, minion), {
         ...{ sid, audience, algorithm, gen },
       });
@@ -94,8 +94,11 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
   });
 }
 
-/** @throws ColonnadeError `forbidden` for an audience that is not allowed */
-export function checkAudience(audience: string | undefined, allowed: readonly string[]): void {
+/** @throws ColonnadeError `forbidden` for an audience that is not allowed, `unprocessable` for RS256 without an audience */
+export function checkAudience({ audience, algorithm }: IssueOptions, allowed: readonly string[]): void {
+  if (audience === undefined && algorithm === 'RS256') {
+    throw new ColonnadeError('unprocessable', 'algorithm: RS256 needs an audience');
+  }
   if (audience === undefined || (audience !== WORKLOAD_AUDIENCE && allowed.includes(audience))) return;
   throw new ColonnadeError('forbidden', 'no token is made for this audience; see KMS_IDENTITY_AUDIENCES');
 }

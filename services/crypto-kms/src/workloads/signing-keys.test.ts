@@ -161,3 +161,12 @@ test('a token of an enrolment that was taken back, or for another audience, is r
     await assert.rejects(tokens.verify(token), { code: 'unauthorized' });
   }
 });
+
+test('RS256 without an RSA key is refused with the name of the setting', async () => {
+  await using world = await prepare();
+  const { keys } = await world.open();
+  await assert.rejects(keys.signer('RS256'), {
+    code: 'unprocessable',
+    message: /KMS_IDENTITY_RSA_KEY_FILES/u,
+  });
+});

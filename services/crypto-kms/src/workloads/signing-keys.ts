@@ -15,7 +15,7 @@ type VersionKey = SigningKey & { version: number };
 
 /** The keys of workloads' tokens: of each version one of each algorithm. */
 export type SigningKeys = {
-  /** @throws ColonnadeError `key_not_configured` */
+  /** @throws ColonnadeError `key_not_configured`, or `unprocessable` for RS256 without a key */
   signer(alg: WorkloadAlgorithm): Promise<VersionKey>;
   /**
    * The public key with this id, as long as a token signed with it can be valid.
@@ -36,8 +36,15 @@ const SHOWN_AFTER_MS = (WORKLOAD_LIFETIME_S + 60 * WORKLOAD_SKEW_S) * 1000;
 /** How old what another replica has barred may be here, milliseconds. */
 const READ_AGAIN_MS = 1000;
 
-/** @param keyring undefined where there is no root key: then there are no identities, and everything says so */
-export function createSigningKeys(keyring: Keyring | undefined, nowMs: () => number = Date.now): SigningKeys {
+/**
+ * @param keyring undefined where there is no root key: then there are no identities, and everything says so
+ * @param rsaKeys for other audiences: they are published, and verify nothing here
+ */
+export function createSigningKeys(
+  keyring: Keyring | undefined,
+  nowMs: () => number = Date.now,
+  rsaKeys: readonly SigningKey[] = [],
+): SigningKeys {
   const derived = new Map<string, Promise<readonly [VersionKey, VersionKey]>>();
   const ofKid = (kid: string, version: number, key: KeyObject) => {
     const known = derived.get(kid) ?? deriveBoth(version, key);
@@ -64,13 +71,20 @@ export function createSigningKeys(keyring: Keyring | undefined, nowMs: () => num
         );
       const { kid, key } = keyring.active();
       const version = keyring.versions().find((one) => one.kid === kid)?.version as number;
+      if (alg === 'RS256') return { ...firstRsaKey(rsaKeys), version };
       const [ed25519, p256] = await ofKid(kid, version, key);
       return alg === 'EdDSA' ? ed25519 : p256;
     },
     find: async (kid) => (await shown()).find((one) => one.kid === kid),
-    jwks: async () => (await shown()).map(({ jwk }) => jwk),
+    jwks: async () => [...(await shown()), ...rsaKeys].map(({ jwk }) => jwk),
     minVersion: () => keyring?.minVersion() ?? 1,
   };
+}
+
+function firstRsaKey([key]: readonly SigningKey[]): SigningKey {
+  if (key !== undefined) return key;
+  const why = 'algorithm: RS256 needs KMS_IDENTITY_RSA_KEY_FILES; ask an admin, or use ES256';
+  throw new ColonnadeError('unprocessable', why);
 }
 
 async function deriveBoth(version: number, key: KeyObject): Promise<readonly [VersionKey, VersionKey]> {
@@ -102,7 +116,7 @@ function isShown(one: KeyVersion, later: readonly KeyVersion[], nowMs: number): 
 
 /** One key that identities are signed with, and what everybody may know of it. `kid` is its RFC 7638 thumbprint. */
 export type SigningKey = {
-  alg: 'EdDSA' | 'ES256';
+  alg: WorkloadAlgorithm;
   kid: string;
   privateKey: KeyObject;
   publicKey: KeyObject;

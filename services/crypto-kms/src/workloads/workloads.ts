@@ -15,11 +15,17 @@ import type { Telemetry } from '../telemetry.ts';
 import { deliveryRoutes } from './deliveries.ts';
 import { type HostKeys, openHostKeys } from './host-keys.ts';
 import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
-import { createSigningKeys } from './signing-keys.ts';
+import { loadRsaKey } from './rsa-keys.ts';
+import { createSigningKeys, type SigningKey } from './signing-keys.ts';
 import { createWorkloadTokens, type Enrolments, openEnrolments, type WorkloadTokens } from './tokens.ts';
 
 /** What identities of workloads are made with. */
-type WorkloadState = { keyring: Keyring | undefined; enrolments: Enrolments; hostKeys: HostKeys };
+type WorkloadState = {
+  keyring: Keyring | undefined;
+  enrolments: Enrolments;
+  hostKeys: HostKeys;
+  rsaKeys: readonly SigningKey[];
+};
 
 /**
  * Opens the keyring's key for identities, which is no other's: a KEK that old installs share can sign for nobody.
@@ -33,7 +39,8 @@ export async function openWorkloadState(config: KmsConfig, state: State): Promis
       ? undefined
       : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
   const enrolments = await openEnrolments(state, Date.now);
-  return { keyring, enrolments, hostKeys: openHostKeys(state, enrolments) };
+  const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
+  return { keyring, rsaKeys, enrolments, hostKeys: openHostKeys(state, enrolments) };
 }
 
 export type Workloads = AsyncDisposable & {
@@ -59,7 +66,7 @@ export function createWorkloads(
   },
 ): Workloads {
   const { bus, revocations, nowS, telemetry } = parts;
-  const signing = createSigningKeys(state.keyring);
+  const signing = createSigningKeys(state.keyring, Date.now, state.rsaKeys);
   const tokens = createWorkloadTokens({ keys: signing, issuer: config.identityIssuer, revocations, nowS });
   const tasks = createTaskView({
     read: (afterSeq) => bus.readEntries(TASK_STATES_STREAM, afterSeq),

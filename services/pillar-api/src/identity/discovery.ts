@@ -1,4 +1,4 @@
-import { JWKS_KEEP_S, toColonnadeError, WORKLOAD_ALGORITHMS } from '@colonnade/contracts';
+import { JWKS_KEEP_S, toColonnadeError } from '@colonnade/contracts';
 import type { KeySet } from '@colonnade/identity';
 import type { OpsAnswer, OpsRoute } from '@colonnade/service-kit';
 
@@ -9,13 +9,14 @@ export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
       path: '/.well-known/openid-configuration',
       answer: () =>
         publicly(async () => {
-          const { issuer } = await keys.published();
+          const { issuer, keys: published } = await keys.published();
+          const algorithms = new Set(['EdDSA', 'ES256', ...published.map(({ alg }) => alg)]);
           return {
             issuer,
             jwks_uri: `${issuer}/.well-known/jwks.json`,
             response_types_supported: ['id_token'],
             subject_types_supported: ['public'],
-            id_token_signing_alg_values_supported: [...WORKLOAD_ALGORITHMS],
+            id_token_signing_alg_values_supported: [...algorithms],
             claims_supported: ['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'sid', 'gen', 'colonnade'],
           };
         }, 'application/json'),

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { chmod, writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { writeRsaKey } from '../../../../test/support/rsa-key.ts';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { loadRsaKey } from './rsa-keys.ts';
+
+test('a short key, a key that others can read, and a file without a key are refused', async () => {
+  await using dir = await tempDir('rsa');
+  const [open, text] = [await writeRsaKey(dir.path, 'open'), `${dir.path}/text`];
+  await chmod(open, 0o644);
+  await writeFile(text, 'no key', { mode: 0o600 });
+  for (const file of [await writeRsaKey(dir.path, 'short', 1024), open, text, `${dir.path}/missing`])
+    await assert.rejects(loadRsaKey(file), { code: 'misconfigured', message: /KMS_IDENTITY_RSA_KEY_FILES/u });
+});
