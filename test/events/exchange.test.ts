@@ -347,3 +347,37 @@ test("an admin has the hooks of a service's event run again", async () => {
   assert.equal((await admin(`POST /events/${number}/retry-hooks`)).status, 202);
   await eventually('the hook', () => existsSync(`${failing.flag}.done`));
 });
+
+test('a scope includes a deleted collection, but not one with the same id elsewhere', async () => {
+  const estate = writeEstate(world.api);
+  const remove = async (what: string) =>
+    assert.equal((await admin(`DELETE ${what}`, undefined, ANY)).status, 204);
+  for (const id of ['inside', 'outside']) await estate.collection(id);
+  const host = await echo('behind', {
+    events: ['behind:*', 'pillar.*', 'collection.deleted'],
+    scope: { collections: ['inside'] },
+  });
+  // With a full inbox, the events are selected only after the deletions.
+  await host.call(
+    'POST /events',
+    Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
+  );
+  await eventually('a full inbox', async () => (await stateOf('behind')).is_full);
+  for (const top of ['outside', 'inside']) {
+    await estate.collection('twig', top);
+    await estate.collection('leaf', 'twig');
+    const { pid } = await estate.pillar({ tgt_type: 'collection', collection_id: 'leaf' }, top, 'x');
+    for (const what of [`/pillars/${pid}`, '/collections/leaf', '/collections/twig']) await remove(what);
+  }
+  await estate.collection('leaf', 'outside');
+  await remove('/collections/inside');
+  const seen = (await host.receive(21)).slice(20);
+  while (seen.at(-1)?.data.id !== 'inside') seen.push(...(await host.receive(1)));
+  assert.deepEqual(
+    seen.map(({ type, data }) => `${type} ${data.id ?? data.name}`),
+    [
+      ...['created', 'deleted'].map((what) => `colonnade.pillar.${what}.v1 inside`),
+      ...['leaf', 'twig', 'inside'].map((id) => `colonnade.collection.deleted.v1 ${id}`),
+    ],
+  );
+});

@@ -3,13 +3,14 @@ import type { Bus, Inbox, StreamEnds } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { orderedText } from '@colonnade/value';
+import { type BranchParts, readBranches } from './branches.ts';
 import { selectEvents } from './select.ts';
 import { type Position, type Source, type Subscriber, subscriberOf } from './subscriber.ts';
 import type { DeliveryTelemetry } from './telemetry.ts';
 
-export type FeedParts = {
+export type FeedParts = BranchParts & {
   bus: Pick<Bus, 'readStream' | 'readStreamEnds'>;
-  store: Pick<EstateStore, 'getService' | 'getBranch' | 'listCollections'>;
+  store: Pick<EstateStore, 'getService'>;
   telemetry: DeliveryTelemetry;
   /** Events and dead letters that one inbox holds. */
   inboxEvents: number;
@@ -65,7 +66,12 @@ export async function openFeed(
     const page = await bus.readStream(source, { from: { afterSeq: seq }, limit });
     const last = page.at(-1);
     if (last === undefined) return false;
-    const selected = await selectEvents(wants, page, store);
+    const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
+    const selected = selectEvents(
+      wants,
+      page,
+      needsTree ? await readBranches({ bus, store }, seq) : () => [],
+    );
     const missed = last.seq - seq - page.length;
     if (missed > 0) telemetry.gap(service, source, missed);
     await inbox.put([

@@ -7,8 +7,10 @@ import {
   type TgtType,
 } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import { rightsOf } from '../auth/authenticate.ts';
-import { type Access, selectOn, type Target } from '../auth/rights.ts';
+import { isInScope, type Target } from '../auth/rights.ts';
+
+/** The ids of a collection and of all above it, for an event with this clock. */
+export type BranchOf = (id: string, clock: number) => readonly string[];
 
 const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
   collection: 'collection',
@@ -29,20 +31,22 @@ export function readEvent(payload: Uint8Array): ValueObject | undefined {
 }
 
 /** The events that a subscriber gets of these messages: those it has named, and that a viewer with its scope may see. */
-export async function selectEvents(
+export function selectEvents(
   { events: patterns, scope }: Subscription,
   messages: readonly StoredMessage[],
-  tree: Access['tree'],
-): Promise<{ message: StoredMessage; event: ValueObject }[]> {
-  const viewer = scope && rightsOf({ roles: [], scopedRoles: [{ role: 'viewer', ...scope }] }, tree);
-  const maySee = viewer && (await selectOn(viewer, 'estate:read'));
+  branchOf: BranchOf,
+): { message: StoredMessage; event: ValueObject }[] {
   return messages.flatMap((message) => {
     const name = eventNameOf(message.subject);
     const whole = patterns.some((pattern) => matchesEvent(pattern, name))
       ? readEvent(message.payload)
       : undefined;
+    const maySee = (target: Target) => {
+      const branch = target.tgtType === 'collection' ? branchOf(target.tgtId, Number(whole?.clock)) : [];
+      return isInScope({ role: 'viewer', ...scope }, 'estate:read', target, branch);
+    };
     const event =
-      whole && maySee && name.service === undefined ? withinScope(name.type, whole, maySee) : whole;
+      whole && scope && name.service === undefined ? withinScope(name.type, whole, maySee) : whole;
     return event === undefined ? [] : [{ message, event }];
   });
 }

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
+import type { OutboxRow } from '@colonnade/estate-store';
+import { collectionEvent } from '../estate/estate-events.ts';
+import { readBranches } from './branches.ts';
+
+const deletion = {
+  ...collectionEvent('collection.deleted', { id: 'shop', name: 'shop', parentId: 'web', owner: 'admin' }),
+  ...{ tick: 9, index: 0, timeMs: 0 },
+};
+
+function withOutbox(rows: readonly OutboxRow[]) {
+  const store = { listCollections: async () => [], readOutbox: async () => rows };
+  return readBranches({ store, bus: { readStream: async () => [] } }, 0);
+}
+
+test('a deletion counts while it is still in the outbox, and only for earlier events', async () => {
+  const branchOf = await withOutbox([deletion]);
+  assert.deepEqual([branchOf('shop', 8), branchOf('shop', 10)], [['shop', 'web'], ['shop']]);
+});
+
+test('events of an unknown collection wait while a long outbox may hide its deletion', async () => {
+  const branchOf = await withOutbox(Array(LIMITS.pageRows).fill(deletion));
+  assert.throws(() => branchOf('other', 8), { code: 'unavailable' });
+});
