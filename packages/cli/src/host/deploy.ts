@@ -38,6 +38,7 @@ export const DEPLOY = [
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options.file, { createSecrets: true });
       await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir) });
+      session.out.note('The files hold secrets, the root key too. Delete them after use.');
     },
   }),
   defineCommand({
