@@ -37,10 +37,12 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
   }
 }
 
-/** Lets a read-only connection read records from the file of an earlier program: columns that it lacks are NULL. */
+/** Lets a read-only connection read records from the file of an earlier program: tables that it lacks are empty, columns NULL. */
 export function assumeAddedColumns(db: Db): void {
   const missing = missingIn(db, ADDITIONS);
   for (const table of RECORD_TABLES) {
+    const create = missing.find((sql) => sql === ADDITIONS[table]);
+    if (create !== undefined) db.exec(create.replace('CREATE TABLE', 'CREATE TEMP TABLE'));
     const columns = Object.entries(ADDITIONS)
       .filter(([name, sql]) => name.startsWith(`${table}.`) && missing.includes(sql))
       .map(([name]) => `NULL AS ${name.slice(table.length + 1)}`);
