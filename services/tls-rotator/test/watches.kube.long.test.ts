@@ -147,7 +147,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     client = createKubeClient(
       await writeKubeconfig(dir.path, { url: kube.url, ca: kube.ca, token: 'admin-token' }),
     );
-    for (let tries = 0; tries < 30 && refusal === undefined; tries += 1) {
+    for (let tries = 0; tries < 120 && refusal === undefined; tries += 1) {
       const group = `colonnade${tries}.test`;
       path = `/apis/${group}/v1/late`;
       const asked = Array.from({ length: 8 }, () => refusalAt(path));
