@@ -4,8 +4,9 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import { loadSample } from '@colonnade/embedded';
 import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/support.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { stackForTests, type TestStack } from '../support/stack.ts';
 
 const run = promisify(execFile);
 const checkout = path.join(import.meta.dirname, '..', '..');
@@ -22,13 +23,6 @@ const PAGES = [
   'http-api.md',
 ];
 
-/** As much of jq as the pages use, for machines without it: `jq [-r] .a[0].b` */
-const JQ = `
-const path = process.argv.at(-1);
-const found = new Function('input', 'return input' + path)(JSON.parse(require('fs').readFileSync(0, 'utf8')));
-console.log(process.argv.includes('-r') ? found : JSON.stringify(found));
-`;
-
 describe('the examples of the pages', () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
@@ -37,10 +31,8 @@ describe('the examples of the pages', () => {
   before(async () => {
     world = owned.use(await stackForTests());
     cli = owned.use(await bundledCli(environmentOf(world)));
-    const estate = writeEstate(world.api);
-    for (const master of ['salt-east', 'salt-west']) await world.addMaster(master);
-    await estate.collection('web');
-    await estate.minion('salt-east', 'shop-1.example', ['web']);
+    // Readers try them beside `npm start`.
+    await loadSample(world.api, world.stack.redis, path.join(world.stack.dir, 'secrets', 'masters'));
     const bin = path.join(cli.dir, 'bin');
     await mkdir(bin);
     await writeFile(
@@ -48,7 +40,6 @@ describe('the examples of the pages', () => {
       `#!/bin/sh\nexec '${process.execPath}' '${path.join(cli.dir, 'colonnade.cjs')}' "$@"\n`,
       { mode: 0o755 },
     );
-    await writeFile(path.join(bin, 'jq'), `#!${process.execPath}\n${JQ}`, { mode: 0o755 });
     env = {
       ...cli.env,
       PATH: `${bin}:${process.env.PATH}`,
