@@ -9,7 +9,7 @@ import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
 
 const ESTATE = [
   { kind: 'collection', id: 'shop', name: '=Shops' },
-  ...['east', 'west'].map((id) => ({ kind: 'master', id })),
+  ...['east', 'west'].map((id) => ({ kind: 'master', id, envs: ['dev'] })),
   ...['web-1', 'web-2', 'web-$(x)', 'db-1'].map((id) => ({ kind: 'minion', master: 'east', id })),
   { kind: 'minion', master: 'west', id: 'web-1' },
   { kind: 'pillar', tgt_type: 'collection', collection_id: 'shop', name: 'motd', value: { z: 'ü', a: 1 } },
@@ -81,7 +81,7 @@ describe('the work of an operator', () => {
       await run(`pillar ${change}`);
       assert.match(await run(`pillar undo ${pillar} --yes`), asBefore, change);
     }
-    assert.match(await run('diff motd --collection shop'), /moved from root to collection:shop/u);
+    assert.match(await run('diff motd --collection shop'), /moved from env:dev to collection:shop/u);
   });
 
   test('many minions join and leave a collection, or none if one is unknown', async () => {
