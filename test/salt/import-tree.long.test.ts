@@ -69,7 +69,7 @@ describe('moving a pillar tree', () => {
     const page = await readFile(path.join(root, 'docs', 'migrate.md'), 'utf8');
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, text]) => text ?? '');
     const lines = blocks.flatMap((text) => text.trim().split('\n'));
-    assert.ok(lines.length >= 6);
+    assert.ok(lines.length >= 5);
     for (const line of lines) {
       const words = [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/gu)].map(
         (found) => found[1] ?? found[2] ?? found[3] ?? '',
@@ -80,6 +80,7 @@ describe('moving a pillar tree', () => {
       assert.ok(!`${ended.stdout}${ended.stderr}`.includes('battery staple'));
       if (line.includes('--dry-run')) assert.match(ended.stderr, /pillars: \d+ new/u);
     }
+    // Nobody has registered web-2: it joins its collection by the rule.
     for (const minion of ['web-1.example', 'web-2.example', 'db-1.example', 'db-2.example']) {
       assert.deepEqual(await merged(minion), await saltPillar(dir.path, TREE, minion), minion);
     }

@@ -68,6 +68,34 @@ test('files that are no part of a pillar tree are named', async () => {
   assert.match(notes, /^b\.SLS: skipped: only files that end in \.sls are read/mu);
 });
 
+test('a glob becomes the rule of a collection that has none, and other targets get a warning', async () => {
+  const folder = await folderOf('rules', {
+    'top.sls': "base: {'web*': [a], 'www[12]': [a], 'G@os:Debian': [a], 'db*': [a]}",
+    'a.sls': 'x: 1',
+  });
+  const targets = ['web*=web', 'www[12]=web', 'G@os:Debian=web', 'db*=missing'];
+  const words = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
+  const web = { id: 'web', name: 'Web', parent_id: 'linux' };
+  const run = async (rule?: object) => {
+    const { thrown, changes, notes } = await runWithStub(
+      [...words, ...targets.flatMap((target) => ['--collection', target])],
+      { ...DRY_RUN, 'GET /collections/web': { body: { ...web, rule } } },
+    );
+    assert.equal(thrown, undefined);
+    const lines: readonly string[] = changes[0]?.match(/\{.*"kind":"collection".*/gu) ?? [];
+    return { notes, records: lines.map((line): unknown => JSON.parse(line)) };
+  };
+  const glob = { field: 'minion_id', op: 'glob', pattern: 'web*' };
+  const rule = { all: [{ field: 'master', op: 'eq', value: 'salt' }, { any: [glob] }] };
+  const first = await run();
+  assert.deepEqual(first.records, [{ kind: 'collection', ...web, rule }]);
+  assert.deepEqual(first.notes.match(/\S+(?= gets no membership rule)/gu), ['"www[12]"', '"G@os:Debian"']);
+  assert.deepEqual(await run(rule), { notes: first.notes, records: [] });
+  const other = await run(glob);
+  assert.deepEqual(other.records, []);
+  assert.match(other.notes, /web keeps its membership rule; check that it covers "web\*"/u);
+});
+
 const LINES = '{"kind":"master","id":"a"}\n{"kind":"master","id":"b"}\n';
 
 test('a JSON list of records is imported as lines of records are', async () => {

@@ -8,6 +8,7 @@ import {
   linesOf,
   recordsFromMinionFiles,
   recordsFromSaltTree,
+  type StoredCollection,
 } from '@colonnade/estate-files';
 import { fromPlain, orderedText } from '@colonnade/value';
 import { refuseFile, usageError } from '../errors.ts';
@@ -63,7 +64,7 @@ export async function openSource(
   const ask = { master, collections: collection, secrets: secret };
   const converted = await (tree === undefined
     ? readMinionFiles(minions ?? '', ask)
-    : readSaltTree(tree, ask));
+    : readSaltTree(session, tree, ask));
   const { records, problems, notes } = converted;
   if (tree !== undefined) notes.push(...(await rootNotes(session, master, records)));
   if (!session.json || problems.length > 0) await tell(session, converted);
@@ -147,7 +148,11 @@ type FilesAsk = {
 };
 
 /** The pillar tree of Salt in a folder. @throws ColonnadeError `misconfigured` */
-async function readSaltTree(folder: string, { master, collections, secrets }: FilesAsk): Promise<Converted> {
+async function readSaltTree(
+  session: Session,
+  folder: string,
+  { master, collections, secrets }: FilesAsk,
+): Promise<Converted> {
   // Salt itself takes no other ending, nor this one in capital letters.
   const { files, skipped } = await readFolder(folder, /\.sls$/u);
   const named = collections.map((text): [string, string] => {
@@ -155,8 +160,24 @@ async function readSaltTree(folder: string, { master, collections, secrets }: Fi
     if (at <= 0 || at === text.length - 1) throw usageError(`--collection: ${text} is not TARGET=ID`);
     return [text.slice(0, at), text.slice(at + 1)];
   });
-  const options = { master, secrets, collections: Object.fromEntries(named) };
+  const stored = await readCollections(session, new Set(named.map(([, id]) => id)));
+  const options = { master, secrets, stored, collections: Object.fromEntries(named) };
   return checkSecrets(withSkipped(recordsFromSaltTree(files, options), skipped, '.sls'), secrets);
+}
+
+/** Leaves out a missing collection: the import refuses its pillars. */
+async function readCollections(session: Session, ids: Iterable<string>): Promise<StoredCollection[]> {
+  const stored: StoredCollection[] = [];
+  for (const id of ids) {
+    try {
+      const { value } = await session.api().call('GET', `/collections/${encodeURIComponent(id)}`);
+      const { name, parent_id: parent, rule } = asObject(value);
+      stored.push({ id, name: String(name), parent_id: typeof parent === 'string' ? parent : null, rule });
+    } catch (thrown) {
+      if (!(thrown instanceof ColonnadeError && thrown.code === 'not_found')) throw thrown;
+    }
+  }
+  return stored;
 }
 
 /** One file of a minion, or a folder of them. @throws ColonnadeError `misconfigured` */
@@ -188,8 +209,9 @@ function describeRecord(record: BulkRecord | undefined): string {
     }
     case 'minion':
       return `minion ${record.master}/${record.id}`;
+    case 'collection':
     case 'master':
-      return `master ${record.id}`;
+      return `${record.kind} ${record.id}`;
     default:
       return record.kind;
   }

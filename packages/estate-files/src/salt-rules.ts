@@ -1,0 +1,40 @@
+import { type BulkRecord, type CollectionRule, LIMITS } from '@colonnade/contracts';
+import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
+import type { Note } from './problem.ts';
+import { TOP, type TopEntry } from './salt-top.ts';
+
+/** A collection as the estate has it. */
+export type StoredCollection = {
+  id: string;
+  name: string;
+  parent_id: string | null;
+  rule: Value | undefined;
+};
+
+/**
+ * The record, if any, that makes the globs of a collection's targets its membership rule, for the minions of one master.
+ * An existing rule is never replaced. Each target that gets no rule is added to `notes`.
+ */
+export function ruleRecords(
+  { rule: present, ...collection }: StoredCollection,
+  entries: readonly TopEntry[],
+  master: string,
+  notes: Note[],
+): BulkRecord[] {
+  const { id } = collection;
+  const targets = entries.flatMap((entry) => (entry.kind === 'collection' && entry.id === id ? [entry] : []));
+  // Rules have no [sets], and one of their conditions names the master.
+  const globs = targets
+    .filter(({ takes, match }) => takes !== undefined && !match.includes('['))
+    .slice(0, LIMITS.ruleConditions - 1);
+  const any = globs.map(({ match }): CollectionRule => ({ field: 'minion_id', op: 'glob', pattern: match }));
+  const rule: CollectionRule = { all: [{ field: 'master', op: 'eq', value: master }, { any }] };
+  const hasOther = present !== undefined && !valuesEqual(present, fromPlain(rule));
+  for (const { match } of targets.filter((target) => hasOther || !globs.includes(target))) {
+    const reason = hasOther
+      ? `${id} keeps its membership rule; check that it covers ${JSON.stringify(match)} of ${master}`
+      : `${JSON.stringify(match)} gets no membership rule, so new minions do not join ${id}; use "collection rule set" or "minion add"`;
+    notes.push({ file: TOP, reason: `warning: ${reason}` });
+  }
+  return present === undefined && globs.length > 0 ? [{ kind: 'collection', ...collection, rule }] : [];
+}
