@@ -38,7 +38,7 @@ describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 1
   function answersFor(example: string) {
     if (example.startsWith('login'))
       return [{ expect: '[Tt]oken.*: ', send: `${world.stack.secrets.adminToken}\r` }];
-    if (/^pillar (?:create|replace)/u.test(example))
+    if (/^pillar (?:create|replace)(?!.*--value-file)/u.test(example))
       return ['Secret: ', 'again: '].map((expect) => ({ expect, send: 'two\r' }));
     return [{ expect: 'Type "yes"', send: 'yes\r' }];
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
@@ -33,6 +34,7 @@ const ANSWERS: Answers = {
     body: { pid: '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', name: 'key', is_secret: false },
   },
   'POST /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11/seal': { body: {} },
+  'POST /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11/replace': { body: {} },
 };
 
 let dir: string;
@@ -48,6 +50,9 @@ const LOSSES: readonly [line: string, says: RegExp][] = [
   ['minion set salt web-1', /web-1 loses linux, shop \(collections: linux, shop -> -\)/u],
   ['master set salt --env prod', /salt loses qa \(environments: prod, qa -> prod\)/u],
   ['service set shop --type paid --type sent', /shop loses paid \(schema\) \(types: /u],
+  ['master set salt --clear-envs', /salt loses prod, qa /u],
+  ['service set shop --clear-types', /shop loses paid \(schema\), sent /u],
+  ['pillar replace 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --value-file rule.yaml', /new value is a mapping/u],
   ['subscription set shop task.*', /shop loses pillar\.\* /u],
   ['collection rule set debian --file rule.yaml', /debian loses its rule \{.*"a\*"\}, and the members/u],
   [
@@ -75,13 +80,31 @@ for (const [line, says] of LOSSES) {
   });
 }
 
+test('a person who has ended the input is warned, since no answer can follow', async () => {
+  const words = ['pillar', 'replace', '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', '--value-file', '-'];
+  assert.match((await runWithStub(words, ANSWERS, '[1]')).notes, /^warning: /u);
+});
+
+test('technique write asks before it deletes a file', async () => {
+  const [source, target] = [path.join(dir, 'motd'), path.join(dir, 'techniques/c/motd/1')];
+  execFileSync('git', ['init', '--quiet', dir]);
+  await mkdir(source);
+  await writeFile(path.join(source, 'technique.yaml'), 'instances: one');
+  await writeFile(path.join(source, 'init.sls'), '{}');
+  const write = (typed?: string) =>
+    runWithStub(['technique', 'write', 'c/motd/1', source, '--repository', dir], {}, typed);
+  assert.equal((await write('no\n')).thrown, undefined);
+  await writeFile(path.join(target, 'notes'), '');
+  assert.match(String((await write('no\n')).thrown), /not confirmed/u);
+  assert.match((await write()).notes, /^warning: techniques\/c\/motd\/1 loses notes /u);
+  assert.deepEqual(await readdir(target), await readdir(source));
+});
+
 test('nothing is asked where nothing is lost', async () => {
   for (const line of [
     'minion set salt web-1 --collection shop --collection linux --collection new',
     'minion set salt web-2 --collection shop',
     'master set salt --on-unknown-minion register',
-    'master set salt --clear-envs',
-    'service set shop --clear-types',
   ]) {
     const answers = { ...ANSWERS, 'PUT /masters/salt/minions/web-2': { body: {} } };
     const { thrown, notes, changes } = await runWithStub(line.split(' '), answers);

@@ -55,10 +55,10 @@ test("a file's ending decides what a secret is, as for a plain pillar", async ()
 });
 
 test('replace warns when the type of the value may be another', async () => {
-  assert.match((await replace('a.yaml')).notes, /^warning: the new value is a mapping, .*--as text\n$/u);
+  assert.match((await replace('a.yaml')).notes, /^warning: .*new value is a mapping, .*--as text\)\n$/u);
   assert.match(
     (await replace('a.key')).notes,
-    /^warning: .* reads as JSON; if the old one was a mapping, give --as json\n$/u,
+    /^warning: .* reads as JSON; if the old one was a mapping, give --as json\)\n$/u,
   );
   assert.equal((await replace('b.key')).notes, '');
   assert.equal((await replace('a.yaml', '--as', 'yaml')).notes, '');

@@ -5,9 +5,10 @@ import { readLibrary } from '@colonnade/policies';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { allFields, show } from '../terminal/answers.ts';
+import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { editWithHooks, installHooks } from './editor-hooks.ts';
-import { git, readFolder, readWorkTree } from './repository.ts';
+import { git, listFolder, readFolder, readWorkTree } from './repository.ts';
 import { REPOSITORY_OPTION } from './techniques.ts';
 
 const HOOKS =
@@ -41,7 +42,7 @@ export const TECHNIQUE_EDITOR = [
       technique: { help: 'CATEGORY/ID/VERSION' },
       folder: { help: 'holds technique.yaml, init.sls, and perhaps resource/' },
     },
-    options: REPOSITORY_OPTION,
+    options: { ...REPOSITORY_OPTION, ...LOSS_OPTION },
     examples: [['technique write system/motd/1.0 ./motd --repository /srv/policies', 'create or replace it']],
     async run(session, { args, options }) {
       if (!/^\w[\w.-]*(?:\/\w[\w.-]*){2,}$/u.test(args.technique))
@@ -51,6 +52,10 @@ export const TECHNIQUE_EDITOR = [
       const files = readChecked(repository, folder, source);
       const target = path.join(repository, folder);
       const action = existsSync(target) ? 'modify' : 'create';
+      if (action === 'modify') {
+        const effect = listChange([folder, 'files'], listFolder(target), listFolder(source));
+        await confirmLoss(session.out, effect, options.yes);
+      }
       editWithHooks(session, { action, repository, folder, source }, () => {
         if (source === target) return;
         rmSync(target, { recursive: true, force: true });

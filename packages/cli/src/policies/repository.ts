@@ -42,13 +42,16 @@ export function readWorkTree(repository: string): RepositoryFiles {
 export function readFolder(folder: string): RepositoryFiles {
   if (!statSync(folder, { throwIfNoEntry: false })?.isDirectory())
     throw usageError(`${folder} is not a folder: give the folder with technique.yaml and init.sls`);
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true })
+  return readFiles(folder, listFolder(folder));
+}
+
+/** The sorted paths of the files inside a folder, without those of git itself. */
+export function listFolder(folder: string): string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => !entry.isDirectory())
-    .map((entry) => path.relative(folder, path.join(entry.parentPath, entry.name)));
-  return readFiles(
-    folder,
-    files.filter((file) => !file.split('/').includes('.git')),
-  );
+    .map((entry) => path.relative(folder, path.join(entry.parentPath, entry.name)))
+    .filter((file) => !file.split('/').includes('.git'))
+    .sort();
 }
 
 /** The files below techniques/ that differ from the last commit. A bare repository has none. */

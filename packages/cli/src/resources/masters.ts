@@ -131,7 +131,7 @@ export const MASTERS = [
           const all = asList(before.envs).map(textOf);
           const envs = env.length > 0 || more['clear-envs'] ? [...env] : all;
           const effect = listChange([id, 'environments'], all, envs);
-          await confirmLoss(session.out, effect, yes || more['clear-envs']);
+          await confirmLoss(session.out, effect, yes);
           return {
             ...given({ serve: more.serve }),
             envs,

@@ -12,6 +12,7 @@ import {
   VALUE_DETAILS,
   VALUE_OPTIONS,
 } from '../terminal/input.ts';
+import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
 import { PILLAR, PILLAR_ARGUMENT, pillarPath, requireTarget, TARGET_OPTIONS } from './target.ts';
 
 /** What reads or writes the value of a pillar. */
@@ -64,7 +65,7 @@ export const PILLAR_VALUES = [
     summary: 'replace the value of a secret in one step',
     details: `The secret keeps its pid and target. ${VALUE_DETAILS}`,
     args: PILLAR_ARGUMENT,
-    options: { ...TARGET_OPTIONS, ...VALUE_OPTIONS, ...IF_MATCH_OPTION },
+    options: { ...TARGET_OPTIONS, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
     examples: [
       ['pillar replace db_password --collection shop', 'asked for and not shown'],
       ['pillar replace tls_key --collection shop --value-file tls.key', 'a text from a file'],
@@ -76,8 +77,11 @@ export const PILLAR_VALUES = [
       const headers = await ifMatch(api, path, given.options['if-match']);
       // Asked for only when there is something to replace.
       const value = await readValue(given.options, true);
-      const warning = typeWarning(value, given.options);
-      if (warning !== undefined) session.out.note(warning);
+      const doubt = typeWarning(value, given.options);
+      if (doubt !== undefined) {
+        const text = `the secret may change its type (${doubt})`;
+        await confirmLoss(session.out, { text, isLoss: true }, given.options.yes);
+      }
       const answer = await api.call('POST', `${path}/replace`, { value }, headers);
       await show(session, answer.value, pillarFields);
     },

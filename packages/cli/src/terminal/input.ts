@@ -82,10 +82,10 @@ export function typeWarning(value: Value, { as, 'value-file': file }: ValueOptio
   const type = (one: Value) =>
     Array.isArray(one) ? 'a list' : typeof one === 'object' ? 'a mapping' : 'no text';
   if (typeof value !== 'string')
-    return `warning: the new value is ${type(value)}, as the name of ${file} says; if the old one was text, give --as text`;
+    return `the new value is ${type(value)}, as the name of ${file} says; if the old one was text, give --as text`;
   const read = /^\s*[[{]/u.test(value) ? tryJson(value) : undefined;
   if (read === undefined) return undefined;
-  return `warning: the new value is text that reads as JSON; if the old one was ${type(read)}, give --as json`;
+  return `the new value is text that reads as JSON; if the old one was ${type(read)}, give --as json`;
 }
 
 function tryJson(text: string): Value | undefined {

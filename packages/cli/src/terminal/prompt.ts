@@ -43,9 +43,9 @@ export async function askYesOrNo(question: string): Promise<boolean> {
   return /^(?:y|yes|n|no)$/iu.test(answer) ? /^y/iu.test(answer) : await askYesOrNo(question);
 }
 
-/** True when a person can be asked: both ends of the question are a terminal. */
+/** True when a person can be asked: both ends of the question are a terminal, and the input has not ended. */
 export function canAsk(): boolean {
-  return process.stdin.isTTY === true && process.stderr.isTTY === true;
+  return process.stdin.isTTY === true && process.stderr.isTTY === true && !process.stdin.readableEnded;
 }
 
 /** Asks on standard error, so that standard output stays the command's own. @throws Interrupted */

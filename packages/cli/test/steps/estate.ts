@@ -92,7 +92,12 @@ export const ESTATE_STEPS: readonly Step[] = [
     types: YES,
     shows: /id +\S{36}/,
   },
-  { command: 'service set', args: (m) => [m.own('shop'), '--clear-types'], shows: /types +-/ },
+  {
+    command: 'service set',
+    args: (m) => [m.own('shop'), '--clear-types', ...yesIn(m)],
+    types: YES,
+    shows: /types +-/,
+  },
   { command: 'service delete', args: (m) => [m.own('shop'), ...yesIn(m)], types: YES, shows: /id +\S+-shop/ },
   {
     command: 'inventory send',
