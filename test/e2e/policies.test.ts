@@ -71,6 +71,15 @@ test('an editor writes rules, but no techniques', async () => {
   await assert.rejects(pillar(ROOT, 'technique/own/1', SSHD), { code: 'forbidden' });
 });
 
+test('a token with a name prefix writes only the rules that have it', async () => {
+  const scoped_roles = [{ role: 'editor', name_prefixes: ['rule/web-'] }];
+  const { token } = await ask<{ token: string }>('POST', '/tokens', { sub: 'web', scoped_roles });
+  const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
+  await pillar(ROOT, 'rule/web-shop', { directives: [] });
+  await assert.rejects(pillar(ROOT, 'rule/db-shop', { directives: [] }), { code: 'forbidden' });
+  await assert.rejects(pillar(ROOT, 'directive/web-shop', { technique: 'sshd/1' }), { code: 'forbidden' });
+});
+
 test('a master with serve: generation gets only what the hooks accepted', async () => {
   const estate = writeEstate(world.api);
   const bridge = world.bridge(await world.addMaster('held'));

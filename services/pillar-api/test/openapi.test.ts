@@ -24,7 +24,10 @@ test('the document in the repository is that of the code, and every operation ha
 
 type Described = {
   parameters?: { name: string; required: boolean }[];
-  responses: Record<string, { links?: Record<string, { parameters: object }> }>;
+  responses: Record<
+    string,
+    { content?: Record<string, unknown>; links?: Record<string, { parameters: object }> }
+  >;
 };
 const PATHS = buildOpenApi().paths as Record<string, Record<string, Described>>;
 
@@ -43,6 +46,19 @@ test('a new pillar links to its change, which requires If-Match', () => {
     .map(({ operation }) => operation.name);
   assert.ok(required.includes('PUT /pillars/:pid'));
   assert.ok(!required.includes('POST /pillars/:pid/restore'), 'a deleted pillar has no ETag');
+});
+
+test('each event of /changes has a shape', () => {
+  type Item = { properties: { event: { const: string }; data: { contentSchema: { required?: string[] } } } };
+  const stream = PATHS['/changes']?.get?.responses[200]?.content?.['text/event-stream'];
+  const { oneOf } = (stream as { 'x-oai-itemSchema': { oneOf: Item[] } })['x-oai-itemSchema'];
+  const fields = oneOf.map(({ properties: { event, data } }) => [event.const, data.contentSchema.required]);
+  assert.deepEqual(Object.fromEntries(fields), {
+    ready: undefined,
+    changed: ['clock', 'changed'],
+    reset: ['clock'],
+    end: ['code'],
+  });
 });
 
 describe('the document, served', () => {

@@ -57,6 +57,8 @@ describe('a policy is refused, with the place', () => {
     ['broken YAML', `${head}rules: [`, /^line 3 column \d+: /u],
     ['broken JSON', '{"apiVersion": }', /^line 1 column 16: /u],
     ['a tab as indentation', `${head}rules:\n\t- level: None`, /^line 4 column \d+: /u],
+    ['a Markdown fence', `\`\`\`yaml\n${rule('')}\`\`\`\n`, /^line 1 .*a Markdown fence/u],
+    ['a no-break space', rule('verbs:\u00a0[get]\n  users: [a]'), /^line 5 column 9: .*a no-break space/u],
     ['a control character', `${head}rules: [{level: "\u0000"}]`, /^line 3: /u],
   ];
   for (const [what, text, place] of table) test(what, () => assert.match(refused(text), place));
