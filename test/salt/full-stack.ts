@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { fromPlain } from '@colonnade/value';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { isLongTest } from '../support/generated-cases.ts';
 import { findPython } from '../support/python.ts';
 import type { SaltVersion } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';
@@ -9,6 +10,7 @@ import { waitFor } from '../support/wait-for.ts';
 import {
   type BridgeDescription,
   checkApply,
+  checkEnvironments,
   checkExplain,
   checkExplainWithout,
   checkExportPreview,
@@ -48,15 +50,16 @@ export async function describeSalt(version: SaltVersion): Promise<void> {
       await stack?.[Symbol.asyncDispose]();
     });
     test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
-    test('show_pillar with a wrong id registers no minion', () =>
-      checkLook(scene, async (id) => {
-        const { status } = await stack.api.send('GET', `/masters/${MASTER}/minions/${id}`);
-        return status !== 404;
+    test('looking at a pillar registers no minion', () =>
+      checkLook(scene, async () => {
+        const { value = null } = await stack.api.call('GET', `/masters/${MASTER}/minions`);
+        return (toPlain(value) as { items: { id: string }[] }).items.map(({ id }) => id);
       }));
+    if (isLongTest) test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
     test('a state renders a secret into a file', () => checkApply(scene));
     test('the runner previews an export, or says that single files cannot', () => checkExportPreview(scene));
     test('the module is still there after Salt has synced its modules and cleared its caches', () =>
-      checkSync(scene));
+      checkSync(scene, () => checkShowPillar(scene)));
     test('the runner explains where each key came from', () => checkExplain(scene));
     test('a foreign scope gives nothing and is on record', async () => {
       await checkForeignScope(scene, MASTER);
@@ -80,7 +83,7 @@ export async function reasonToSkip(): Promise<string | false> {
 }
 
 async function fillEstate({ api, stack, addMaster }: TestStack): Promise<BridgeDescription> {
-  const credentials = await addMaster(MASTER);
+  const credentials = await addMaster(MASTER, ['dev']);
   const write = writeEstate(api);
   await write.collection('web');
   await write.minion(MASTER, MINION, ['web']);
@@ -89,6 +92,7 @@ async function fillEstate({ api, stack, addMaster }: TestStack): Promise<BridgeD
   await write.pillar({ tgt_type: 'root' }, 'motd', 'of the root');
   await write.pillar({ tgt_type: 'collection', collection_id: 'web' }, 'motd', 'of the collection');
   await write.pillar({ tgt_type: 'root' }, 'nginx', { workers: fromPlain(4), ratio: 1.0 });
+  await write.pillar({ tgt_type: 'root', env: 'dev' }, 'stage', 'of dev');
   await write.pillar(minion(MINION), 'db_password', SECRET, true);
   await write.pillar(minion(OTHER_MINION), 'db_root', OTHER_SECRET, true);
   return {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { isLongTest } from '../support/generated-cases.ts';
 import {
   breakFile,
   readSaltLogs,
@@ -39,7 +40,7 @@ export type Scene = Salt & {
   target: string;
 };
 
-/** Starts Salt against a bridge. 3006 has a folder of modules, 3008 a package: so both installs are tried. */
+/** Starts Salt against a bridge. 3006 gets single files, 3008 the pip package. trace.long.test.ts has `module_dirs`. */
 export async function startScene(
   version: SaltVersion,
   bridge: BridgeDescription,
@@ -61,7 +62,11 @@ export async function startScene(
       api_url: api.url,
       api_token_file: file('api-token'),
     }),
-    states: { 'top.sls': everywhere('colonnade.guard', 'app'), 'app.sls': appState },
+    states: {
+      'top.sls': everywhere('colonnade.guard', 'app'),
+      'app.sls': appState,
+      'look.sls': "'{{ pillar.motd }}': test.nop\n",
+    },
     pillars: {
       'top.sls': everywhere('app'),
       // The installed modules must not hide Salt's own pillar.get.
@@ -101,15 +106,35 @@ export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
 }
 
 /** Looking registers nobody: a wrong id gets what all minions get, and leaves no minion behind. */
-export async function checkLook(
-  { saltRun }: Scene,
-  isRegistered: (id: string) => Promise<boolean>,
-): Promise<void> {
+export async function checkLook({ saltRun }: Scene, listMinions: () => Promise<string[]>): Promise<void> {
   const { value, text } = await saltRun('pillar.show_pillar', 'wbe-1');
   const { motd, colonnade } = object(value, text);
   assert.equal(motd, 'of the root', text);
   assert.equal(object(colonnade, text).bridge, 'ok');
-  assert.equal(await isRegistered('wbe-1'), false);
+  if (isLongTest) {
+    const orchestrated = await saltRun('state.orchestrate', 'look');
+    assert.match(orchestrated.text, /"name": "of the root"/u);
+  }
+  assert.deepEqual(await listMinions(), [OTHER_MINION, MINION]);
+}
+
+/** Salt's own environment takes no pillar away, and `dev` adds its own. */
+export async function checkEnvironments({ saltCall, dir }: Scene): Promise<void> {
+  const check = async (argument: string, added?: string) => {
+    const { value, text } = await saltCall('pillar.items', argument);
+    const { motd, db_password, stage } = object(object(value, text).local, text);
+    assert.deepEqual(
+      [motd, db_password, stage],
+      ['of the collection', SECRET, added],
+      `${argument}: ${text}`,
+    );
+  };
+  await check('pillarenv=base');
+  await check('pillarenv=dev', 'of dev');
+  const file = path.join(dir, 'etc', 'minion.d', 'environment.conf');
+  await mkdir(path.dirname(file), { recursive: true });
+  await writeFile(file, 'pillarenv_from_saltenv: true\n');
+  await check('saltenv=dev', 'of dev').finally(() => rm(file));
 }
 
 /** The secret comes into the file by a run of the minion. */
@@ -173,14 +198,14 @@ export async function checkGuard(scene: Scene): Promise<void> {
 }
 
 /** What an administrator does every day takes no installed module away: Salt would go on with an empty pillar. */
-export async function checkSync(scene: Scene): Promise<void> {
-  for (const args of [['saltutil.sync_all'], ['cache.clear_all', `tgt=${MINION}`]]) {
+export async function checkSync(scene: Salt, checkPillar: () => Promise<void>): Promise<void> {
+  for (const args of [['saltutil.sync_all'], ['cache.clear_all', `tgt=${scene.minion}`]]) {
     const { code, text } = await scene.saltRun(...args);
     assert.equal(code, 0, text);
   }
   for (const call of ['saltutil.sync_all', 'saltutil.clear_cache']) await scene.salt(call);
   await scene.restartMaster({ library: true });
-  await checkShowPillar(scene);
+  await checkPillar();
 }
 
 /** A minion that asks for another's scope gets none of it. */

@@ -7,6 +7,7 @@ import { startSpanCollector } from '../support/span-collector.ts';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
+import { checkSync } from './scenario.ts';
 
 test("Salt's compile and its audit record are one trace", { skip: await reasonToSkip() }, async () => {
   using collector = await startSpanCollector();
@@ -33,8 +34,10 @@ test("Salt's compile and its audit record are one trace", { skip: await reasonTo
   const tracing = { enabled: true, endpoint: `${collector.env.OTEL_EXPORTER_OTLP_ENDPOINT}/v1/traces` };
   await mkdir(folder, { recursive: true });
   await writeFile(path.join(folder, 'tracing.conf'), JSON.stringify({ tracing }));
-  await salt.restartMaster({ library: true });
-  assert.match((await salt.saltCall('pillar.get', 'password', 'unmask=True')).text, /s3cret/u);
+  // Tracing needs a restart, which also shows that modules in module_dirs outlast a sync.
+  await checkSync(salt, async () => {
+    assert.match((await salt.saltCall('pillar.get', 'password', 'unmask=True')).text, /s3cret/u);
+  });
 
   // Salt sends protobuf, which holds the id of a span as its bytes.
   const isOfSalt = (spanId?: string) =>
