@@ -70,10 +70,10 @@ test('files that are no part of a pillar tree are named', async () => {
 
 test('a glob becomes the rule of a collection that has none, and other targets get a warning', async () => {
   const folder = await folderOf('rules', {
-    'top.sls': "base: {'web*': [a], 'www[12]': [a], 'G@os:Debian': [a], 'db*': [a]}",
+    'top.sls': "base: {'w*': [a], 'web*': [a], 'www[12]': [a], 'G@os:Debian': [a]}",
     'a.sls': 'x: 1',
   });
-  const targets = ['web*=web', 'www[12]=web', 'G@os:Debian=web', 'db*=missing'];
+  const targets = ['web*=web', 'www[12]=web', 'G@os:Debian=web', 'w*=west'];
   const words = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
   const web = { id: 'web', name: 'Web', parent_id: 'linux' };
   const run = async (rule?: object) => {
@@ -90,6 +90,7 @@ test('a glob becomes the rule of a collection that has none, and other targets g
   const first = await run();
   assert.deepEqual(first.records, [{ kind: 'collection', ...web, rule }]);
   assert.deepEqual(first.notes.match(/\S+(?= gets no membership rule)/gu), ['"www[12]"', '"G@os:Debian"']);
+  assert.match(first.notes, /west overrides web for a new minion in both/u);
   assert.deepEqual(await run(rule), { notes: first.notes, records: [] });
   const other = await run(glob);
   assert.deepEqual(other.records, []);

@@ -36,5 +36,12 @@ export function ruleRecords(
       : `${JSON.stringify(match)} gets no membership rule, so new minions do not join ${id}; use "collection rule set" or "minion add"`;
     notes.push({ file: TOP, reason: `warning: ${reason}` });
   }
+  const last = globs.at(-1);
+  const before = last === undefined ? [] : entries.slice(0, entries.indexOf(last));
+  for (const other of new Set(before.flatMap((entry) => (entry.kind === 'collection' ? [entry.id] : [])))) {
+    if (other <= id) continue;
+    const reason = `warning: rules apply by collection id, so ${other} overrides ${id} for a new minion in both, unlike in ${TOP}`;
+    notes.push({ file: TOP, reason });
+  }
   return present === undefined && globs.length > 0 ? [{ kind: 'collection', ...collection, rule }] : [];
 }

@@ -152,8 +152,7 @@ function addAfter(table: Table, filter: Document, after: string): Document {
   return { ...filter, master: range, $or: [{ master: { $gt: master } }, { master, id: { $gt: id } }] };
 }
 
-/** Marks are versions, and fences leases, seen in part. */
-/** The collection that holds a table. */
+/** The collection that holds a table. Marks are versions, and fences leases, seen in part. */
 export function collectionOf(tables: Tables, table: Table): Collection<Document> {
   const name = table === 'marks' ? 'versions' : table === 'fences' ? 'leases' : table;
   return tables[name] as unknown as Collection<Document>;
