@@ -52,7 +52,8 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
 test('three copies become one and three again, with those of the consumers, and no record is lost', {
   skip: await skipWithout('nats'),
 }, async () => {
-  await using bus = await startRealBus({ cluster: true, auditWebhook: true });
+  // For a moment, the cluster still counts the space of copies that were removed.
+  await using bus = await startRealBus({ cluster: true, auditWebhook: true, maxFileBytes: 256 * 1024 ** 2 });
   const api = await bus.as('pillar-api');
   const message = { subject: auditSubject('pillar-api'), msgId: 'kept', payload: Buffer.from('kept') };
   await api.publishDurable(message, startCall(5000));
