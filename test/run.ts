@@ -11,7 +11,7 @@ import { prepareSlow } from './runner/prepare-slow.ts';
 import { printFile, printShaky, printSlowest, printSummary } from './runner/print.ts';
 import { runFile } from './runner/run-file.ts';
 import { takeSecondLook } from './runner/second-look.ts';
-import { isLong, selectFiles } from './runner/select-files.ts';
+import { isLong, runsAlone, selectFiles } from './runner/select-files.ts';
 import { shareMongo } from './runner/share-mongo.ts';
 import { addResult, emptyTally, failedCount, passedCount } from './runner/tally.ts';
 
@@ -60,7 +60,7 @@ const report = (text: string) => console.error(`colonnade: ${text}`);
 await prepareServers(report);
 void prepareSlow(root, files, report);
 await using _mongo = await shareMongo(root, files, report);
-const queue = [...files];
+const [alone, queue] = [files.filter(runsAlone), files.filter((file) => !runsAlone(file))];
 const cores = Math.max(2, availableParallelism());
 // An everyday file waits about as long as it works; a long one may have a cluster of its own, which always works.
 const concurrency = files.some(isLong) ? cores : 2 * cores;
@@ -74,6 +74,7 @@ async function work(next: () => string | undefined): Promise<void> {
   }
 }
 
+await work(() => alone.shift());
 await Promise.all([
   ...Array.from({ length: concurrency }, () => work(() => queue.shift())),
   // The last files mostly wait for nodes and timers. Left to the end, they would leave the cores idle.

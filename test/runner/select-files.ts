@@ -8,6 +8,9 @@ const everything = ['packages', 'test', 'services', 'infra', 'scripts'];
 /** A test that takes minutes, or needs a cluster, outages, upgrades or browsers, says so in its file's name. */
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
 
+/** Thirty processes need a core even while they wait. Beside other files, their test takes three times as long. */
+export const runsAlone = (file: string): boolean => file === 'test/deploy/three-hosts.long.test.ts';
+
 /**
  * The test files to run, relative to the checkout.
  * Without paths these are the everyday tests; with paths, every test there. `long` leaves the long ones alone.
