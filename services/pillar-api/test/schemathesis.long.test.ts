@@ -101,7 +101,9 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_2
       { secret: randomBytes(32).toString('base64url') },
       await enrol(),
     );
+    const identity = await enrolMaster(stack, 'salt-west');
     const others = {
+      '^/identity/pillars': (await create('/identity/renew', { minion: 'web-1.example' }, identity)).token,
       '^/events': service.token,
       '^/identity/token': service.key,
       '^/identity/enrol': await enrol(),
@@ -109,8 +111,7 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_2
     const credentials = Object.entries(others).map(
       ([paths, token]) => `[[operations]]\ninclude-path-regex = "${paths}"\n${authorize(token)}`,
     );
-    const master = authorize(await enrolMaster(stack, 'salt-west'));
-    await fuzz(master + credentials.join(''), [
+    await fuzz(authorize(identity) + credentials.join(''), [
       ...THOROUGH,
       '--include-path-regex',
       '^/(identity|events|shared-files)',

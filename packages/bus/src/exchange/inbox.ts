@@ -106,7 +106,7 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
 }
 
 /** The subscriber's side of an inbox, for those who receive over HTTP. */
-export function inboxReader({ connection, service }: InboxPlace) {
+export function inboxReader({ connection, manager, stream, service }: InboxPlace) {
   const { next, ack } = subjectsOfService(service);
   const fetch = async (batch: number, waitMs: number): Promise<InboxEvent[]> => {
     const request = JSON.stringify(
@@ -132,11 +132,12 @@ export function inboxReader({ connection, service }: InboxPlace) {
       const due = await fetch(limit, 0);
       return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs);
     },
+    /** Ignores receipts of events that this inbox has not delivered, such as after a restore: the server would not answer. */
     async acknowledge(receipts: readonly string[]) {
+      const { delivered } = await manager.consumers.info(stream, service);
+      const known = receipts.filter((receipt) => Number(receipt.split('.')[1]) <= delivered.stream_seq);
       await Promise.all(
-        receipts.map((receipt) =>
-          connection.request(ack.replace('>', receipt), '+ACK', { timeout: ANSWER_MS }),
-        ),
+        known.map((receipt) => connection.request(ack.replace('>', receipt), '+ACK', { timeout: ANSWER_MS })),
       );
     },
   };
