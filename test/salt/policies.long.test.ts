@@ -137,10 +137,11 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
     assert.equal(await read(home, 'issue'), 'Not loaded\n', text);
   });
 
-  test('a file of the largest size arrives once, and Salt and Colonnade keep nothing readable', async () => {
+  test('a large file arrives once, and Salt and Colonnade keep nothing readable', async () => {
     // Its length is a multiple of three, so that its base64 repeats too.
     const word = randomBytes(12).toString('hex');
-    const content = Buffer.alloc(LIMITS.sharedFileBytes, word);
+    // Salt 3008 takes many minutes for the largest size. 9 MiB still need two calls each way.
+    const content = Buffer.alloc(version === '3008' ? 9 * 2 ** 20 : LIMITS.sharedFileBytes, word);
     await writeFile(path.join(home, 'web-1.pem'), content);
     await succeeds(salt.saltTo('*', 'saltutil.sync_all'));
     for (const changes of [/"file": "shared/, /"changes": {}/]) {
