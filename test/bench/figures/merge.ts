@@ -11,7 +11,7 @@ const SECRET_BYTES = 200;
 const MANY = 64;
 /** What the floor leaves out, as it was measured: see docs/performance.md. */
 const ONE_REASON =
-  'the baseline records nothing. Each merge waits for its audit record, which nats-server syncs to the disk. That is half of the time in the merger';
+  'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
 const MANY_REASON =
   'all processes share two cores, and the baseline has no records, no checks and no store. See “Where the time of a merge goes”';
 
