@@ -135,7 +135,10 @@ export function inboxReader({ connection, manager, stream, service }: InboxPlace
     /** Ignores receipts of events that this inbox has not delivered, such as after a restore: the server would not answer. */
     async acknowledge(receipts: readonly string[]) {
       const { delivered } = await manager.consumers.info(stream, service);
-      const known = receipts.filter((receipt) => Number(receipt.split('.')[1]) <= delivered.stream_seq);
+      const known = receipts.filter((receipt) => {
+        const seq = Number(receipt.split('.')[1]);
+        return seq >= 1 && seq <= delivered.stream_seq;
+      });
       await Promise.all(
         known.map((receipt) => connection.request(ack.replace('>', receipt), '+ACK', { timeout: ANSWER_MS })),
       );
