@@ -30,10 +30,7 @@ function toClock(found: unknown): ReadClock {
   const document = found as ClockDocument;
   checkNotNewer(document.schema_version);
   if (document.schema_version < SCHEMA_VERSION) {
-    throw new ColonnadeError(
-      'unavailable',
-      'the estate has an older schema: start pillar-api of this version to migrate it',
-    );
+    throw new ColonnadeError('unavailable', 'the estate waits for its writer to bring it to this schema');
   }
   return {
     incarnation: document.incarnation,

@@ -22,10 +22,7 @@ export function checkMasterKnown(isThere: boolean): void {
 /** @throws ColonnadeError forbidden */
 export function checkRoomForMinion(count: number, max: number): void {
   if (count < max) return;
-  throw new ColonnadeError(
-    'forbidden',
-    `the master has ${max} minions, and cannot register more automatically`,
-  );
+  throw new ColonnadeError('forbidden', `the master has ${max} minions, and may have no more by itself`);
 }
 
 /** @throws ColonnadeError bad_request (a collection twice, too many) */

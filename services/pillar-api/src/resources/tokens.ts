@@ -178,10 +178,7 @@ function endOf({ createdAtMs, expiresAtMs }: ApiTokenRecord): number {
  */
 function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
   if (principal.tokenId === undefined) {
-    throw new ColonnadeError(
-      'forbidden',
-      'an admin token can be deleted only by a caller with another admin token',
-    );
+    throw new ColonnadeError('forbidden', 'an admin token is deleted with another admin token only');
   }
   if (token.id === principal.tokenId) {
     const how = 'make another, and delete this one with it';

@@ -73,8 +73,7 @@ export function quote(word: string): string {
 /** What `look` printed. @throws ColonnadeError `unprocessable`: it is not whole */
 export function parseLook(text: string): NodeFacts {
   const lines = text.trimEnd().split('\n');
-  if (lines.pop() !== 'end')
-    throw new ColonnadeError('unprocessable', 'look: the node was inspected, but its output is incomplete');
+  if (lines.pop() !== 'end') throw new ColonnadeError('unprocessable', 'look: its output is not whole');
   let ca: NodeFacts['ca'];
   let keyHash: string | undefined;
   let manifest: NodeFacts['manifest'] | undefined;
@@ -91,8 +90,7 @@ export function parseLook(text: string): NodeFacts {
     else if (word === 'armed') armed = true;
     else if (word === 'journal') journal = parseJournal(Buffer.from(first, 'base64').toString('utf8'));
   }
-  if (manifest === undefined)
-    throw new ColonnadeError('unprocessable', 'look: the node was inspected, but its output is incomplete');
+  if (manifest === undefined) throw new ColonnadeError('unprocessable', 'look: its output is not whole');
   return {
     ca,
     keyHash,
