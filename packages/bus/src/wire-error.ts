@@ -80,7 +80,7 @@ export function fromNatsError(thrown: unknown, what: string): ColonnadeError {
   if (isTimeout(thrown)) {
     return new ColonnadeError('unavailable', `${what}: no answer within the time budget`, { cause: thrown });
   }
-  return new ColonnadeError('bus_unavailable', `${what}: the bus does not carry the message`, {
+  return new ColonnadeError('bus_unavailable', `${what}: the bus could not deliver the message`, {
     cause: thrown,
   });
 }

@@ -104,7 +104,7 @@ function checkRedisUsers(masters: readonly Master[], users: readonly string[]): 
   const missing = masters.map(({ id }) => id).filter((id) => !users.includes(`master-${id}`));
   if (missing.length === 0) return 'every master has one';
   throw new Error(
-    `none for ${missing.join(', ')}: put its users.acl into secrets/masters/ID, then run "colonnade deploy master ID"`,
+    `no Redis user for ${missing.join(', ')}: put its users.acl into secrets/masters/ID, then run "colonnade deploy master ID"`,
   );
 }
 
@@ -126,7 +126,7 @@ function checkTokens(
     if (token_ids.includes(jti) && daysUntil(new Date(exp * 1000)) < WARN_DAYS) ending.push(`master ${id}`);
   }
   if (ending.length > 0)
-    throw new Error(`replace those that end within ${WARN_DAYS} days: ${ending.join(', ')}`);
+    throw new Error(`replace the tokens that expire within ${WARN_DAYS} days: ${ending.join(', ')}`);
   return `none ends within ${WARN_DAYS} days`;
 }
 

@@ -71,7 +71,10 @@ export function createTaskView(options: TaskViewOptions): TaskView {
       // One that was made a moment ago may be in the bucket and not here yet.
       if (isStale() || !live.has(task)) await look();
       if (isStale())
-        throw new ColonnadeError('unavailable', 'which tasks live is not known: the view of them is too old');
+        throw new ColonnadeError(
+          'unavailable',
+          'the identity cannot be checked, because the view of which tasks live is too old: try again later',
+        );
       const expiresAtMs = live.get(task);
       if (expiresAtMs === undefined || (expiresAtMs !== null && expiresAtMs <= nowMs()))
         throw new ColonnadeError('unauthorized', 'the identity is refused: its task is unknown or has ended');

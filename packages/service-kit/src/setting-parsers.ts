@@ -85,7 +85,7 @@ export const networkAddress: Parse<string> = (text) => {
   const [address = '', bits = '0', ...rest] = text.split('/');
   const longest = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
   if (rest.length === 0 && /^\d{1,3}$/u.test(bits) && Number(bits) <= longest) return text;
-  throw new Error('holds what is no address or network; set such as 10.0.0.7 or 10.0.0.0/24');
+  throw new Error('has an entry that is no address or network; set one such as 10.0.0.7 or 10.0.0.0/24');
 };
 
 /** The address of a server, `host:port`. */

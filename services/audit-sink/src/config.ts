@@ -165,7 +165,7 @@ export function readAuditSinkConfig(env: Readonly<Record<string, string | undefi
   if (faults.length === 0) return config;
   throw new ColonnadeError(
     'misconfigured',
-    `the configuration is at odds with itself:\n  ${faults.join('\n  ')}`,
+    `the configuration has conflicting settings:\n  ${faults.join('\n  ')}`,
   );
 }
 

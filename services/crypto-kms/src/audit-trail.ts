@@ -203,7 +203,12 @@ async function waitForRoom(waiting: (() => void)[], call: Call): Promise<void> {
     // Already woken: the room found is this caller's, and nobody else's to lose.
     if (at < 0) return;
     waiting.splice(at, 1);
-    room.reject(new ColonnadeError('overloaded', 'the KMS cannot put its answers on record fast enough'));
+    room.reject(
+      new ColonnadeError(
+        'overloaded',
+        'crypto-kms cannot store its audit records fast enough: try again later',
+      ),
+    );
   }, remainingMs(call));
   await room.promise.finally(() => clearTimeout(timer));
 }

@@ -84,7 +84,7 @@ type GrantClaims = z.output<typeof zGrantClaims>;
 
 function checkPurpose(reader: Reader, claims: GrantClaims, act: GrantAct, resource: string): void {
   if (claims.sub !== reader.sub) throw refuse("names another user than the API token's");
-  if (claims.act !== act) throw refuse('is for another act');
+  if (claims.act !== act) throw refuse('is for another action');
   if (!equalSecretly(claims.res, resource)) throw refuse('is for another resource');
   const rights = RIGHTS_FOR[act];
   if (rights.some((right) => reader.rights.includes(right))) return;

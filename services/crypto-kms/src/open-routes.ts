@@ -78,7 +78,10 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
 /** Counts secrets against the rate of a master. @throws ColonnadeError `rate_limited` */
 export function checkRate(limit: RateLimit, master: string, secrets: number): void {
   if (!limit.take(master, secrets)) {
-    throw new ColonnadeError('rate_limited', 'the master asks for more items per second than it may');
+    throw new ColonnadeError(
+      'rate_limited',
+      'the master asks for more items per second than its rate limit allows',
+    );
   }
 }
 

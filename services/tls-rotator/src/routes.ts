@@ -125,7 +125,10 @@ function dropOf({ apiServerOIDC: oidc }: Spec, source: Source, status: Status): 
 /** @throws ColonnadeError `unavailable`: not listed yet; `not_found` */
 function findIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): IngressTls {
   if (!watches.ingresses.isSynced() || !watches.namespaces.isSynced())
-    throw new ColonnadeError('unavailable', 'the API server has not been listed yet');
+    throw new ColonnadeError(
+      'unavailable',
+      'tls-rotator has not yet loaded its resources from the API server',
+    );
   const found = watches.ingresses.get(name);
   if (found === undefined) throw new ColonnadeError('not_found', `there is no IngressTLS ${name}`);
   return found;

@@ -190,7 +190,10 @@ function requireNodeWork(oidc: OidcSpec, allowed: Allowed): void {
   const written = writeKey.enabled ? [file, writeKey.path] : [file];
   for (const path of [...written, restart.manifestPath]) requirePath(path, allowed);
   if (writeKey.enabled && writeKey.path === file)
-    throw new ColonnadeError('unprocessable', 'spec.apiServerOIDC.writeKey.path is the file of the CA');
+    throw new ColonnadeError(
+      'unprocessable',
+      'spec.apiServerOIDC.writeKey.path is the file of the CA: choose another path',
+    );
   for (const path of written) requireApart(path, restart.manifestPath);
   for (const { address } of nodes.list ?? []) requireAddress(address, allowed);
 }
@@ -212,7 +215,7 @@ function requireApart(path: string, manifestPath: string): void {
   if (![manifests, ours].some((folder) => path.startsWith(`${folder}/`))) return;
   throw new ColonnadeError(
     'unprocessable',
-    `spec.apiServerOIDC: ${path} is in the folder of the manifest or in ours, where nothing else is written`,
+    `spec.apiServerOIDC: ${path} is in the folder of the manifest or in ours (colonnade-tls). Both are reserved: choose another path`,
   );
 }
 

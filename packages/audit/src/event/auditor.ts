@@ -92,7 +92,7 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
   ) => {
     // At once, instead of after the time a publish waits: every request would wait for it.
     if (options.bus.isConnected?.() === false) {
-      throw new ColonnadeError('bus_unavailable', 'not connected to NATS: nothing can be put on record');
+      throw new ColonnadeError('bus_unavailable', 'not connected to NATS: audit records cannot be stored');
     }
     onSend();
     const call = startCall(PUBLISH_BUDGET_MS);

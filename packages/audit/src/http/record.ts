@@ -101,7 +101,7 @@ export function createRequestRecord(options: RecordOptions): RequestRecord {
       } catch (thrown) {
         if (mode === 'blocking') return storeLater('RequestReceived');
         refused = true;
-        throw unavailable('the request could not be put on record, so nothing was done', thrown);
+        throw unavailable('the request could not be recorded in the audit log, so nothing was done', thrown);
       }
     },
     async started(outcome) {

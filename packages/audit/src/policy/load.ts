@@ -83,7 +83,9 @@ export function loadPolicy(input: string | Uint8Array, options: { strict: boolea
   const faults = faultsOf(value);
   if (faults.length > 0) throw refusal(faults);
   if (options.strict && warnings.length > 0) {
-    throw policyError(`refused because it is read strictly: ${warnings.join('; ')}`);
+    throw policyError(
+      `refused because it is read strictly, which treats warnings as errors: ${warnings.join('; ')}`,
+    );
   }
   const { rules, omitStages, omitManagedFields } = value as AuditPolicy;
   return { policy: { rules, omitStages, omitManagedFields }, warnings };

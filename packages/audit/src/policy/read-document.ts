@@ -158,7 +158,7 @@ function readNode(reading: Reading, node: unknown, depth: number): Node {
   countNode(reading);
   const { anchor = 'a' } = (node ?? {}) as { anchor?: string };
   if (!/^[\w-]+$/u.test(anchor))
-    throw policyError('an anchor of other than letters and digits', placeOf(reading, node));
+    throw policyError('an anchor name has characters other than letters and digits', placeOf(reading, node));
   if (depth > MAX_DEPTH) throw policyError(`more than ${MAX_DEPTH} levels`, placeOf(reading, node));
   if (isAlias(node)) return readAlias(reading, node, depth);
   if (isSeq(node)) {
@@ -176,7 +176,7 @@ function countNode(reading: Reading): void {
   reading.nodes += 1;
   if (reading.aliasDepth > 0) reading.aliased += 1;
   if (reading.aliased > 100 && reading.nodes > 1000 && reading.aliased / reading.nodes > 0.99) {
-    throw policyError('the document grows beyond reason by its aliases');
+    throw policyError('aliases expand the document too much');
   }
   if (reading.nodes > 400_000) throw policyError('the document holds more than 400,000 nodes');
 }
@@ -255,7 +255,7 @@ function readKey(reading: Reading, key: unknown, depth: number): { id: string; s
   if (node.kind === 'string') return { id: `string:${node.value}`, shown: quote(node.value) };
   if (node.kind === 'number') return { id: `number:${node.text}`, shown: node.text };
   if (node.kind === 'bool') return { id: `bool:${node.value}`, shown: String(node.value) };
-  throw policyError('a key that is no text', placeOf(reading, key));
+  throw policyError('a key is not a string', placeOf(reading, key));
 }
 
 const CORE_TAGS = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map((t) => `tag:yaml.org,2002:${t}`);

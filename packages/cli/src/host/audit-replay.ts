@@ -124,7 +124,7 @@ function readRange(options: Record<'from-seq' | 'to-seq', string | undefined>): 
   const [from, to] = (['from-seq', 'to-seq'] as const).map((name) => {
     const text = options[name];
     if (text === undefined) return undefined;
-    if (!/^\d{1,15}$/u.test(text)) throw usageError(`--${name}: "${text}" is no sequence`);
+    if (!/^\d{1,15}$/u.test(text)) throw usageError(`--${name}: "${text}" is not a sequence number`);
     return Number(text);
   });
   if (from === undefined && to === undefined) return undefined;

@@ -106,7 +106,7 @@ export const DEPLOY = [
     path: 'backup restore',
     summary: 'install colonnade.yaml with the data of a backup',
     details:
-      'The hosts may be others than those of the backup, one or several. It needs the root key in the folder "secrets". It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace.',
+      'You can restore to one host or several, also to new hosts. The command needs the root key in the folder "secrets". It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace.',
     args: { dir: { help: 'folder of "backup create"' } },
     options: {
       ...FILE,

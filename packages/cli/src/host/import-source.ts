@@ -236,7 +236,8 @@ async function readFolder(
   let bytes = 0;
   const walk = async (dir: string, above: readonly string[]): Promise<void> => {
     const real = await realpath(dir).catch(refuseFile(dir));
-    if (above.includes(real) || above.length > MAX_DEPTH) throw usageError(`${dir}: a folder within itself`);
+    if (above.includes(real) || above.length > MAX_DEPTH)
+      throw usageError(`${dir}: a folder within itself, or nested too deeply: check for a loop of links`);
     const entries = await readdir(dir).catch(refuseFile(dir));
     for (const name of entries.sort()) {
       const place = path.join(dir, name);

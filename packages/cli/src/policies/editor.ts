@@ -19,7 +19,8 @@ export const TECHNIQUE_EDITOR = [
   defineCommand({
     path: 'technique init',
     summary: 'prepare a git repository for techniques, with hooks that commit and reload',
-    details: 'It creates the repository if the folder is in none. Existing files stay.',
+    details:
+      'It creates the repository unless the folder is already in a git repository. Existing files stay.',
     options: REPOSITORY_OPTION,
     examples: [['technique init --repository /srv/policies', 'a new repository']],
     async run(session, { options: { repository = '.' } }) {
@@ -69,7 +70,7 @@ export const TECHNIQUE_EDITOR = [
   defineCommand({
     path: 'technique delete',
     summary: 'delete a technique from the repository, and run the hooks',
-    details: `It stays loaded until you delete its pillar. ${HOOKS}`,
+    details: `The technique stays loaded until you delete its pillar. ${HOOKS}`,
     args: { technique: { help: 'ID/VERSION' } },
     options: { ...REPOSITORY_OPTION, ...YES_OPTION },
     examples: [['technique delete motd/1.0 --repository /srv/policies', 'one version']],

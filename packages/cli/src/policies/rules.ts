@@ -16,7 +16,7 @@ export const RULES = [
     path: 'directive create',
     summary: 'create a directive: a technique with parameters',
     details:
-      'It is the pillar directive/ID: "pillar edit" changes it. It runs where a rule names it. Its default name comes from techniques/default-directive-names.conf, or else is the name of the technique.',
+      'A directive is stored as the pillar directive/ID: "pillar edit" changes it. It runs where a rule names it. Its default name comes from techniques/default-directive-names.conf, or else is the name of the technique.',
     args: { id: { help: 'what rules call it' }, technique: { help: 'ID/VERSION' } },
     options: {
       ...TARGET_OPTIONS,
@@ -47,7 +47,7 @@ export const RULES = [
     path: 'rule set',
     summary: 'create or change a rule: directives for the minions of a target',
     details:
-      'It is the pillar rule/ID of each target: "pillar delete" removes it. The directives given replace those it has. Targets are written one after the other.',
+      'A rule is stored as the pillar rule/ID of each target: "pillar delete" removes it. The directives that you give replace the rule’s directives. Targets are written one after the other.',
     args: { id: { help: 'rule' } },
     options: {
       ...TARGET_OPTIONS,

@@ -44,7 +44,7 @@ export const TECHNIQUES = [
     path: 'technique reload',
     summary: 'load the techniques of a repository’s last commit, after showing the changes',
     details:
-      'Only admins may. A technique with a fault keeps its loaded version, the others are loaded, and the exit code is 7. A technique that is gone from the commit stays loaded. Give the file server of your Salt masters the same commit: a minion runs a technique only with the loaded files.',
+      'It needs the role admin. A technique with a fault keeps its loaded version, the others are loaded, and the exit code is 7. A technique that is gone from the commit stays loaded. Give the file server of your Salt masters the same commit: a minion runs a technique only with the loaded files.',
     options: { ...REPOSITORY_OPTION, 'dry-run': { help: 'only show what would change' }, ...YES_OPTION },
     examples: [['technique reload --repository /srv/policies', 'after a commit']],
     async run(session, { options: { repository = '.', 'dry-run': dryRun, yes } }) {

@@ -98,7 +98,7 @@ function isPassing(thrown: unknown): boolean {
 
 function goOnLater(thrown: unknown, last: string | undefined): ColonnadeError {
   const code = thrown instanceof ColonnadeError ? thrown.code : 'unavailable';
-  const why = `the stream of changes broke off and cannot go on; later: --since ${last}`;
+  const why = `the stream of changes broke off and cannot go on; resume later with --since ${last}`;
   return new ColonnadeError(code, why, { cause: thrown });
 }
 
@@ -119,7 +119,8 @@ async function* readEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<Serv
     text += decoder.decode(chunk, { stream: true });
     const parts = text.split(/\r?\n\r?\n/u);
     text = parts.pop() ?? '';
-    if (text.length > MAX_CHARS) throw new ColonnadeError('internal', 'an event of the stream has no end');
+    if (text.length > MAX_CHARS)
+      throw new ColonnadeError('internal', 'an event of the change stream is incomplete');
     for (const part of parts) {
       const event = readEvent(part);
       if (event !== undefined) yield event;

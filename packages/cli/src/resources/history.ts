@@ -44,7 +44,7 @@ export const HISTORY = [
   defineCommand({
     path: 'history',
     summary: 'list the versions of a pillar, oldest first',
-    details: 'It also takes a deleted pillar. Secrets are masked; what was purged is gone.',
+    details: 'It also works for a deleted pillar. Secrets are masked. A value that was purged is gone.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -84,7 +84,7 @@ export const HISTORY = [
   }),
   apiCommand('pillar deleted', {
     summary: 'list deleted pillars',
-    details: '"pillar restore" brings one back.',
+    details: '"pillar restore" brings a deleted pillar back.',
     options: { name: { value: 'NAME', orArgument: true, help: 'only pillars with this name' } },
     examples: [
       ['pillar deleted', 'all that the history still has'],

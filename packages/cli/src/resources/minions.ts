@@ -16,7 +16,7 @@ const COLUMNS = { MASTER: 'master', ID: 'id', COLLECTIONS: 'collections', 'REGIS
 export const MINIONS = [
   apiCommand('inventory delete', {
     summary: 'delete the inventory of a minion; a pending minion is refused',
-    details: 'It is pending again when its inventory is sent again.',
+    details: 'The minion is pending again when its inventory is sent again.',
     args,
     examples: [['inventory delete salt-east shop-1.example --yes', 'without asking']],
     asks: ({ id }) => `delete the inventory of ${id}`,

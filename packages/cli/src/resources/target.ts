@@ -182,7 +182,10 @@ async function findInCollection(api: ApiClient, id: string, name: string): Promi
   const found = asList(pillars).find((one: Value) => asObject(one).name === name);
   if (found !== undefined) return textOf(asObject(found).pid);
   if (pillars_more !== true) return undefined;
-  throw new ColonnadeError('conflict', 'the collection has more pillars than its page names: give the pid');
+  throw new ColonnadeError(
+    'conflict',
+    'the collection has too many pillars to look up by name: give the pid',
+  );
 }
 
 function describe({ tgt_type, env, collection_id, minion_id, master }: ValueObject): string {

@@ -43,7 +43,7 @@ export const TOKENS = [
   }),
   apiCommand('token create', {
     summary: 'create an API token for a person or a program',
-    details: 'It is shown only once; only its hash is kept.',
+    details: 'The token is shown only once; only its hash is kept.',
     args: { user: { help: 'its user, as audit records will name it' } },
     options: {
       role: {

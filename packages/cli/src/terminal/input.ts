@@ -141,7 +141,7 @@ export async function readNamedValues(options: {
   const rows = (file: string, text: string | Buffer, is_secret: boolean) => {
     const found = parseDocument(file, text);
     if (typeof found !== 'object' || found === null || Array.isArray(found))
-      throw new ColonnadeError('value_invalid', `${file} is no object of name to value`);
+      throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
     return Object.entries(asObject(found)).map(([name, value]) => ({ name, value, is_secret }));
   };
   const plain = values === undefined ? [] : rows(values, await readInput(values), false);

@@ -65,7 +65,8 @@ export async function askHiddenTwice(what: string): Promise<string> {
   // One reader for both: between two of them the terminal would show what is typed.
   using reader = openReader(undefined);
   const first = await reader.ask(`${what}: `);
-  if ((await reader.ask(`${what}, again: `)) !== first) throw usageError('the two are not the same');
+  if ((await reader.ask(`${what}, again: `)) !== first)
+    throw usageError('the two entries do not match: try again');
   return first;
 }
 

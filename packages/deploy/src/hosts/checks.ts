@@ -20,7 +20,7 @@ export async function checkClock(site: Installation, host: string): Promise<stri
   await ended;
   if (skewMs <= MAX_SKEW_MS) return 'agrees with this machine';
   throw new Error(
-    `${Math.round(skewMs / 1000)} s from this machine's: tokens and grants need NTP on every host`,
+    `the clock is ${Math.round(skewMs / 1000)} s from this machine's: tokens and grants need NTP on every host`,
   );
 }
 

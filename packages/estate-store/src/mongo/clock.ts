@@ -30,7 +30,10 @@ function toClock(found: unknown): ReadClock {
   const document = found as ClockDocument;
   checkNotNewer(document.schema_version);
   if (document.schema_version < SCHEMA_VERSION) {
-    throw new ColonnadeError('unavailable', 'the estate waits for its writer to bring it to this schema');
+    throw new ColonnadeError(
+      'unavailable',
+      'the estate has an older schema: start pillar-api of this version to migrate it',
+    );
   }
   return {
     incarnation: document.incarnation,

@@ -136,12 +136,14 @@ const OUTDATED = Symbol('outdated');
 
 /** What was read misses a write that is acknowledged, as on a primary that has been replaced without noticing. */
 export function outdated(): ColonnadeError {
-  return new ColonnadeError('unavailable', 'the database answers from an older state', { cause: OUTDATED });
+  return new ColonnadeError('unavailable', 'the database returned stale data: try again', {
+    cause: OUTDATED,
+  });
 }
 
 /** The answer to whoever cannot be told whether his write took place. */
 export function undecided(cause?: unknown): ColonnadeError {
-  const why = 'the database did not say whether the write took place: it may be there';
+  const why = 'the database did not confirm the write, but may have applied it: check before you repeat it';
   return new ColonnadeError('unavailable', why, { cause });
 }
 

@@ -85,7 +85,7 @@ function checkUrl(url: string): void {
   if (match[1] !== undefined) {
     throw new ColonnadeError(
       'misconfigured',
-      'the url of MongoDB holds a user: give user and password apart',
+      'the url of MongoDB holds a user: give user and password in their own settings',
     );
   }
   for (const key of new URLSearchParams(match[2] ?? '').keys()) {

@@ -224,6 +224,6 @@ async function retry<T>(
 
 function crowdedOut(cause: unknown): ColonnadeError {
   const why =
-    'others write to the estate all the time, and nothing of this was written: try again when they are fewer';
+    'the write kept conflicting with other writes to the estate, so nothing was written: try again later';
   return new ColonnadeError('unavailable', why, { cause });
 }

@@ -58,7 +58,7 @@ export async function applyImport(
   batch: BatchHead & { changes: number },
 ): Promise<Clock> {
   if ((await staged.count()) !== batch.changes)
-    throw new ColonnadeError('conflict', 'the import is not staged whole; nothing was imported');
+    throw new ColonnadeError('conflict', 'the import was only partly staged; nothing was imported');
   const closed = await transaction.readClosedKids();
   const kid = closed.length === 0 ? undefined : await staged.findKid(closed);
   if (kid !== undefined) refuseClosed([kid], closed);

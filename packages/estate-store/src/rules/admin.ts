@@ -7,5 +7,5 @@ export function checkAdmin(
 ): void {
   const isLive = token !== undefined && (token.expiresAtMs === undefined || token.expiresAtMs > atMs);
   if (isLive && token.roles.includes('admin')) return;
-  throw new ColonnadeError('conflict', 'the token is no longer that of an admin');
+  throw new ColonnadeError('conflict', 'the token has expired, was removed, or is no longer an admin token');
 }

@@ -30,7 +30,7 @@ export function checkUnchanged(isUnchanged: boolean): void {
   if (isUnchanged) return;
   throw new ColonnadeError(
     'precondition_failed',
-    'the scope has changed meanwhile, or it is too long ago to tell',
+    'the scope has changed meanwhile, or you read it too long ago: read it again',
   );
 }
 

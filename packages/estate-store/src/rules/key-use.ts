@@ -18,7 +18,10 @@ export function kidsOf(values: readonly (Value | undefined)[]): readonly string[
 export function refuseClosed(kids: readonly string[], closed: readonly string[]): void {
   const kid = kids.find((one) => closed.includes(one));
   if (kid === undefined) return;
-  throw new ColonnadeError('conflict', `the value is sealed under ${kid}, which is given up: seal it again`);
+  throw new ColonnadeError(
+    'conflict',
+    `the value is encrypted with the key version ${kid}, which is given up: seal it again`,
+  );
 }
 
 /** @throws ColonnadeError `conflict`: it cannot be given up yet */

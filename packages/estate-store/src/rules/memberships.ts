@@ -22,7 +22,10 @@ export function checkMasterKnown(isThere: boolean): void {
 /** @throws ColonnadeError forbidden */
 export function checkRoomForMinion(count: number, max: number): void {
   if (count < max) return;
-  throw new ColonnadeError('forbidden', `the master has ${max} minions, and may have no more by itself`);
+  throw new ColonnadeError(
+    'forbidden',
+    `the master has ${max} minions, and cannot register more automatically`,
+  );
 }
 
 /** @throws ColonnadeError bad_request (a collection twice, too many) */

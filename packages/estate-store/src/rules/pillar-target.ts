@@ -42,7 +42,10 @@ export function checkCollectionTarget(
 ): void {
   if (found === undefined) throw new ColonnadeError('not_found', 'no such collection', { field: 'tgtId' });
   if (pillarenv === collectionEnv(tgtId, found.owner)) return;
-  throw new ColonnadeError('conflict', 'the pillarenv is not that of the collection and its owner');
+  throw new ColonnadeError(
+    'conflict',
+    'the pillarenv does not match the environment of the collection and its owner',
+  );
 }
 
 /** @throws ColonnadeError unknown_minion */

@@ -39,9 +39,10 @@ export function checkTaskDraft({ minions, collections }: TaskTargets): void {
 }
 
 function checkList(field: string, keys: readonly string[], max: number): void {
-  if (keys.length > max) throw new ColonnadeError('bad_request', `a task has at most ${max}`, { field });
+  if (keys.length > max)
+    throw new ColonnadeError('bad_request', `this list of a task has at most ${max} entries`, { field });
   if (new Set(keys).size === keys.length) return;
-  throw new ColonnadeError('bad_request', 'the same is named twice', { field });
+  throw new ColonnadeError('bad_request', 'an entry is named twice in the list', { field });
 }
 
 /** @throws ColonnadeError not_found, with the place of the template or of the first collection that is not there */
@@ -69,9 +70,13 @@ export function checkTaskCopy(
   checkTaskDraft(copy);
   const isOver = isEndState(copy.state);
   if (isOver !== (copy.endedAtMs !== undefined)) {
-    throw new ColonnadeError('bad_request', 'a task has an end when its state is one', {
-      field: 'endedAtMs',
-    });
+    throw new ColonnadeError(
+      'bad_request',
+      'a task must have an end time if it has ended, and none otherwise',
+      {
+        field: 'endedAtMs',
+      },
+    );
   }
   if (!isOver && !hasTemplate) {
     throw new ColonnadeError('not_found', 'no such template', { field: 'templateId' });
@@ -102,7 +107,7 @@ export function checkTemplateTarget(
 }
 
 function wrongEnv(what: string): ColonnadeError {
-  return new ColonnadeError('bad_request', `the pillarenv is not that of the ${what}`, {
+  return new ColonnadeError('bad_request', `the pillarenv does not match the ${what}`, {
     field: 'pillarenv',
   });
 }

@@ -132,7 +132,7 @@ export function openReadOnly(path: string, busyTimeoutMs: number): Db {
     if (version < SCHEMA_VERSION) {
       throw new ColonnadeError(
         'unavailable',
-        'the estate file waits for its writer to bring it to this schema',
+        'the estate file has an older schema: start pillar-api of this version to migrate it',
       );
     }
     return db;

@@ -146,14 +146,18 @@ function readTls({ certFile, keyFile, clientCaFile }: IngestOptions) {
 
 function refuseUnfit(request: IncomingMessage, credentials: IngestCredentials, busy: number): void {
   if (!isAllowed(request, credentials)) {
-    throw new ColonnadeError('unauthorized', 'neither a client certificate nor a token that is known');
+    throw new ColonnadeError(
+      'unauthorized',
+      'the request has neither a known client certificate nor a known token',
+    );
   }
   if (request.method !== 'POST') throw new ColonnadeError('method_not_allowed', 'POST an EventList');
   const type = request.headers['content-type'] ?? '';
   if (!/^application\/json\b/iu.test(type) || request.headers['content-encoding'] !== undefined) {
     throw new ColonnadeError('unsupported_media_type', 'send application/json without an encoding');
   }
-  if (busy > MAX_AT_ONCE) throw new ColonnadeError('overloaded', 'too many lists at once');
+  if (busy > MAX_AT_ONCE)
+    throw new ColonnadeError('overloaded', 'too many event lists at once: try again later');
 }
 
 /** @throws ColonnadeError `too_large`: the list is larger than `maxBytes` even without bodies */

@@ -59,7 +59,7 @@ export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, kno
       if (version <= known.activeVersion) return;
       throw new ColonnadeError(
         'bad_request',
-        `version ${known.activeVersion} seals: it can be barred when another does`,
+        `version ${known.activeVersion} still seals new values, and cannot be barred: rotate the key first`,
         {
           field: 'version',
         },

@@ -92,7 +92,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       const now = db.get<{ fence: number }>('SELECT fence FROM leader')?.fence;
       if (now !== fence || !isHeld()) {
         onLost();
-        throw new ColonnadeError('conflict', 'another runner leads now');
+        throw new ColonnadeError('conflict', 'another hook-runner is the leader now');
       }
       work();
     });

@@ -32,7 +32,11 @@ export function viewRuns(
 function placeOf(after: string | undefined): number | undefined {
   if (after === undefined) return undefined;
   if (/^[0-9]{1,15}$/u.test(after)) return Number(after);
-  throw new ColonnadeError('bad_request', 'no place in the history', { field: 'cursor' });
+  throw new ColonnadeError(
+    'bad_request',
+    'the cursor is not valid for the history: start from the first page',
+    { field: 'cursor' },
+  );
 }
 
 function viewRun({ id, event, subject, begunMs, endedMs, status, fault, results, notRun }: RunRecord) {

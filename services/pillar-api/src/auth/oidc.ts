@@ -44,7 +44,7 @@ export function looksLikeJwt(token: string): boolean {
 /** Bearer tokens of one OpenID Connect issuer. @throws ColonnadeError `misconfigured` */
 function createOidc(options: OidcOptions, keys: IssuerKeys = createIssuerKeys(options.issuer)): Oidc {
   if (!isSafeUrl(options.issuer)) {
-    throw new ColonnadeError('misconfigured', 'OIDC_ISSUER: must be https, or http of this host itself');
+    throw new ColonnadeError('misconfigured', 'OIDC_ISSUER: must be https, or http on localhost');
   }
   return {
     maxAgeS: options.maxAgeS,
@@ -73,7 +73,7 @@ function createOidc(options: OidcOptions, keys: IssuerKeys = createIssuerKeys(op
 
 function identityOf(options: OidcOptions, payload: JWTPayload): OidcIdentity {
   const sub = zUserSub.safeParse(payload[options.subClaim]);
-  if (!sub.success) throw refuse(`its claim "${options.subClaim}" is no user of ours`);
+  if (!sub.success) throw refuse(`its claim "${options.subClaim}" is missing, or is not a valid user id`);
   if (Object.hasOwn(payload._claim_names ?? {}, options.groupsClaim)) {
     throw refuse(
       `the user has too many groups, so the issuer left out "${options.groupsClaim}". ${FEWER_GROUPS}`,
@@ -102,7 +102,7 @@ function toRefusal(thrown: unknown): ColonnadeError {
     return unavailable(thrown);
   if (thrown instanceof errors.JWTInvalid || thrown instanceof errors.JWSInvalid)
     return refuse('not well formed');
-  if (thrown instanceof errors.JOSENotSupported) return refuse('it uses what is not supported');
+  if (thrown instanceof errors.JOSENotSupported) return refuse('it uses a JWT feature that is not supported');
   return unavailable(thrown);
 }
 

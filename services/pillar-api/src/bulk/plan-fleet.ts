@@ -25,13 +25,16 @@ export async function planCollection(
   const parentId = asked.parent_id ?? undefined;
   const parent = parentId === undefined ? undefined : await lookup.getCollection(parentId);
   if (parentId !== undefined && parent === undefined) {
-    throw refuse('parent_id', 'no such collection; it must be in the estate, or stand before in the file');
+    throw refuse(
+      'parent_id',
+      'no such collection; it must be in the estate, or come before this record in the file',
+    );
   }
   const found = await lookup.getCollection(id);
   const owner = asked.owner ?? parent?.owner ?? found?.owner ?? principal.sub;
   if (parent !== undefined && owner !== parent.owner)
-    throw refuse('owner', 'of a child is that of its parent');
-  if (found !== undefined && found.owner !== owner) throw refuse('owner', 'is not changed by an import');
+    throw refuse('owner', 'a child collection must have the owner of its parent');
+  if (found !== undefined && found.owner !== owner) throw refuse('owner', 'cannot be changed by an import');
   const record = { id, name, parentId, owner };
   const rule = asked.rule === undefined ? (found?.rule ?? null) : ruleText(asked.rule);
   const isRuled = rule !== (found?.rule ?? null);

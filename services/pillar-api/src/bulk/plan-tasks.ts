@@ -37,7 +37,10 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
   if (found === undefined) {
     const isLive = !isEndState(copy.state);
     if (isLive && (await lookup.getTemplate(copy.templateId)) === undefined) {
-      throw refuse('tpl_id', 'no such template; it must be in the estate, or stand before in the file');
+      throw refuse(
+        'tpl_id',
+        'no such template; it must be in the estate, or come before this record in the file',
+      );
     }
     // The file chooses which minions get the token.
     if (isLive && copy.delivery !== undefined) may(principal, 'secret:reveal');
@@ -47,13 +50,16 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
       event: taskEvent('task.created', copy),
     };
   }
-  if (found.delivery !== copy.delivery) throw refuse('delivery', 'of a task is not changed');
+  if (found.delivery !== copy.delivery)
+    throw refuse('delivery', 'this field of a task cannot be changed by an import');
   const { state: _before, ended_at: _ended, ...before } = viewOf(found);
   for (const [field, value] of Object.entries(before)) {
     const now = viewOf(copy)[field as keyof typeof before];
-    if (JSON.stringify(now) !== JSON.stringify(value)) throw refuse(field, 'of a task is not changed');
+    if (JSON.stringify(now) !== JSON.stringify(value))
+      throw refuse(field, 'this field of a task cannot be changed by an import');
   }
-  if (found.state === copy.state) throw refuse('ended_at', 'of a task is not changed');
+  if (found.state === copy.state)
+    throw refuse('ended_at', 'this field of a task cannot be changed by an import');
   checkNextState(found.state, copy.state);
   const { id, state } = copy;
   return {
@@ -85,7 +91,7 @@ function copyOf(asked: Of<'task'>, found: TaskRecord | undefined): TaskCopy {
 }
 
 function checkOnce(field: string, all: readonly string[]): void {
-  if (new Set(all).size !== all.length) throw refuse(field, 'the same is named twice');
+  if (new Set(all).size !== all.length) throw refuse(field, 'an entry is named twice in the list');
 }
 
 function readTime(text: string | null | undefined): number | undefined {

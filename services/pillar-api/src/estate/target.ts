@@ -41,7 +41,7 @@ export async function resolveTarget(estate: Lookup, asked: Asked, user: string):
 function resolveRoot(asked: Asked): ResolvedTarget {
   refuseFields(asked, ['minion_id', 'master', 'collection_id']);
   if (asked.tgt_id !== undefined && asked.tgt_id !== ROOT_TGT_ID) {
-    throw refuse('tgt_id', `of a root pillar it is "${ROOT_TGT_ID}", or left out`);
+    throw refuse('tgt_id', `for a root pillar, it must be "${ROOT_TGT_ID}" or left out`);
   }
   return { ...rootTarget, pillarenv: asked.env ?? rootTarget.pillarenv };
 }
@@ -98,8 +98,7 @@ function oneId(
 ): string {
   const id = asked[field] ?? asked.tgt_id;
   if (id === undefined) throw refuse(field, `a ${asked.tgt_type} pillar needs it`);
-  if (asked.tgt_id !== undefined && asked.tgt_id !== id)
-    throw refuse('tgt_id', `says another id than ${field}`);
+  if (asked.tgt_id !== undefined && asked.tgt_id !== id) throw refuse('tgt_id', `does not match ${field}`);
   const checked = schema.safeParse(id);
   if (checked.success) return id;
   throw refuse(

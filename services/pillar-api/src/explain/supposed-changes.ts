@@ -66,7 +66,7 @@ async function suppose(
   const place = { op, tgt_type, tgt_id, pillarenv, name };
   if (op === 'delete') {
     if (stored === undefined) throw refuse('name', 'there is no such pillar to delete');
-    if (value !== undefined) throw refuse('value', 'a deletion has none');
+    if (value !== undefined) throw refuse('value', 'must be left out for a deletion');
     return { ...place, is_secret: stored.isSecret, value: undefined };
   }
   const isSecret = change.is_secret ?? stored?.isSecret ?? false;

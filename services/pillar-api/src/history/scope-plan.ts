@@ -36,7 +36,7 @@ export function tickAt(
     const since = `clock ${floor.tick}, ${new Date(floor.atMs).toISOString()}`;
     throw new ColonnadeError(
       'conflict',
-      `what was there is not known whole any more: the retention keeps it since ${since}`,
+      `there is no complete history of that moment: the retention keeps it since ${since}`,
     );
   }
   if (isTick) return at.tick;

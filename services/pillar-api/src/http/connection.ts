@@ -46,7 +46,7 @@ export function adoptUnrouted(app: FastifyInstance, unrouted: Unrouted): void {
     // Node has let go of this connection, its errors and its end included.
     socket.on('error', () => socket.destroy());
     response.on('finish', () => socket.destroySoon());
-    unrouted.take(app, new ColonnadeError('method_not_allowed', 'this is no proxy'), raw, response);
+    unrouted.take(app, new ColonnadeError('method_not_allowed', 'pillar-api is not a proxy'), raw, response);
   });
 }
 

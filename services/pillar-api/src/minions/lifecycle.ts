@@ -52,7 +52,7 @@ export function createLifecycle(
         by,
         parameters: parametersOf(minion, facts),
       } as const;
-      const advice = 'the minion stays; ask again now to wait for the same run';
+      const advice = 'the minion stays registered; ask again now to wait for the same run';
       const result = await waitForHooks(call, advice, (longer) => bus.request(hooksRun, asked, longer));
       if (result.status === 'error') throw refusalOf(result);
     },

@@ -83,7 +83,7 @@ export function requireIdentity({ workload }: Principal): { identity: WorkloadId
 
 function masterOf(workload: Workload): string {
   if (workload.kind === 'master') return workload.master;
-  throw new ColonnadeError('forbidden', "this is for masters' identities");
+  throw new ColonnadeError('forbidden', 'this operation needs the identity token of a master');
 }
 
 /** A minion of the calling master. @throws ColonnadeError `forbidden` | `not_found` */

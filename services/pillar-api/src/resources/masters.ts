@@ -31,7 +31,7 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
     implement('POST /masters', async ({ principal, body, call }) => {
       const { id } = body;
       if ((await estate.store.getMaster(id)) !== undefined) {
-        throw new ColonnadeError('already_exists', 'there is a master of this id', { field: 'id' });
+        throw new ColonnadeError('already_exists', 'a master with this id already exists', { field: 'id' });
       }
       const token = await issueToken(kms, principal, id, body.token_lifetime_s, call);
       const record = {

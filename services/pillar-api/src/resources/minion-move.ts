@@ -29,7 +29,7 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
       const minion = await minions.findToChange(input);
       const { master: from, id, tick, byRule: _, ...rest } = minion;
       if (body.master === from)
-        throw new ColonnadeError('conflict', 'the minion is one of this master already');
+        throw new ColonnadeError('conflict', 'the minion already belongs to this master');
       const expect = await checkDestination(estate, body.master, id);
       const pillars = await pillarsOf(estate, minionEnv(id, from));
       for (const pillar of pillars) await requireOn(principal, 'pillar:write', pillar);

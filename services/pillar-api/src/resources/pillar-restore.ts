@@ -64,7 +64,9 @@ async function findNow(
   const pillar = await estate.store.getPillar(pid);
   if (pillar !== undefined) {
     if (conditions.ifNoneMatch !== undefined)
-      throw new ColonnadeError('precondition_failed', 'the pillar is there', { field: 'If-None-Match' });
+      throw new ColonnadeError('precondition_failed', 'the pillar already exists', {
+        field: 'If-None-Match',
+      });
     checkIfMatch(conditions, etagOf(pid, await estate.incarnation(), pillar.tick));
     return { now: pillar, isDeleted: false };
   }

@@ -124,7 +124,7 @@ async function viewCreated(estate: Estate, principal: Principal, kept: Value, ti
   const { pid } = kept as { pid: string };
   const [made] = await estate.store.listVersions(pid, { after: 0, limit: 1 });
   if (made?.tick !== tick || made.purged)
-    throw new ColonnadeError('not_found', 'the pillar was made, and its history is gone');
+    throw new ColonnadeError('not_found', 'an earlier request created the pillar, but its history is gone');
   await requireOn(principal, 'pillar:write', made);
   return viewPillar(made, await estate.incarnation());
 }

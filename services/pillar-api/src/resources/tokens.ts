@@ -178,7 +178,10 @@ function endOf({ createdAtMs, expiresAtMs }: ApiTokenRecord): number {
  */
 function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
   if (principal.tokenId === undefined) {
-    throw new ColonnadeError('forbidden', 'an admin token is deleted with another admin token only');
+    throw new ColonnadeError(
+      'forbidden',
+      'an admin token can be deleted only by a caller with another admin token',
+    );
   }
   if (token.id === principal.tokenId) {
     const how = 'make another, and delete this one with it';

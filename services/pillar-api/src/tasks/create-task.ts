@@ -134,7 +134,7 @@ async function checkValues(
   const instance: { [name: string]: Value } = Object.create(null);
   for (const { name, value } of values) {
     if (Object.hasOwn(instance, name))
-      throw refuse('from_defaults', 'a name stands there twice, or in pillars too');
+      throw refuse('from_defaults', 'a name is listed twice, or is also in pillars');
     await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId: '', name });
     checkOpenValue(value);
     instance[name] = value;
@@ -143,7 +143,10 @@ async function checkValues(
   if (faults.length === 0) return;
   const secrets = new Set(values.filter((one) => one.is_secret === true).map(({ name }) => name));
   const told = faults.map(({ path, message }) => tell(path, message, secrets));
-  throw refuse('pillars', `not what the schema of the template asks for: ${[...new Set(told)].join('; ')}`);
+  throw refuse(
+    'pillars',
+    `the values do not match the schema of the template: ${[...new Set(told)].join('; ')}`,
+  );
 }
 
 /** Within a secret even the names of keys are part of it, and a fault's text may hold one. */

@@ -28,7 +28,7 @@ export async function findDelivery(store: Store, master: string, id: string) {
   }
   throw new ColonnadeError(
     'not_found',
-    'no living task of this id delivers a token to minions of this master',
+    'no active task with this id delivers a token to minions of this master',
   );
 }
 

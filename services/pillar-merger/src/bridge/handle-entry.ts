@@ -110,7 +110,7 @@ async function reply(
 
 async function answerInTime(entry: Entry, request: BridgeRequest, deps: HandleDeps): Promise<MergeAnswer> {
   const leftMs = leftOf(entry, ttlOf(request), deps.nowMs());
-  if (leftMs <= 0) throw new ColonnadeError('expired', 'the time of the request is over');
+  if (leftMs <= 0) throw new ColonnadeError('expired', 'the deadline of the request has passed');
   const budgetMs = Math.max(leftMs / 2, leftMs - ERROR_MARGIN_MS - GUARD_MS);
   const { token, master, minion_id: minionId, pillarenv, register } = request;
   const call = startCall(budgetMs, request.traceparent);
@@ -152,7 +152,9 @@ async function onRecord(
     else recorded.catch(() => undefined);
     return error;
   } catch (thrown) {
-    return new ColonnadeError('unavailable', 'a refusal could not be put on record', { cause: thrown });
+    return new ColonnadeError('unavailable', 'a refusal could not be recorded in the audit log', {
+      cause: thrown,
+    });
   }
 }
 

@@ -73,7 +73,8 @@ export function quote(word: string): string {
 /** What `look` printed. @throws ColonnadeError `unprocessable`: it is not whole */
 export function parseLook(text: string): NodeFacts {
   const lines = text.trimEnd().split('\n');
-  if (lines.pop() !== 'end') throw new ColonnadeError('unprocessable', 'look: its output is not whole');
+  if (lines.pop() !== 'end')
+    throw new ColonnadeError('unprocessable', 'look: the node was inspected, but its output is incomplete');
   let ca: NodeFacts['ca'];
   let keyHash: string | undefined;
   let manifest: NodeFacts['manifest'] | undefined;
@@ -90,7 +91,8 @@ export function parseLook(text: string): NodeFacts {
     else if (word === 'armed') armed = true;
     else if (word === 'journal') journal = parseJournal(Buffer.from(first, 'base64').toString('utf8'));
   }
-  if (manifest === undefined) throw new ColonnadeError('unprocessable', 'look: its output is not whole');
+  if (manifest === undefined)
+    throw new ColonnadeError('unprocessable', 'look: the node was inspected, but its output is incomplete');
   return {
     ca,
     keyHash,

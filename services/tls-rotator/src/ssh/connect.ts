@@ -110,7 +110,7 @@ function runCommand(client: Client, { command, input, timeoutMs, where }: Job): 
   const { promise, resolve, reject } = Promise.withResolvers<SshResult>();
   const broken = () => reject(new ColonnadeError('unavailable', `${where}: the connection broke off`));
   const timer = setTimeout(() => {
-    reject(new ColonnadeError('unavailable', `${where}: no end within ${timeoutMs} ms`));
+    reject(new ColonnadeError('unavailable', `${where}: the command did not finish within ${timeoutMs} ms`));
     client.destroy();
   }, timeoutMs);
   client.once('close', broken);

@@ -171,7 +171,8 @@ async function runChild(
   child.on('close', resolve);
   const code = await promise;
   clearTimeout(timer);
-  if (isLate) throw new ColonnadeError('unavailable', `${where}: no end within ${timeoutMs} ms`);
+  if (isLate)
+    throw new ColonnadeError('unavailable', `${where}: the command did not finish within ${timeoutMs} ms`);
   // Without a code, which is below zero where it was not even started: nobody knows what was done.
   if (code === null || code < 0 || code === OWN_FAULT)
     throw new ColonnadeError('unavailable', `${where}: the connection broke off`);

@@ -60,7 +60,7 @@ function asBusy(thrown: unknown): never {
   if (!(thrown instanceof ColonnadeError) || thrown.code !== 'conflict') throw thrown;
   throw new ColonnadeError(
     'conflict',
-    'the least version of the key is being set by another request: look, and ask again',
+    'the minimum version of the key is being set by another request: check the key, and ask again',
     { cause: thrown },
   );
 }

@@ -73,8 +73,7 @@ type Walked = { places: Map<string, Value>; anchors: Map<string, string> };
 function walk(root: Value, dialect: Dialect): Walked {
   const walked: Walked = { places: new Map(), anchors: new Map() };
   const visit = (schema: Value, location: string, depth: number): void => {
-    if (depth > MAX_DEPTH)
-      throw refuse(location, `schemas stand more than ${MAX_DEPTH} levels below each other`);
+    if (depth > MAX_DEPTH) throw refuse(location, `schemas are nested more than ${MAX_DEPTH} levels deep`);
     if (walked.places.size >= MAX_SCHEMAS) throw refuse('', `more than ${MAX_SCHEMAS} schemas`);
     walked.places.set(location, schema);
     if (typeof schema === 'boolean') return;
@@ -95,7 +94,8 @@ function checkKeywords(
   const refused = REFUSED.find((keyword) => Object.hasOwn(schema, keyword));
   if (refused !== undefined) throw refuse(pointer(location, refused), 'is not supported in a template');
   for (const keyword of location === '' ? [] : ['$id', '$schema']) {
-    if (Object.hasOwn(schema, keyword)) throw refuse(pointer(location, keyword), 'may stand only at the top');
+    if (Object.hasOwn(schema, keyword))
+      throw refuse(pointer(location, keyword), 'is allowed only at the top level of the schema');
   }
   const beside = Object.keys(schema).find((key) => !BESIDE_REF_IN_07.has(key));
   if (dialect === '07' && Object.hasOwn(schema, '$ref') && beside !== undefined) {
@@ -104,7 +104,7 @@ function checkKeywords(
   const anchor = own(schema, '$anchor');
   if (anchor === undefined) return;
   if (typeof anchor !== 'string' || dialect === '07' || anchors.has(anchor)) {
-    throw refuse(pointer(location, '$anchor'), 'must be a text that is there once, in draft 2020-12');
+    throw refuse(pointer(location, '$anchor'), 'must be a unique string, and needs draft 2020-12');
   }
   anchors.set(anchor, location);
 }
@@ -157,7 +157,8 @@ function checkNoLoop(index: SchemaIndex): void {
     const path = new Set<string>();
     const stack: { location: string; next: string[] }[] = [];
     const enter = (location: string): void => {
-      if (path.has(location)) throw refuse(location, 'comes back to itself on the same instance');
+      if (path.has(location))
+        throw refuse(location, 'comes back to itself on the same instance, so validation would never end');
       if (done.has(location)) return;
       path.add(location);
       stack.push({ location, next: sameInstance(index, location) });
