@@ -185,3 +185,12 @@ describe('parseValue', () => {
     }
   });
 });
+
+test('a string is read alike wherever its first escape, control character or end stands', () => {
+  for (const length of [...Array.from({ length: 40 }, (_, i) => i), 20_000_000]) {
+    const plain = 'ä'.repeat(length);
+    assert.deepEqual(parseValue(`["${plain}","${plain}\\n."]`), [plain, `${plain}\n.`]);
+    for (const broken of [`"${plain}\t"`, `"${plain}`])
+      assert.throws(() => parseValue(broken), { code: 'syntax', offset: length + 1 });
+  }
+});

@@ -24,9 +24,12 @@ function exceeds(input: string | Uint8Array, maxBytes: number): boolean {
   return input.length * 3 > maxBytes && Buffer.byteLength(input, 'utf8') > maxBytes;
 }
 
+/** Making a decoder costs more than decoding a request. This one never streams, so it keeps nothing between texts. */
+const wholeTexts = strictDecoder();
+
 function decodeUtf8(bytes: Uint8Array): string {
   try {
-    return strictDecoder().decode(bytes);
+    return wholeTexts.decode(bytes);
   } catch {
     const valid = validPrefix(bytes);
     throw errorAt('invalid_utf8', 'not valid UTF-8', valid, valid.length);
