@@ -82,6 +82,18 @@ test('what a master does works with its rights alone', async () => {
   assert.deepEqual(await master.blpop(bridgeReplyKey('m1', id), 1), [bridgeReplyKey('m1', id), 'the reply']);
 });
 
+test('a merger that may not acknowledge is told so, and a broken stream fails only its own reply', async () => {
+  const id = String(await request());
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
+  const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'the reply' };
+  await admin.acl('SETUSER', 'pillar-merger', '-xack');
+  await assert.rejects(storeReply(reply), /can't run this command|no permissions/u);
+  await admin.acl('SETUSER', 'pillar-merger', '+xack');
+  await admin.set(bridgeRequestKey('broken'), 'no stream');
+  const stored = await Promise.all([storeReply({ ...reply, master: 'broken' }), storeReply(reply)]);
+  assert.deepEqual(stored, [false, true]);
+});
+
 test('a master reads whom it is to refresh', async () => {
   const key = bridgeRefreshKey('m1');
   const id = await addRefresh(merger, { master: 'm1', generation: 'g', minions: ['web-1', 'schön'] });

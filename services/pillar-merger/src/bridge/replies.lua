@@ -4,8 +4,12 @@
 
 -- Whoever acknowledges an entry answers it, so at most one reply is ever stored.
 local function store(now, group, stream, key, id, ttl_ms, keep_ms, text)
+  local acknowledged = redis.pcall('XACK', stream, group, id)
   -- A master may have put something else in the place of its stream. That must not fail the replies to others.
-  if redis.pcall('XACK', stream, group, id) ~= 1 then
+  if type(acknowledged) == 'table' and not string.find(acknowledged.err, '^WRONGTYPE') then
+    error(acknowledged)
+  end
+  if acknowledged ~= 1 then
     return 0
   end
   redis.call('XDEL', stream, id)
