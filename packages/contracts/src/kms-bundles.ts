@@ -29,7 +29,7 @@ export const kmsBundle = defineEndpoint({
 });
 
 /** For messages without pillar values, whose numbers are all integers. The reader still checks them against the schema. */
-const writeJson = (message: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(message));
+const writeJson = (message: unknown): Uint8Array => Buffer.from(JSON.stringify(message));
 
 /** Puts merges on record, then gives the keys of their bundles. Each merge has its own success or refusal. */
 export const kmsRelease = defineEndpoint({

@@ -54,7 +54,6 @@ type MergedPlan = Extract<Plan, { kind: 'merged' }> & { fromGeneration: boolean 
  *   `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not on record)
  */
 export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: Call): Promise<MergeAnswer> {
-  const record = deps.beginRecord(request);
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const { clock, plan } = await planOrRegister(request, tokenId, deps, call);
   const { keys, ...served } = plan.fromGeneration
@@ -66,7 +65,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   let opened = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
   if (opened === undefined) {
     const opening = openSecrets(secrets, request, deps.askKms, call);
-    const recorded = record.store({ clock, secrets: secrets.length, ...served });
+    const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
     // Whichever fails first must not leave the other's failure to nobody.
     recorded.catch(() => {});
     opened = await opening;

@@ -30,7 +30,9 @@ const FRAME_BYTES = 16 * 1024;
 
 /** The secrets that the minion gets, and no others: what was overridden stays sealed. */
 export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] {
-  return keys.flatMap(({ layers }) => layers.filter(({ isSecret }) => isSecret));
+  const secrets: PillarRecord[] = [];
+  for (const { layers } of keys) for (const record of layers) if (record.isSecret) secrets.push(record);
+  return secrets;
 }
 
 /**

@@ -125,10 +125,10 @@ function statusOf({ code, reason, message }: AuditOutcome): NonNullable<AuditEve
 }
 
 function completeRef(ref: ObjectRef): ObjectRef {
-  const texts = Object.entries(ref).filter((entry): entry is [string, string] => entry[1] !== undefined);
-  const clipped = Object.fromEntries(texts.map(([key, text]) => [key, clip(text)])) as ObjectRef;
-  if (ref.resource === undefined) return clipped;
-  return { apiGroup: AUDIT_API_GROUP, apiVersion: AUDIT_API_VERSION, ...clipped };
+  const complete: ObjectRef =
+    ref.resource === undefined ? {} : { apiGroup: AUDIT_API_GROUP, apiVersion: AUDIT_API_VERSION };
+  for (const field of REF_FIELDS) if (ref[field] !== undefined) complete[field] = clip(ref[field]);
+  return complete;
 }
 
 /** What a client puts into a URL or a name may be a token of his, which lives on when the request is refused. */

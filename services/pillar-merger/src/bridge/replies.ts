@@ -1,5 +1,5 @@
 import { BRIDGE_GROUP, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
-import type { Redis } from 'ioredis';
+import { Command, type Redis } from 'ioredis';
 
 export type StoredReply = {
   master: string;
@@ -46,7 +46,9 @@ async function storeGroup(redis: Redis, group: readonly Waiting[]): Promise<void
     args.push(reply.entryId, reply.ttlMs, reply.keepMs, reply.text);
   }
   try {
-    const results = (await redis.fcall('colonnade_replies', keys.length, ...keys, ...args)) as number[];
+    // Past the client's own pipeline, which would wait for another turn of the event loop.
+    const call = new Command('fcall', ['colonnade_replies', keys.length, ...keys, ...args]);
+    const results = (await redis.sendCommand(call)) as number[];
     for (const [i, { stored }] of group.entries()) stored.resolve(results[i] === 1);
   } catch (thrown) {
     for (const { stored } of group) stored.reject(thrown);
