@@ -9,6 +9,7 @@ const FLOOR_IS =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';
 const SECRET_BYTES = 200;
 const MANY = 64;
+const WARM_UP_MERGES = 20_000;
 /** What the floor leaves out, as it was measured: see docs/performance.md. */
 const ONE_REASON =
   'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
@@ -41,6 +42,9 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
     { concurrency: 1, ms: trialMs },
     { concurrency: MANY, ms: trialMs },
   ];
+  await warmUp(() => askForPillar(bridge));
+  await warmUp(floor.ask);
+  await warmUp(recorded.ask);
   const atMany = await interleave(repeats, {
     ours: () => withProcessorTime(pids, () => drive(many, () => askForPillar(bridge))),
     floor: () => withProcessorTime(floor.pids, () => drive(many, floor.ask)),
@@ -54,6 +58,15 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
     ...rowsAtMany(store, atMany as Found),
     processorRow(store, atMany, Object.keys(pids)),
   ];
+}
+
+/** Services run for weeks, and V8 compiles them for the first 20,000 merges. `storm` has the figures of a cold start. */
+async function warmUp(ask: () => Promise<unknown>): Promise<void> {
+  let left = WARM_UP_MERGES;
+  const askAll = async () => {
+    while (left-- > 0) await ask();
+  };
+  await Promise.all(Array.from({ length: MANY }, askAll));
 }
 
 /** MongoDB's own processes are not counted. */

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { type Bus, connectBus } from '@colonnade/bus';
 import { encodeTree, kmsOpenForMerger, kmsSeal, startCall, zEnc } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
+import { createBundleOpener } from '../../../services/pillar-merger/src/bundles/open.ts';
 import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
 import { kekOf, makeEnvelope, openEnvelope } from '../floor/envelope.ts';
 import { drive, interleave, loop, type Spread } from '../measure.ts';
@@ -17,15 +19,17 @@ const BAO_IS = 'OpenBao transit, decrypt';
 /** Of a batch of a hundred, on one core. */
 const BAO_REASON =
   'OpenBao needs one AES-GCM operation for an item, and uses every core. Colonnade needs two, because each value has its own key, and `node:crypto` takes 6 µs to set up each. More processes of crypto-kms use more cores';
+const BUNDLED_REASON = 'each batch waits for its synced audit record, and OpenBao writes none';
 const LOOP_REASON =
   'strict parsing, the check of each item, the encrypted answer and the audit record take the rest';
+const BUNDLE_BYTES = 1024 * 1024;
 const MINION = 'web-1.example';
 const SECRET = 'a password of forty characters, or nearly';
 
-/** Opening sealed values at crypto-kms over the bus, in the batches a merge sends and in large ones. */
+/** Opening secrets as a merger does: from the bundle of their scope, or each at crypto-kms, as for a new bundle. */
 export const open: Figure = {
   name: 'open',
-  about: 'items opened a second by crypto-kms, beside a bare loop on one core and OpenBao transit',
+  about: 'secrets opened a second, beside a bare loop on one core and OpenBao transit',
   async measure(options) {
     await using bench = await startBenchStack('sqlite');
     await using bao = await startOpenBao();
@@ -36,31 +40,30 @@ export const open: Figure = {
         Array.from({ length: size }, () => Buffer.from(SECRET).toString('base64')),
       );
       const found = await interleave(options.repeats, {
+        bundled: () => itemsPerSecond(options, size, ours.openBundled),
         ours: () => itemsPerSecond(options, size, ours.open),
         bao: () => itemsPerSecond(options, size, () => bao.open(sealed)),
         bare: async () => ({ perSecond: bareLoop(options.trialMs) }),
       });
-      const what = `open, batches of ${size}, ${CONCURRENCY} at once`;
-      const row = { unit: 'items/s', better: 'higher', ours: found.ours.perSecond } as const;
-      rows.push(...rowsOf(what, row, found.bao.perSecond, found.bare.perSecond, size === LARGE));
+      rows.push(...rowsOf(size, found));
       await ours.bus[Symbol.asyncDispose]();
     }
     return rows;
   },
 };
 
-function rowsOf(
-  what: string,
-  row: Pick<Row, 'unit' | 'better' | 'ours'>,
-  bao: Spread,
-  bare: Spread,
-  isLarge: boolean,
-): Row[] {
-  const beside = { ...row, what: `${what}, and OpenBao`, floor: bao, floorIs: BAO_IS, reason: BAO_REASON };
-  const loop = { ...row, what, floor: bare, floorIs: LOOP_IS };
+type Found = Record<'bundled' | 'ours' | 'bao' | 'bare', { perSecond: Spread }>;
+
+function rowsOf(size: number, { bundled, ours, bao, bare }: Found): Row[] {
+  const what = `open, batches of ${size}, ${CONCURRENCY} at once`;
+  const row = { unit: 'items/s', better: 'higher', floor: bao.perSecond, floorIs: BAO_IS } as const;
+  const goal = size === LARGE ? { called: 'level', atLeast: 0.9 } : { called: 'ahead', atLeast: 1 };
+  const first = { ...row, ours: ours.perSecond };
+  const loop = { ...first, what: `${what}, without a bundle`, floor: bare.perSecond, floorIs: LOOP_IS };
   return [
-    against(beside, isLarge ? { called: 'level', atLeast: 0.9 } : { called: 'ahead', atLeast: 1 }),
-    isLarge ? against({ ...loop, reason: LOOP_REASON }, { atLeast: 0.7 }) : loop,
+    against({ ...row, what: `${what}, and OpenBao`, ours: bundled.perSecond, reason: BUNDLED_REASON }, goal),
+    against({ ...first, what: `${what}, without a bundle, and OpenBao`, reason: BAO_REASON }, goal),
+    size === LARGE ? against({ ...loop, reason: LOOP_REASON }, { atLeast: 0.7 }) : loop,
   ];
 }
 
@@ -73,7 +76,7 @@ async function itemsPerSecond({ trialMs }: BenchOptions, size: number, work: () 
 async function prepareOurs(
   { stack, addMaster }: BenchStack,
   size: number,
-): Promise<{ bus: Bus; open: () => Promise<void> }> {
+): Promise<{ bus: Bus } & Record<'open' | 'openBundled', () => Promise<void>>> {
   const master = `open-${size}`;
   const { token } = await addMaster(master);
   const as = (user: 'pillar-api' | 'pillar-merger') =>
@@ -94,8 +97,18 @@ async function prepareOurs(
     return { context: contexts[i] as (typeof contexts)[number], enc: encodeTree(zEnc, item.result) as Value };
   });
   const bus = await as('pillar-merger');
+  const fromBundles = createBundleOpener(bus, BUNDLE_BYTES);
+  const records = items.map(({ context: { tgt_type, tgt_id, ...place }, enc }) => ({
+    ...{ ...place, tgtType: tgt_type, tgtId: tgt_id, value: enc },
+  })) as PillarRecord[];
+  const merge = { token, master, minionId: MINION, pillarenv: 'auto', clock: 1 };
   return {
     bus,
+    async openBundled() {
+      const opened = await fromBundles(records, merge, startCall(10_000));
+      if (opened?.get(records[size - 1] as PillarRecord) !== SECRET)
+        throw new Error('a bundle was not opened');
+    },
     async open() {
       const message = { token, master, minion_id: MINION, items };
       const answer = await bus.request(kmsOpenForMerger, message, startCall(10_000));
