@@ -1,12 +1,8 @@
 export type { ArchiveTable } from './copy/archive.ts';
 export { type CopyOptions, type CopyReport, copyStore } from './copy/copy-store.ts';
-export { type AdoptionReport, adopt, type ConfirmedAdoption } from './mongo/adopt/adopt.ts';
-export { type AdoptFields, SALT_BOX_FIELDS } from './mongo/adopt/fields.ts';
-export type { Misfit } from './mongo/adopt/judge.ts';
-export type { AdoptOptions } from './mongo/adopt/place.ts';
-export { type AdoptionPlan, planAdoption } from './mongo/adopt/plan.ts';
+export { openMongoReader, openMongoStore } from './mongo/on-demand.ts';
 export { apiRole, mergerRole, type RoleCommand } from './mongo/roles.ts';
-export { type MongoStoreOptions, openMongoReader, openMongoStore } from './mongo/store.ts';
+export type { MongoStoreOptions } from './mongo/store.ts';
 export type { WriteBatch, WriteResult } from './mutations/batch.ts';
 export type { ImportChange } from './mutations/import.ts';
 export type { Mutation } from './mutations/mutations.ts';

@@ -1,5 +1,5 @@
+import { openMongoReader, openMongoStore } from './mongo/on-demand.ts';
 import type { MongoOptions } from './mongo/options.ts';
-import { openMongoReader, openMongoStore } from './mongo/store.ts';
 import type { EstateReader, EstateStore } from './port.ts';
 import { openSqliteReader, openSqliteStore } from './sqlite/store.ts';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import type { ErrorCode } from '@colonnade/contracts';
-import { adopt, openMongoStore, planAdoption } from '@colonnade/estate-store';
+import { openMongoStore } from '@colonnade/estate-store';
+import { adopt, planAdoption } from '@colonnade/estate-store/adopt';
 import { parseValue } from '@colonnade/value';
 import { type Db, type Document, Long, MongoClient, ObjectId } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { decode } from '@colonnade/contracts';
-import type { AdoptFields, AdoptionPlan, AdoptOptions, EstatePlace } from '@colonnade/estate-store';
+import type { EstatePlace } from '@colonnade/estate-store';
+import type { AdoptFields, AdoptionPlan, AdoptOptions } from '@colonnade/estate-store/adopt';
 import { fromPlain } from '@colonnade/value';
 import { z } from 'zod';
 import { defineCommand } from '../command.ts';
@@ -52,7 +53,7 @@ export const STORES = [
       };
       const fields = options.fields === undefined ? {} : { fields: await readFields(options.fields) };
       const settings: AdoptOptions = { ...place, by: options.by, source, ...fields };
-      const { adopt, planAdoption } = await import('@colonnade/estate-store');
+      const { adopt, planAdoption } = await import('@colonnade/estate-store/adopt');
       const plan = await planAdoption(settings);
       const dryRun = options['dry-run'];
       if (!session.json || dryRun) await showPlan(session, plan);
@@ -146,7 +147,7 @@ async function showPlan({ out, json }: Session, plan: AdoptionPlan): Promise<voi
 /** @throws ColonnadeError `misconfigured` | `bad_request` naming the field */
 async function readFields(file: string): Promise<Partial<AdoptFields>> {
   const text = await readFile(file).catch(refuseFile(file));
-  const { SALT_BOX_FIELDS } = await import('@colonnade/estate-store');
+  const { SALT_BOX_FIELDS } = await import('@colonnade/estate-store/adopt');
   const names = Object.keys(SALT_BOX_FIELDS).map((name) => [name, z.string().optional()]);
   return decode(z.strictObject(Object.fromEntries(names)), text) as Partial<AdoptFields>;
 }

@@ -1,6 +1,7 @@
 import type { Document } from 'mongodb';
 import { ofEach, RECORD_TABLES } from '../records/records.ts';
-import { TABLE_NAMES, type Tables } from './connection.ts';
+import type { Tables } from './connection.ts';
+import { TABLE_NAMES } from './table-names.ts';
 
 /** A `createRole` command; run it in the estate's database. */
 export type RoleCommand = {

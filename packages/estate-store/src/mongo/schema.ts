@@ -2,9 +2,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Collection, CreateIndexesOptions, Db, Document, IndexSpecification } from 'mongodb';
 import { kidOf } from '../rules/key-use.ts';
 import { masterOf } from '../rules/pillar-target.ts';
-import { TABLE_NAMES, type Tables } from './connection.ts';
+import type { Tables } from './connection.ts';
 import { OTHER_INDEX } from './errors.ts';
 import { readStoredValue } from './stored-value.ts';
+import { TABLE_NAMES } from './table-names.ts';
 
 type Keys = Record<string, 1>;
 

@@ -1,8 +1,9 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { type Collection, Long } from 'mongodb';
-import { type Connection, TABLE_NAMES } from '../connection.ts';
+import type { Connection } from '../connection.ts';
 import type { MongoOptions } from '../options.ts';
 import { INDEX } from '../schema.ts';
+import { TABLE_NAMES } from '../table-names.ts';
 import { type AdoptFields, type ForeignDocument, SALT_BOX_FIELDS } from './fields.ts';
 import type { JudgeOptions } from './judge.ts';
 

@@ -1,0 +1,15 @@
+// Loading MongoDB's driver takes longer than opening a SQLite store. Only a process that opens a MongoDB loads it.
+import type * as Archive from './archive.ts';
+import type * as Store from './store.ts';
+
+export const openMongoStore: typeof Store.openMongoStore = async (...args) =>
+  (await import('./store.ts')).openMongoStore(...args);
+
+export const openMongoReader: typeof Store.openMongoReader = async (...args) =>
+  (await import('./store.ts')).openMongoReader(...args);
+
+export const openMongoSource: typeof Archive.openMongoSource = async (...args) =>
+  (await import('./archive.ts')).openMongoSource(...args);
+
+export const openMongoTarget: typeof Archive.openMongoTarget = async (...args) =>
+  (await import('./archive.ts')).openMongoTarget(...args);
