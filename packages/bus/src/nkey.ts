@@ -1,5 +1,8 @@
+import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { type BusUser, ColonnadeError } from '@colonnade/contracts';
-import { nkeyAuthenticator, nkeys } from '@nats-io/transport-node';
+import { Prefix } from '@nats-io/nkeys';
+import { Codec } from '@nats-io/nkeys/lib/codec.js';
+import type { Authenticator } from '@nats-io/transport-node';
 
 /** An Ed25519 key of one NATS user. The server knows only the public key, so its configuration holds no secret. */
 export type UserNkey = {
@@ -9,16 +12,31 @@ export type UserNkey = {
   publicKey: string;
 };
 
+/** What stands before the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410). */
+const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+/** The library of nkeys computes Ed25519 in JavaScript, which takes a hundred times as long as in OpenSSL. */
+function openSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
+  const { prefix, buf } = Codec.decodeSeed(Buffer.from(seed));
+  if (buf.length !== 32) throw new RangeError('a seed has 32 bytes');
+  const privateKey = createPrivateKey({
+    key: Buffer.concat([PKCS8_HEAD, buf]),
+    format: 'der',
+    type: 'pkcs8',
+  });
+  const raw = createPublicKey(privateKey).export({ format: 'der', type: 'spki' }).subarray(-32);
+  return { privateKey, publicKey: Buffer.from(Codec.encode(prefix, raw)).toString() };
+}
+
 export function createUserNkey(): UserNkey {
-  const pair = nkeys.createUser();
-  return { seed: Buffer.from(pair.getSeed()).toString(), publicKey: pair.getPublicKey() };
+  return readUserNkey(Buffer.from(Codec.encodeSeed(Prefix.User, randomBytes(32))).toString());
 }
 
 /** @throws ColonnadeError `misconfigured` when it is no seed of a user nkey; the text of the seed is not in the error */
 export function readUserNkey(seed: string): UserNkey {
   let publicKey: string | undefined;
   try {
-    publicKey = nkeys.fromSeed(Buffer.from(seed)).getPublicKey();
+    publicKey = openSeed(seed).publicKey;
   } catch {
     // Below, with how it should look.
   }
@@ -30,9 +48,13 @@ export function readUserNkey(seed: string): UserNkey {
 }
 
 /** Signs the server's nonce; the seed never leaves the process. @throws ColonnadeError `misconfigured` */
-export function authenticateWith(seed: string): ReturnType<typeof nkeyAuthenticator> {
+export function authenticateWith(seed: string): Authenticator {
   // A variable from a Kubernetes Secret keeps the line end of its file.
-  return nkeyAuthenticator(Buffer.from(readUserNkey(seed.trim()).seed));
+  const { privateKey, publicKey } = openSeed(readUserNkey(seed.trim()).seed);
+  return (nonce) => ({
+    nkey: publicKey,
+    sig: nonce ? sign(null, Buffer.from(nonce), privateKey).toString('base64') : '',
+  });
 }
 
 /** What `renderNatsConfig` takes. */
