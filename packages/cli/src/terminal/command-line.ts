@@ -69,7 +69,9 @@ export async function parse(
   words: readonly string[],
 ): Promise<Parsed | undefined> {
   let parsed: Parsed | undefined;
-  const program = buildProgram(commands, version, (found) => {
+  // Building every command takes longer than most requests.
+  const named = commands.filter(({ path }) => path[0] === words[0]);
+  const program = buildProgram(named.length > 0 ? named : commands, version, (found) => {
     parsed = found;
   });
   try {

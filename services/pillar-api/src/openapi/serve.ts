@@ -21,7 +21,8 @@ const PAGE = [
  * any. A browser sends no token when somebody follows a link.
  */
 export function openApiRoutes(): readonly OpsRoute[] {
-  const document = JSON.stringify(buildOpenApi());
+  // The first request builds it: most processes are never asked for it.
+  let document: string | undefined;
   const page = PAGE.map(({ path, file, contentType }) => {
     const body = readFileSync(new URL(`docs-page/${file}`, import.meta.url), 'utf8');
     return { path, answer: () => ({ status: 200, contentType, body, headers: PAGE_HEADERS }) };
@@ -29,7 +30,10 @@ export function openApiRoutes(): readonly OpsRoute[] {
   return [
     {
       path: '/openapi.json',
-      answer: () => ({ status: 200, contentType: 'application/json; charset=utf-8', body: document }),
+      answer: () => {
+        document ??= JSON.stringify(buildOpenApi());
+        return { status: 200, contentType: 'application/json; charset=utf-8', body: document };
+      },
     },
     ...page,
   ];
