@@ -38,6 +38,7 @@ async function bundle(file: string): Promise<void> {
       // As CommonJS a module is run when it is first needed: MongoDB's driver and SQLite only by what works on a store.
       format: 'cjs',
       target: TARGET,
+      supported: { 'dynamic-import': false },
       banner: { js: BANNER },
       define: { 'import.meta.url': 'undefined' },
       external: OPTIONAL,

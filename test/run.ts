@@ -5,6 +5,8 @@ import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { toolsCache } from '@colonnade/embedded/servers';
+import { bundlePrograms } from './runner/bundle-programs.ts';
+import { countIdleCores } from './runner/idle.ts';
 import { readRunOptions, usage } from './runner/options.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
 import { prepareSlow } from './runner/prepare-slow.ts';
@@ -50,6 +52,10 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 
 // Hundreds of processes load the same modules: each is made JavaScript, and compiled, only once.
 process.env.NODE_COMPILE_CACHE ??= path.join(toolsCache(process.env), 'compiled');
+// The same for Python. Many container images forbid it, and then each start of Salt compiles hundreds of modules.
+delete process.env.PYTHONDONTWRITEBYTECODE;
+// The servers in Go live for a minute: they may collect their garbage less often.
+process.env.GOGC ??= '300';
 
 // One seed for all: what fails, fails in the second look too.
 process.env.COLONNADE_TEST_SEED ??= String(randomInt(1_000_000));
@@ -59,6 +65,7 @@ const files = await selectFiles(root, readRunOptions(process.argv.slice(2)));
 const report = (text: string) => console.error(`colonnade: ${text}`);
 await prepareServers(report);
 void prepareSlow(root, files, report);
+await using _bundles = await bundlePrograms(root, report);
 await using _mongo = await shareMongo(root, files, report);
 const [alone, queue] = [files.filter(runsAlone), files.filter((file) => !runsAlone(file))];
 const cores = Math.max(2, availableParallelism());
@@ -74,11 +81,20 @@ async function work(next: () => string | undefined): Promise<void> {
   }
 }
 
+/** Runs one more file whenever the others leave half a core idle. */
+async function fillIdleTime(): Promise<void> {
+  while (queue.length > 0 && !stopping.signal.aborted) {
+    const taken = (await countIdleCores()) >= 0.5 ? queue.splice(0, 1) : [];
+    await work(() => taken.pop());
+  }
+}
+
 await work(() => alone.shift());
 await Promise.all([
   ...Array.from({ length: concurrency }, () => work(() => queue.shift())),
   // The last files mostly wait for nodes and timers. Left to the end, they would leave the cores idle.
   work(() => queue.pop()),
+  fillIdleTime(),
 ]);
 const again = stopping.signal.aborted ? emptyTally() : tally;
 const shaky = await takeSecondLook(again, async (file) => {

@@ -7,12 +7,12 @@ const slowestFiles = 10;
 
 /** One line for a file that has ended; for one that failed, each failure in full and what the file wrote. */
 export function printFile(result: FileResult, progress: string, requireAll: boolean): void {
-  const { file, passed, failures, skips, output, durationMs } = result;
+  const { file, passed, failures, skips, output } = result;
   const failed = failures.length > 0 || (requireAll && skips.length > 0);
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} failed`);
   if (skips.length > 0) parts.push(`${skips.length} skipped`);
-  parts.push(`${(durationMs / 1000).toFixed(1)} s`);
+  parts.push(timesOf(result));
   console.log(`${failed ? 'FAIL' : 'ok  '} [${progress}] ${file} (${parts.join(', ')})`);
   for (const { name, error } of failures) {
     console.log(`  failed: ${name}`);
@@ -26,7 +26,8 @@ export function printFile(result: FileResult, progress: string, requireAll: bool
 
 /** What is worth knowing after the last file: the failures and skips again, by name only. */
 export function printSummary(tally: Tally, requireAll: boolean, durationMs: number): void {
-  console.log(`\n${tally.results.length} files in ${(durationMs / 1000).toFixed(1)} s`);
+  const processorMs = tally.results.reduce((sum, result) => sum + (result.processorMs ?? 0), 0);
+  console.log(`\n${tally.results.length} files in ${timesOf({ durationMs, processorMs })}`);
   for (const { file, failures, skips } of tally.results) {
     for (const { name, reason } of skips) {
       console.log(`${requireAll ? 'skipped, but required' : 'skipped'}: ${file}: ${name}: ${reason}`);
@@ -40,14 +41,18 @@ export function printSlowest({ results }: Tally): void {
   if (results.length < 2) return;
   console.log('slowest:');
   const slowest = results.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestFiles);
-  for (const { file, durationMs } of slowest)
-    console.log(`${(durationMs / 1000).toFixed(1).padStart(7)} s  ${file}`);
+  for (const result of slowest) console.log(`  ${result.file} (${timesOf(result)})`);
 }
 
 /** Failures that did not come again when their file ran alone: to be looked into, not counted. */
 export function printShaky(results: readonly FileResult[]): void {
   for (const { file, failures } of results)
     for (const { name } of failures) console.log(`shaky: ${file}: ${name}: failed at first, passed alone`);
+}
+
+function timesOf({ durationMs, processorMs }: Pick<FileResult, 'durationMs' | 'processorMs'>): string {
+  const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+  return processorMs ? `${seconds(durationMs)}, ${seconds(processorMs)} CPU` : seconds(durationMs);
 }
 
 /** The runner wraps what a test threw, and says little of a process that ended; a person wants to see both. */

@@ -7,7 +7,7 @@ const testLimitMs = 300_000;
 /** A file in which nothing begins or ends for longer than any test may take is stuck. */
 const silenceMs = testLimitMs + 30_000;
 
-const preload = new URL('../../scripts/bootstrap/end-with-parent.mjs', import.meta.url).href;
+const preload = new URL('./preload.ts', import.meta.url).href;
 
 type TestEvent = { name: string; nesting: number };
 
@@ -110,9 +110,16 @@ function createCollector(file: string) {
         error: ended ? 'it holds no test' : 'it ended before its tests did',
       });
     }
-    return { passed, failures, skips, output };
+    return { passed, failures, skips, ...takeProcessorTime(output) };
   };
   return { take, result, fail: (name: string, error: unknown) => void failures.push({ name, error }) };
+}
+
+/** Takes the line that `preload.ts` writes out of a file's output. */
+function takeProcessorTime(text: string): Pick<FileResult, 'output' | 'processorMs'> {
+  const line = /processor time: (\d+) ms\n/gu;
+  const ms = [...text.matchAll(line)].at(-1)?.[1];
+  return { output: text.replace(line, ''), processorMs: ms === undefined ? undefined : Number(ms) };
 }
 
 function failureType(error: unknown): unknown {

@@ -4,11 +4,12 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { tempDir } from '../support/temp.ts';
+import type { FileResult } from './tally.ts';
 
 /** Node.js refuses to run tests in a process that it believes to be a test itself. */
 const { NODE_TEST_CONTEXT, COLONNADE_REQUIRE_ALL, ...env } = process.env;
 
-type Result = { passed: number; failures: [string, unknown][]; skips: unknown[]; output: string };
+type Result = Omit<FileResult, 'failures'> & { failures: [string, unknown][] };
 
 /** What the runner makes of a file with this text. */
 async function resultOf(text: string): Promise<Result> {
@@ -35,6 +36,17 @@ describe('runFile counts', { concurrency: 2 }, () => {
     assert.equal(result.passed, 2);
     assert.deepEqual(result.failures, [['group > three', 'broken']]);
     assert.match(result.output, /^said$/m);
+  });
+
+  it('the processor time of the processes that a file starts', {
+    skip: process.platform !== 'linux',
+  }, async () => {
+    const result = await resultOf(`
+      import { execFileSync } from 'node:child_process';
+      test('busy', () => void execFileSync(process.execPath, ['-e', 'while (process.cpuUsage().user < 3e5) JSON.stringify(Array(9999))']));
+    `);
+    assert.ok((result.processorMs ?? 0) >= 300, JSON.stringify(result));
+    assert.equal(result.output, '');
   });
 
   it('skips and tests still to be done apart', async () => {

@@ -8,8 +8,8 @@ const everything = ['packages', 'test', 'services', 'infra', 'scripts'];
 /** A test that takes minutes, or needs a cluster, outages, upgrades or browsers, says so in its file's name. */
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
 
-/** Thirty processes need a core even while they wait. Beside other files, their test takes three times as long. */
-export const runsAlone = (file: string): boolean => file === 'test/deploy/three-hosts.long.test.ts';
+/** A test with so many processes that it takes much longer beside other files has `.alone.` in its file's name. */
+export const runsAlone = (file: string): boolean => file.includes('.alone.');
 
 /**
  * The test files to run, relative to the checkout.

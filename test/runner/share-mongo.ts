@@ -3,6 +3,7 @@ import path from 'node:path';
 import process from 'node:process';
 import type { Report } from '@colonnade/embedded/servers';
 import { startReplicaSet } from '../support/replica-set.ts';
+import { isLong } from './select-files.ts';
 
 /**
  * Starts a replica set for all test files that share a MongoDB, if there are any, and names it in MONGODB_URL. Where it
@@ -17,7 +18,8 @@ export async function shareMongo(
   const texts = await Promise.all(files.map((file) => readFile(path.join(root, file), 'utf8')));
   if (!texts.some((text) => text.includes('mongoForTests('))) return undefined;
   try {
-    const set = await startReplicaSet();
+    // Three members do each write three times. The long tests run the same store on three.
+    const set = await startReplicaSet({ members: files.some(isLong) ? 3 : 1 });
     process.env.MONGODB_URL = set.url;
     return set;
   } catch (error) {

@@ -11,6 +11,8 @@ export type FileResult = {
   /** What the file wrote, both streams together. */
   output: string;
   durationMs: number;
+  /** Processor time of the file and of the processes that it started; known only on Linux. */
+  processorMs?: number | undefined;
 };
 
 export type Tally = { results: FileResult[] };

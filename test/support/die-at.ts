@@ -9,12 +9,12 @@ export type DeathOrder = { step: number; when: 'before' | 'after'; below: string
 
 const PRELOAD = new URL('../fixtures/die-at.ts', import.meta.url).href;
 
-/** What a service gets so that it can be told where to die. It is started often, so what was compiled is kept beside the order. */
+/** What a service gets so that it can be told where to die. It is started often, so what was compiled is kept. */
 export function mortalEnv(orderFile: string): Record<string, string> {
   return {
     DIE_AT_FILE: orderFile,
     NODE_OPTIONS: `--disable-warning=ExperimentalWarning --import=${PRELOAD}`,
-    NODE_COMPILE_CACHE: path.join(path.dirname(orderFile), 'compiled'),
+    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(path.dirname(orderFile), 'compiled'),
   };
 }
 

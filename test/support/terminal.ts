@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
@@ -9,6 +9,9 @@ export type TerminalEnded = { code: number; output: string; missed: number };
 export type RunOptions = { env: NodeJS.ProcessEnv; cwd: string };
 
 const LIMIT_MS = 60_000;
+
+/** The interpreter itself: `python3` may be a script of a version manager, which takes longer than Python. */
+let python: string | undefined;
 
 /** Runs a command with pipes. @param stdin what it reads; nothing unless given */
 export async function runInPipe(
@@ -36,7 +39,10 @@ export async function runInTerminal(
   const { env, cwd, columns = 200, steps = [] } = options;
   const job = { argv, env, cwd, columns, steps, timeout_s: LIMIT_MS / 2000 };
   const script = path.join(import.meta.dirname, 'pseudo_terminal.py');
-  const { stdout, stderr } = await runInPipe(['python3', script], {
+  python ??= execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], {
+    encoding: 'utf8',
+  }).trim();
+  const { stdout, stderr } = await runInPipe([python, script], {
     env: process.env,
     cwd,
     stdin: JSON.stringify(job),

@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { before, describe, test } from 'node:test';
-import { promisify, stripVTControlCharacters } from 'node:util';
+import { stripVTControlCharacters } from 'node:util';
 import { parseValue, toPlain } from '@colonnade/value';
+import { writeCli } from '../../../test/support/bundles.ts';
 import { isLongTest } from '../../../test/support/generated-cases.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type Ended, runInPipe, runInTerminal, type TerminalEnded } from '../../../test/support/terminal.ts';
-
-const root = path.join(import.meta.dirname, '..', '..', '..');
 
 /** How a command is run: `pipe` with JSON where it changes something, and both ways where it only reads. */
 export type Mode = 'pipe' | 'terminal';
@@ -64,7 +62,7 @@ export type Cli = AsyncDisposable & {
 export async function bundledCli(env: Record<string, string> = {}): Promise<Cli> {
   const dir = await tempDir('cli');
   const bundle = path.join(dir.path, 'colonnade.cjs');
-  await promisify(execFile)(process.execPath, [path.join(root, 'scripts', 'bundle-cli.ts'), bundle]);
+  await writeCli(bundle);
   const own = {
     ...{ PATH: process.env.PATH ?? '', HOME: dir.path, XDG_CONFIG_HOME: path.join(dir.path, 'config') },
     ...{ TERM: 'xterm', LANG: 'C.UTF-8', NODE_COMPILE_CACHE: path.join(dir.path, 'compiled') },

@@ -5,6 +5,7 @@ import type { BusUser } from '@colonnade/contracts';
 import { startChild } from './servers/child.ts';
 import { type RunningServer, superviseServer, waitReady } from './servers/supervise.ts';
 import type { Report } from './servers/tools.ts';
+import { servicePrograms } from './service-programs.ts';
 
 const SERVICES = fileURLToPath(new URL('../../../services/', import.meta.url));
 
@@ -34,7 +35,7 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     );
     const child = await startChild({
       command: process.execPath,
-      args: [options.main ?? path.join(SERVICES, name, 'src', 'main.ts')],
+      args: [options.main ?? servicePrograms.get(name) ?? path.join(SERVICES, name, 'src', 'main.ts')],
       logFile,
       env: { ...launchEnv(), ...options.env, [portVariable]: port },
     });

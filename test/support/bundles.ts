@@ -1,0 +1,27 @@
+import { execFile } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import process from 'node:process';
+import { promisify } from 'node:util';
+
+/** The services that `startService` starts. */
+export const BUNDLED_SERVICES = ['audit-sink', 'crypto-kms', 'hook-runner', 'pillar-api', 'pillar-merger'];
+
+/** Writes the command as it is shipped, one file. */
+export async function bundleCli(file: string): Promise<void> {
+  const script = path.join(import.meta.dirname, '..', '..', 'scripts', 'bundle-cli.ts');
+  await promisify(execFile)(process.execPath, [script, file]);
+}
+
+/** The text of a CommonJS program that runs a bundle through `warm-start.cjs`. */
+export function starterOf(bundle: string): string {
+  const warmStart = path.join(import.meta.dirname, 'warm-start.cjs');
+  return `require(${JSON.stringify(warmStart)})(${JSON.stringify(bundle)});\n`;
+}
+
+/** Writes a program for `node FILE …` that runs the shipped command. Under `npm test`, all files share one bundle. */
+export async function writeCli(file: string): Promise<void> {
+  const bundles = process.env.COLONNADE_TEST_BUNDLES;
+  if (bundles === undefined) await bundleCli(file);
+  else await writeFile(file, starterOf(path.join(bundles, 'colonnade.code.cjs')));
+}
