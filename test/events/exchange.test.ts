@@ -106,8 +106,8 @@ describe('the exchange', { concurrency: 3 }, () => {
       HTTP.binary(event('bytes', bytes)),
       HTTP.binary(event('empty', { data: undefined })),
       {
-        body: [event('twin'), event('twin', { source: '/us' })],
-        headers: { 'content-type': 'application/cloudevents-batch+json' },
+        body: [event('twin'), new CloudEvent({ ...note('twin'), source: '/us', data: { n: 1 } })],
+        headers: { 'content-type': 'application/cloudevents-batch+json', traceparent: TRACE },
       },
     ]) {
       const answer = await host.call('POST /events', body, sent);

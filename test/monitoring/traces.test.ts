@@ -79,6 +79,14 @@ test('errors name their trace', async () => {
   await collector.untilPath(problem.trace_id, /^pillar-api: GET \/masters$/u);
 });
 
+test('what services poll from crypto-kms begins no trace', () => {
+  const roots = collector.spans.filter(({ parentSpanId }) => !parentSpanId).map(({ name }) => name);
+  assert.deepEqual(
+    roots.filter((name) => name.startsWith('crypto-kms: colonnade.')),
+    [],
+  );
+});
+
 test('no span holds a secret or a token', () => {
   for (const secret of [SECRET, credentials.token, world.stack.secrets.adminToken]) {
     assert.ok(!collector.bodies.join().includes(secret));

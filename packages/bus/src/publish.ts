@@ -1,8 +1,8 @@
-import { type Call, ColonnadeError, HEADER_TRACEPARENT, LIMITS, remainingMs } from '@colonnade/contracts';
-import { currentTraceparent } from '@colonnade/service-kit/spans';
+import { type Call, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
 import type { JetStreamClient } from '@nats-io/jetstream';
-import { headers } from '@nats-io/transport-node';
+import type { MsgHdrs } from '@nats-io/transport-node';
 import { type Answered, publishUntilAnswered } from './publish-until-answered.ts';
+import { tracedHeaders } from './traced-headers.ts';
 import { fromNatsError } from './wire-error.ts';
 
 export type DurableMessage = {
@@ -33,8 +33,7 @@ export async function publishDurable(
       `a message to ${message.subject} is over ${LIMITS.natsPayloadBytes} bytes`,
     );
   }
-  const head = headers();
-  head.set(HEADER_TRACEPARENT, currentTraceparent() ?? call.traceparent);
+  const head = tracedHeaders();
   const { ack, isRepeated } = await publishWithin(stream, message, head, remainingMs(call));
   if (ack.duplicate && !isRepeated && message.allowDuplicate !== true) {
     throw new ColonnadeError(
@@ -48,7 +47,7 @@ export async function publishDurable(
 async function publishWithin(
   stream: JetStreamClient,
   message: DurableMessage,
-  head: ReturnType<typeof headers>,
+  head: MsgHdrs,
   budgetMs: number,
 ): Promise<Answered> {
   if (budgetMs < 1)

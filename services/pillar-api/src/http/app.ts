@@ -188,8 +188,7 @@ function acceptJsonOnly(app: FastifyInstance): void {
 
 async function identify(options: AppOptions, request: FastifyRequest): Promise<void> {
   request.startedMs = performance.now();
-  const parent = request.headers.traceparent;
-  request.call = startCall(options.requestBudgetMs, typeof parent === 'string' ? parent : undefined);
+  request.call = startCall(options.requestBudgetMs);
   if (request.routeOptions.config.permission === 'anonymous') return;
   try {
     request.principal = await authenticate(options.authenticator, request.headers, Date.now());

@@ -1,4 +1,5 @@
 import { type Call, ColonnadeError, LIMITS, type SentEvent, toColonnadeError } from '@colonnade/contracts';
+import { currentTraceparent } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
 import { limitRate } from '../http/rates.ts';
@@ -23,8 +24,7 @@ export function publishRoute(parts: Parts): Route {
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a JSON body');
       const sender = await callingService(parts.estate, principal);
       const store = async (event: SentEvent) => {
-        const isTraced = 'specversion' in event && headers.traceparent !== undefined;
-        const traced = isTraced ? { traceparent: call.traceparent, ...event } : event;
+        const traced = 'specversion' in event ? { ...traceOf(headers.traceparent), ...event } : event;
         return { id: event.id, duplicate: (await storeEvent(parts, sender, traced, call)).duplicate };
       };
       if (!Array.isArray(body)) {
@@ -42,6 +42,12 @@ export function publishRoute(parts: Parts): Route {
       });
     },
   };
+}
+
+/** A CloudEvent continues the trace of its request, also while tracing is off here. */
+function traceOf(header: unknown): { traceparent?: string } {
+  const isTrace = typeof header === 'string' && /^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/u.test(header);
+  return isTrace ? { traceparent: currentTraceparent() ?? header } : {};
 }
 
 async function acceptBatch(

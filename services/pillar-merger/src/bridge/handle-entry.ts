@@ -113,7 +113,7 @@ async function answerInTime(entry: Entry, request: BridgeRequest, deps: HandleDe
   if (leftMs <= 0) throw new ColonnadeError('expired', 'the deadline of the request has passed');
   const budgetMs = Math.max(leftMs / 2, leftMs - ERROR_MARGIN_MS - GUARD_MS);
   const { token, master, minion_id: minionId, pillarenv, register } = request;
-  const call = startCall(budgetMs, request.traceparent);
+  const call = startCall(budgetMs);
   return await within(
     deps.answer({ token, master, minionId, pillarenv, register }, call),
     budgetMs + GUARD_MS,
