@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError, type ConsumerDefinition, toColonnadeError } from '@colonnade/contracts';
+import { pause } from '@colonnade/service-kit/scheduling';
 import { type ConsumerInfo, jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { isNotFound } from './not-found.ts';
@@ -71,7 +71,7 @@ export async function consume(
   const alert = async (thrown: unknown) => {
     failures += 1;
     options.onFailure(toColonnadeError(thrown), failures);
-    await pause(failures, signal);
+    await pause(backoffMs(failures), signal);
   };
   let next = prefetch(reader, options, signal);
   let confirmed: Promise<unknown> = Promise.resolve();
@@ -180,10 +180,6 @@ function nakBody(delayMs: number): Uint8Array {
 function backoffMs(failures: number): number {
   const full = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(failures, 10));
   return Math.round(full * (0.5 + Math.random() / 2));
-}
-
-async function pause(failures: number, signal: AbortSignal): Promise<void> {
-  await sleep(backoffMs(failures), undefined, { signal }).catch(() => {});
 }
 
 /** Where a consumer and its stream stand now. @throws ColonnadeError `bus_unavailable`, `not_found` (not provisioned) */

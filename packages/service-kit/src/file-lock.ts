@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
+import { pause } from './scheduling.ts';
 
 const RETRY_MS = 250;
 const SQLITE_BUSY = 5;
@@ -28,7 +28,7 @@ export async function acquireFileLock(
     const lock = tryLock(file);
     if (lock !== undefined) return lock;
     if (!told) onWait();
-    await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
+    await pause(RETRY_MS, signal);
   }
   return undefined;
 }

@@ -57,7 +57,10 @@ export function within<T>(promise: Promise<T>, ms: number, late: () => Error): P
   });
 }
 
-/** Waits for so many milliseconds, or until the signal: that ends it early, and is no error. */
-export async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  await sleep(ms, undefined, { signal }).catch(() => {});
+/**
+ * Waits for so many milliseconds, or until the signal: that ends it early, and is no error.
+ * @param options `ref: false`: the wait keeps no process alive
+ */
+export async function pause(ms: number, signal: AbortSignal | undefined, { ref = true } = {}): Promise<void> {
+  await sleep(ms, undefined, { signal, ref }).catch(() => {});
 }

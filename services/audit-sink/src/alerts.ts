@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus, DurableMessage } from '@colonnade/bus';
 import {
   AUDIT_ALERT_SUBJECT,
@@ -9,6 +8,7 @@ import {
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
+import { pause } from '@colonnade/service-kit';
 import type { Value } from '@colonnade/value';
 import type { Telemetry } from './telemetry.ts';
 
@@ -40,7 +40,7 @@ export function createAlerts(
         }
       } catch (thrown) {
         if (attempt === 1) telemetry.alertUntold(thrown);
-        await sleep(RETRY_MS, undefined, { signal: stopped.signal, ref: false }).catch(() => undefined);
+        await pause(RETRY_MS, stopped.signal, { ref: false });
       }
     }
     telling = undefined;

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import {
   type CloudEvent,
@@ -14,6 +13,7 @@ import {
   zCloudEvent,
 } from '@colonnade/contracts';
 import type { EstateStore, Lease, OutboxRow } from '@colonnade/estate-store';
+import { pause } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { Events } from '../telemetry.ts';
 import { splitTrace } from './outbox-trace.ts';
@@ -95,7 +95,7 @@ async function run(options: RelayOptions, state: RelayState, bell: Bell, stop: A
       const retryInMs = backoffMs(failures);
       options.events.relayFailed({ error: toColonnadeError(thrown), retryInMs });
       await giveUpLease(options, state);
-      await delay(retryInMs, undefined, { signal: stop }).catch(() => {});
+      await pause(retryInMs, stop);
     }
   }
   await drain(options, state);

@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Auditor } from '@colonnade/audit';
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, Retention } from '@colonnade/estate-store';
+import { pause } from '@colonnade/service-kit';
 import type { Events } from '../telemetry.ts';
 
 export type RetentionSettings = {
@@ -59,7 +59,7 @@ export function startRetention(settings: RetentionSettings, deps: Deps): History
       after = batch.next;
       if (after === undefined) return { removed, finished: true };
       if (performance.now() + PAUSE_MS > deadline) break;
-      await delay(PAUSE_MS, undefined, { signal }).catch(() => undefined);
+      await pause(PAUSE_MS, signal);
     }
     return { removed, finished: false };
   };

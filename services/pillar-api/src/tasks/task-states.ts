@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import {
   decode,
@@ -11,6 +10,7 @@ import {
   zTaskEntry,
 } from '@colonnade/contracts';
 import { type EstateStore, isEndState, type TaskRecord } from '@colonnade/estate-store';
+import { pause } from '@colonnade/service-kit';
 
 type StatesStore = Pick<EstateStore, 'listTasks' | 'getTask' | 'snapshot'>;
 
@@ -51,7 +51,7 @@ export function startTaskStates(options: TaskStatesOptions): TaskStates {
       state.woken = new AbortController();
       await turn(options, state).catch(onFault);
       const signal = AbortSignal.any([stopped.signal, state.woken.signal]);
-      await sleep(beatMs, undefined, { signal }).catch(() => undefined);
+      await pause(beatMs, signal);
     }
   };
   const running = loop();

@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { parseEnv, ROOT_TGT_ID } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
+import { pause } from '@colonnade/service-kit';
 import type { Target } from '../../auth/rights.ts';
 
 /** What changed up to a clock; `all`: too much, or in another life of the estate, so that all is to be read anew. */
@@ -50,7 +50,7 @@ export function createFeed(options: {
     while (listeners.size > 0) {
       await look();
       nap = new AbortController();
-      await delay(options.pollMs, undefined, { signal: nap.signal, ref: false }).catch(() => {});
+      await pause(options.pollMs, nap.signal, { ref: false });
     }
     // Who listens next begins with what is then.
     at = undefined;

@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { startCall } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
+import { pause } from '@colonnade/service-kit';
 import type { Events } from '../../telemetry.ts';
 import type { Kms } from '../kms.ts';
 import type { HeldLease } from './lease.ts';
@@ -59,7 +59,7 @@ export async function rewrapAll(
       after = page.next;
       if (after === undefined) break;
       const dueMs = (page.rows.length / deps.perSecond) * 1000 - (performance.now() - startedMs);
-      if (dueMs > 0) await delay(dueMs, undefined, { signal: deps.signal }).catch(() => undefined);
+      if (dueMs > 0) await pause(dueMs, deps.signal);
     }
   }
   // What another process has come to meanwhile is not written over.
