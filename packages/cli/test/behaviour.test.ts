@@ -100,6 +100,19 @@ describe('what every command promises', () => {
     assert.match(stderr, /MongoDB has no majority: no primary/u);
   });
 
+  test('status says when it cannot read /readyz', async () => {
+    const proxy = createServer((_, answer) => answer.writeHead(502).end());
+    await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
+    const env = { COLONNADE_URL: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+    const refused = await cli.pipe(['status'], { env }).finally(() => proxy[Symbol.asyncDispose]());
+    assert.match(refused.stderr, /were not checked: .* 502/u);
+    const silent = await cli.pipe(['status', '--json'], { env });
+    assert.match(silent.stdout, /were not checked: .*ECONNREFUSED/u);
+    const unnamed = await cli.pipe(['status'], { env: { COLONNADE_URL: '' } });
+    assert.match(unnamed.stderr, /were not checked/u);
+    assert.deepEqual([refused.code, silent.code, unnamed.code], [8, 8, 0]);
+  });
+
   test('what is missing is named as it was given, and help says what is required', async () => {
     const target = ['--root', '--to-minion', 'web-1'];
     const moved = await cli.pipe(['pillar', 'move', 'there', ...target]);

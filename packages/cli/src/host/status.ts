@@ -1,6 +1,6 @@
 import { createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, ServiceInstance, StreamFill } from '@colonnade/bus';
-import { OPTIONAL_SERVICES, SERVICES } from '@colonnade/contracts';
+import { ColonnadeError, OPTIONAL_SERVICES, SERVICES } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -68,19 +68,29 @@ const FAULT_OF_CHECK: Readonly<Record<string, string>> = {
   exchange: 'the exchange is down, so events wait',
 };
 
-/** The faults of the store and the exchange, as pillar-api sees them. None where pillar-api is not in the profile, or does not answer. */
-async function findApiFaults(session: Session): Promise<string[]> {
-  const ask = async () => {
-    const { url, token, caFile } = apiSettings(session.env, session.chosen);
+const UNCHECKED = 'the store and the exchange were not checked';
+
+/** The faults of the store and the exchange, as pillar-api sees them. Without an address of pillar-api, only a note. */
+async function findApiFaults({ env, chosen, out }: Session): Promise<string[]> {
+  try {
+    const { url, token, caFile } = apiSettings(env, chosen);
     trustAuthority(caFile);
-    return (await createApiClient(url, token, { timeoutMs: READY_LIMIT_MS }).send('GET', '/readyz')).value;
-  };
-  const readiness = (await ask().catch(() => undefined)) as
-    | { checks?: { name: string; reason?: string }[] }
-    | undefined;
-  return (readiness?.checks ?? []).flatMap(({ name, reason }) =>
-    reason !== undefined && name in FAULT_OF_CHECK ? [`${FAULT_OF_CHECK[name]}: ${reason}`] : [],
-  );
+    const answer = await createApiClient(url, token, { timeoutMs: READY_LIMIT_MS }).send('GET', '/readyz');
+    const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
+    if (!Array.isArray(checks))
+      return [
+        `${UNCHECKED}: ${new URL(url).origin} answered /readyz with ${answer.status}, and not as pillar-api does`,
+      ];
+    return checks.flatMap(({ name, reason }) =>
+      reason !== undefined && name in FAULT_OF_CHECK ? [`${FAULT_OF_CHECK[name]}: ${reason}`] : [],
+    );
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError)) throw thrown;
+    const text = `${UNCHECKED}: ${thrown.message}`;
+    if (thrown.code !== 'misconfigured') return [text];
+    out.note(text);
+    return [];
+  }
 }
 
 async function showServices(out: Output, services: readonly ServiceInstance[]): Promise<void> {
