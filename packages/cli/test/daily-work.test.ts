@@ -68,6 +68,19 @@ describe('the work of an operator', () => {
     assert.match(await run('pillar restore pin --root', 2), /is not deleted/u);
   });
 
+  test('the audit names the minion of a pillar', async () => {
+    const pillar = 'port --minion web-1 --master west';
+    await run(`pillar create ${pillar} --value 81`);
+    await run(`pillar delete ${pillar} --yes`);
+    const find = async () => (await cli.pipe('audit find --name port --writes'.split(' '))).stdout;
+    await waitFor('the deletion', async () => / delete .* 204 /u.test(await find()));
+    assert.deepEqual((await find()).match(/\w+ +pillars\/minion\/port of \S+/gu), [
+      'create  pillars/minion/port of east/db-1',
+      'create  pillars/minion/port of west/web-1',
+      'delete  pillars/minion/port of west/web-1',
+    ]);
+  });
+
   test('undo reverts a creation, a deletion, a value, a rename and a move', async () => {
     const asBefore = /name +motd\ntgt_type +collection\n[\s\S]*value +\{"z":"ü","a":1\}/u;
     assert.match(await run('pillar undo motd --collection shop', 2), /delete motd: add --yes/u);

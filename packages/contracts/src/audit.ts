@@ -38,6 +38,8 @@ export const AUDIT_FLOOR = 'colonnade/floor';
 export const AUDIT_TRACE_ID = 'colonnade/trace-id';
 /** On the record of one change of a batch: the audit id of the request that made the change. */
 export const AUDIT_PART_OF = 'colonnade/part-of';
+/** On the end of a request or a change that concerns a pillar of one minion: `MASTER/ID`. */
+export const AUDIT_MINION = 'colonnade/minion';
 /** Set to `true` on the end of a request that only showed what it would change. */
 export const AUDIT_DRY_RUN = 'colonnade/dry-run';
 /** On an event of a kube-apiserver: the name of its cluster. */

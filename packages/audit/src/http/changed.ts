@@ -4,7 +4,7 @@ import type { Backlog } from '../event/backlog.ts';
 import type { AuditRequest } from '../event/request.ts';
 
 /** One of the many objects that a request has changed. */
-export type Changed = { verb: string; objectRef: ObjectRef };
+export type Changed = { verb: string; objectRef: ObjectRef; annotations?: Readonly<Record<string, string>> };
 
 const AT_ONCE = 500;
 const DONE = { code: 200 };
@@ -19,9 +19,9 @@ export async function recordChanged(
   { auditID, ...request }: AuditRequest & { auditID: string },
   changed: readonly Changed[],
 ): Promise<void> {
-  const annotations = { [AUDIT_PART_OF]: auditID };
   let isTaken = true;
   const store = async (one: Changed) => {
+    const annotations = { ...one.annotations, [AUDIT_PART_OF]: auditID };
     const span = auditor.begin({ ...request, ...one, annotations });
     try {
       if (isTaken) return await span.completeBatched(DONE);

@@ -1,5 +1,5 @@
 import type { ParsedEvent } from '@colonnade/audit-log';
-import { AUDIT_DRY_RUN, AUDIT_PART_OF } from '@colonnade/contracts';
+import { AUDIT_DRY_RUN, AUDIT_MINION, AUDIT_PART_OF } from '@colonnade/contracts';
 import { escapeLine } from '../terminal/escape.ts';
 import type { Output } from '../terminal/output.ts';
 import type { Column } from '../terminal/table.ts';
@@ -52,7 +52,10 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
   { title: 'TIME', of: ({ stageTimestamp }) => String(stageTimestamp).replace(/\.\d+/u, '') },
   { title: 'USER', of: userOf },
   { title: 'VERB', of: ({ verb }) => String(verb) },
-  { title: 'OBJECT', of: objectOf },
+  {
+    title: 'OBJECT',
+    of: (event) => [objectOf(event), fieldsOf(event.annotations)[AUDIT_MINION]].filter(Boolean).join(' of '),
+  },
   { title: 'RESULT', of: resultOf },
   {
     title: 'AUDIT ID',

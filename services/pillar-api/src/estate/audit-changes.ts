@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Changed, pillarRef } from '@colonnade/audit';
-import type { Operation } from '@colonnade/contracts';
+import { AUDIT_MINION, type Operation, parseEnv } from '@colonnade/contracts';
 import type { OutboxDraft } from '@colonnade/estate-store';
 
 /** Collects what a request changes, so that no handler of a batch can forget to tell the audit. */
@@ -27,7 +27,17 @@ export function noteChange(change: Changed): void {
 export function notePillars(events: readonly OutboxDraft[]): void {
   for (const { type, data } of events) {
     if (!type.startsWith('pillar.')) continue;
-    const { pid, name, tgt_type: tgtType, tgt_id: tgtId } = data as Record<string, string>;
-    noteChange({ verb: VERBS[type] ?? 'update', objectRef: pillarRef({ pid, name, tgtType, tgtId }) });
+    const { pid, name, tgt_type: tgtType, tgt_id: tgtId, pillarenv } = data as Record<string, string>;
+    noteChange({
+      verb: VERBS[type] ?? 'update',
+      objectRef: pillarRef({ pid, name, tgtType, tgtId }),
+      ...minionNote(pillarenv),
+    });
   }
+}
+
+/** For a pillar of one minion, the annotation that names the minion. A record's namespace says only `minion`. */
+export function minionNote(pillarenv = ''): Pick<Changed, 'annotations'> {
+  const env = parseEnv(pillarenv);
+  return env.kind === 'minion' ? { annotations: { [AUDIT_MINION]: `${env.master}/${env.minionId}` } } : {};
 }

@@ -10,11 +10,12 @@ import {
   pillarRef,
   pillarRefOfBody,
 } from '@colonnade/audit';
-import { AUDIT_DRY_RUN, type ObjectRef } from '@colonnade/contracts';
+import { AUDIT_DRY_RUN, minionEnv, type ObjectRef, type PillarCreate } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import { groupOf } from '../auth/workload.ts';
+import { minionNote } from '../estate/audit-changes.ts';
 import type { ParsedBody } from './body.ts';
 import type { Suppressed } from './denials.ts';
 import { PROBLEMS, writeProblem } from './problem.ts';
@@ -22,6 +23,8 @@ import { PROBLEMS, writeProblem } from './problem.ts';
 /** Sources that the record of suppressed denials names, the loudest first. */
 const SOURCES_NAMED = 10;
 const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
+/** Of the stored pillar that a request names by its pid, as it was before the request. */
+const pillarenvs = new WeakMap<FastifyRequest, string>();
 
 /** Every request on record, as the audit policy says; what of that is this service's own business. */
 export function createAudit(parts: {
@@ -78,7 +81,17 @@ async function locatePillar(
   if (ref.uid === undefined) return pillarRefOfBody(body, ref.subresource);
   // A store that is away is told to the client by the handler, which asks it too.
   const pillar = await store.getPillar(ref.uid).catch(() => undefined);
-  return pillar === undefined ? undefined : pillarRef(pillar, ref.subresource);
+  if (pillar === undefined) return undefined;
+  pillarenvs.set(request, pillar.pillarenv);
+  return pillarRef(pillar, ref.subresource);
+}
+
+/** The environment of a minion's pillar that the request has created. Only a success shows that its body was checked. */
+function createdEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply): string | undefined {
+  if (routeOptions.url !== '/pillars' || reply.statusCode >= 400) return undefined;
+  const asked = (body as ParsedBody).tree as PillarCreate;
+  if (asked.tgt_type !== 'minion') return undefined;
+  return minionEnv(asked.minion_id ?? asked.tgt_id ?? '', asked.master ?? '');
 }
 
 function serviceOf({ principal }: FastifyRequest): string | undefined {
@@ -93,6 +106,7 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
     ...(request.problemCode === undefined ? {} : { reason: request.problemCode }),
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
+      ...minionNote(pillarenvs.get(request) ?? createdEnv(request, reply)).annotations,
       ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
       ...(request.problemCode === 'bad_request' && request.raw.socket?.destroyed
         ? { 'colonnade/aborted': 'true' }
