@@ -137,7 +137,10 @@ export const COLLECTION_OPERATIONS = [
     body: zCollectionCreate,
     answer: zCollectionView,
     status: 201,
-    fields: { name: 'Name for people.' },
+    fields: {
+      owner: 'Owner of a top collection. Another user than the caller needs `collection:assign-owner`.',
+      name: 'Name for people.',
+    },
     example: { body: { id: 'web', name: 'Web servers' } },
     moreExamples: [{ body: { id: 'db', name: 'Databases' } }],
   }),

@@ -117,6 +117,8 @@ export const EXPLAIN_OPERATIONS = [
     body: zExplainPreview,
     answer: zExplained,
     fields: {
+      changes:
+        'Unsaved changes: `op` (`set` or `delete`), a target and a name as in `POST /pillars`, `value`, `is_secret`.',
       minion_id: 'The minion to explain.',
       pillarenv: 'As in `GET /explain`.',
       collections: 'Collections of the minion, instead of its present ones.',

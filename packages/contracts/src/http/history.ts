@@ -197,6 +197,7 @@ export const HISTORY_OPERATIONS = [
     query: zDiffQuery,
     answer: zPillarDiff,
     fields: {
+      to: 'Clock of the newer version. Default: the newest one.',
       from: 'Clock of the older version. Default: the version before `to`, or `to` if there is none.',
     },
     example: { params: { pid: '$key' }, query: { from: '$key_clock' } },
@@ -211,6 +212,7 @@ export const HISTORY_OPERATIONS = [
       'If-None-Match': '`*`. Required if the pillar is deleted.',
     },
     answer: zPillarView,
+    fields: { tick: 'Clock of the version to restore.' },
     example: { params: { pid: '$key' }, ifMatch: '/pillars/$key', body: { tick: '$key_clock' } },
   }),
   operation('POST /scopes/restore', {
@@ -222,6 +224,7 @@ export const HISTORY_OPERATIONS = [
     conditions: { 'If-Match': 'The ETag of the dry run. Required without `dry_run`.' },
     answer: zScopeRestored,
     fields: {
+      pids: 'Only these pillars.',
       pillarenv: 'The scope, as pillars show it.',
       limit: 'Maximum number of changes in one transaction.',
     },

@@ -43,6 +43,7 @@ export const HOOK_OPERATIONS = [
     scope: 'estate',
     body: zGenerationCreate,
     status: 202,
+    fields: { all: 'Write all policies, changed or not.' },
     example: { body: { all: false } },
   }),
   operation('GET /generations', {
@@ -96,6 +97,7 @@ export const HOOK_OPERATIONS = [
     scope: 'estate',
     query: zHookRunsQuery,
     answer: zHookRunPage,
+    fields: { event: 'Only hooks of this event.' },
     example: { query: { event: 'policy-generation-finished' } },
   }),
   operation('POST /hooks/:event/run', {
@@ -105,6 +107,7 @@ export const HOOK_OPERATIONS = [
     params: zHookPath,
     body: zHookTry,
     answer: zHookTried,
+    fields: { parameters: 'Variables of the event.' },
     example: {
       params: { event: 'policy-generation-started' },
       body: { parameters: { RUDDER_GENERATION_DATETIME: '2026-01-31T12:00:00.000Z' }, dry_run: true },

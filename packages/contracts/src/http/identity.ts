@@ -81,6 +81,9 @@ export const IDENTITY_OPERATIONS = [
     idempotency: 'refused',
     body: zIdentityRenew,
     fields: {
+      audience: 'Audience of the new token. Default: Colonnade.',
+      algorithm: 'Signature algorithm for another audience. Default: `EdDSA`.',
+      minion: 'The minion that gets the token. Only a master may set it.',
       task: 'Of a master only: a task of `GET /identity/tasks`. Its `identity` block sets audience and algorithm.',
     },
     answer: zIdentityToken,

@@ -81,6 +81,11 @@ export const INVENTORY_OPERATIONS = [
     status: 201,
     otherStatus: 200,
     fields: {
+      hostname: 'Fully qualified host name.',
+      os: 'Operating system: `name`, `version`, `service_pack`, `string`.',
+      ips: 'IPv4 and IPv6 addresses.',
+      agent_type: 'Kind of the agent. Hooks get `salt` if it is missing.',
+      properties: 'Any other JSON. No secrets.',
       minion_id: 'The minion that reports.',
       roles: 'Roles of the minion, without commas.',
     },

@@ -72,6 +72,11 @@ export const PILLAR_OPERATIONS = [
     body: zPillarCreate,
     answer: zPillarView,
     status: 201,
+    fields: {
+      is_secret: 'Encrypt the value. Default: `false`.',
+      created_by: 'Must be the caller.',
+      pillarenv: 'Ignored: the server sets it.',
+    },
     example: {
       body: { tgt_type: 'root', name: 'motd', value: { text: 'hello', level: 1 } },
       keep: { motd: 'pid' },

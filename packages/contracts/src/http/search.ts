@@ -105,6 +105,7 @@ export const SEARCH_OPERATIONS = [
     query: zForTargetQuery,
     answer: zPillarPage,
     fields: {
+      user_sub: 'User of the environment, for collections and saved defaults.',
       tgt_id: 'Id of the target. `root` for root pillars.',
       pillarenv: 'The environment itself, instead of `user_sub`.',
     },
@@ -128,6 +129,9 @@ export const SEARCH_OPERATIONS = [
     body: zPillarSearch,
     answer: zPillarPage,
     fields: {
+      updated_by: 'Only pillars that this user changed last.',
+      scopes: 'Only pillars of these environments.',
+      name_prefix: 'Only pillars whose names have this prefix.',
       tgt_type: 'Only pillars with this kind of target.',
       name: 'Only pillars with this name.',
       value: 'Only plain pillars whose value contains this, as JSON with sorted keys and no blanks.',

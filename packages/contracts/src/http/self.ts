@@ -50,6 +50,7 @@ export const SELF_OPERATIONS = [
       reset: z.strictObject({ clock: int() }).describe('Anything may have changed. Read it all again.'),
       end: z.strictObject({ code: z.string() }).describe('The stream ends, with this error code.'),
     },
+    fields: { once: 'Send the changes so far, and close the stream.' },
     example: { query: { once: 'true' } },
   }),
   operation('GET /whoami', {

@@ -206,7 +206,13 @@ export const SERVICE_OPERATIONS = [
     answer: z.union([zEventPublished, z.strictObject({ items: z.array(zEventPublished) })]),
     status: 201,
     otherStatus: 200,
-    fields: { id: 'Id of the event, the same for every attempt.' },
+    fields: {
+      type: 'One of the types of the service.',
+      subject: 'What the event is about.',
+      time: 'When it happened. Default: now.',
+      data: 'Data of the event, up to 64 KiB.',
+      id: 'Id of the event, the same for every attempt.',
+    },
     example: {
       bearer: '$service_token',
       body: { id: 'order-7-placed', type: 'order.placed', subject: '/orders/7', data: { total: 42 } },

@@ -92,6 +92,11 @@ export const TASK_OPERATIONS = [
     body: zTaskCreate,
     answer: zTaskCreated,
     fields: {
+      tpl_id: 'The template.',
+      minions: 'Minions of the task. These or `collections` are required.',
+      collections: 'Collections whose members belong to the task.',
+      from_defaults: 'Names of saved defaults that the task takes. Secrets need `secret:reveal`.',
+      save_as_defaults: 'Also save `pillars` as defaults of the caller.',
       identity:
         "With `file`, the minions get the task's token as a file. Default: `x-colonnade-identity` in the template's schema.",
     },
@@ -133,6 +138,7 @@ export const TASK_OPERATIONS = [
     scope: 'target',
     body: zTaskStateChange,
     answer: zTaskView,
+    fields: { state: 'The new state.' },
     example: {
       after: ['POST /tasks/:task_id/token'],
       params: { task_id: '$task' },

@@ -167,6 +167,7 @@ export const TEMPLATE_OPERATIONS = [
     audited: { resource: 'tasktemplates', subresource: 'defaults' },
     body: zDefaultsPut,
     answer: zDefaultsView,
+    fields: { remove: 'Names of saved defaults to remove.' },
     example: {
       params: { tpl_id: 'deploy' },
       body: { pillars: [{ name: 'version', value: '1.2' }], remove: ['password'] },

@@ -117,6 +117,11 @@ export const TOKEN_OPERATIONS = [
     body: zTokenCreate,
     answer: zTokenCreated,
     status: 201,
+    fields: {
+      roles: 'Roles for the whole estate.',
+      sub: 'The user.',
+      scoped_roles: 'Roles for a part of the estate.',
+    },
     example: {
       body: {
         sub: 'ann',
@@ -148,7 +153,10 @@ export const TOKEN_OPERATIONS = [
     body: zRevocationCreate,
     answer: zRevocationView,
     status: 201,
-    fields: { sub: 'Refuse all tokens that this user has now. This or `jti` is required.' },
+    fields: {
+      jti: 'Refuse this one token.',
+      sub: 'Refuse all tokens that this user has now. This or `jti` is required.',
+    },
     example: { body: { sub: 'ann' }, keep: { revocation_token: 'id' } },
   }),
   operation('GET /revocations', {
