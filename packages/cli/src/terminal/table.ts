@@ -25,11 +25,11 @@ const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'M
 const SPARE: readonly string[] = ['PID', 'AUDIT ID', 'CHANGED', 'REGISTERED BY', 'SECRET'];
 
 /** `most`: longer cells are cut. */
-type Place<Row> = { column: Column<Row>; at: number; width: number; most: number };
+type SizedColumn<Row> = { column: Column<Row>; at: number; width: number; most: number };
 
 /** Keeps the widths of the first rows, so that a long list can be printed in parts. */
 export function createTable<Row>(columns: readonly Column<Row>[], style: TableStyle) {
-  let kept: Place<Row>[] | undefined;
+  let kept: SizedColumn<Row>[] | undefined;
   return {
     /** Lines of these rows; the first ones come with the titles. */
     render(rows: readonly Row[]): string[] {
@@ -55,7 +55,7 @@ function layOut<Row>(
   columns: readonly Column<Row>[],
   widths: readonly number[],
   room: number | undefined,
-): Place<Row>[] {
+): SizedColumn<Row>[] {
   let places = columns.map((column, at) => ({
     column,
     at,
@@ -63,8 +63,8 @@ function layOut<Row>(
     most: Number.POSITIVE_INFINITY,
   }));
   if (room === undefined) return places;
-  const isText = ({ column }: Place<Row>) => !NAMING.includes(column.title);
-  const isOver = (widthOf: (place: Place<Row>) => number) =>
+  const isText = ({ column }: SizedColumn<Row>) => !NAMING.includes(column.title);
+  const isOver = (widthOf: (place: SizedColumn<Row>) => number) =>
     places.reduce((sum, place) => sum + widthOf(place) + GAP.length, -GAP.length) > room;
   for (const title of SPARE) {
     if (isOver((place) => (isText(place) ? Math.min(place.width, READABLE) : place.width)))
@@ -80,7 +80,7 @@ function layOut<Row>(
   return places;
 }
 
-function line<Row>(cells: readonly string[], places: readonly Place<Row>[]): string {
+function line<Row>(cells: readonly string[], places: readonly SizedColumn<Row>[]): string {
   const padded = places.map(({ column, at, width, most }) => {
     const text = Number.isFinite(most) ? clip(cells[at] ?? '', most) : (cells[at] ?? '');
     const fill = ' '.repeat(Math.max(0, width - stringWidth(text)));

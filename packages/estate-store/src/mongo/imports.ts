@@ -27,11 +27,11 @@ type Update = {
 /** What holds no value of a pillar is kept as text: the driver knows no `undefined`. */
 type Other = { kind: string; body: string };
 
-type Place = Pick<Connection, 'tables' | 'limit'>;
+type Database = Pick<Connection, 'tables' | 'limit'>;
 
 /** Adds documents to an import; the first ones make it. */
 export async function stageImport(
-  { tables, limit }: Place,
+  { tables, limit }: Database,
   id: string,
   changes: readonly ImportChange[],
 ): Promise<void> {
@@ -165,13 +165,13 @@ function restored(stored: StoredValue): StoredValue {
 }
 
 /** Deletes the documents of an import, the import itself first. */
-export async function dropImport({ tables, limit }: Place, id: string): Promise<void> {
+export async function dropImport({ tables, limit }: Database, id: string): Promise<void> {
   await tables.imports.deleteOne({ import_id: id, seq: 0 }, { ...limit, hint: INDEX.importRow });
   await tables.imports.deleteMany({ import_id: id }, { ...limit, hint: INDEX.importRow });
 }
 
 /** @returns how many were idle for so long */
-export async function sweepImports({ tables, limit }: Place, idleMs: number): Promise<number> {
+export async function sweepImports({ tables, limit }: Database, idleMs: number): Promise<number> {
   const idle = { touched_at: { $lt: new Date(Date.now() - idleMs) } };
   const found = await tables.imports.find(idle, { ...limit, hint: INDEX.importTouched }).toArray();
   for (const { import_id } of found) await dropImport({ tables, limit }, import_id);
