@@ -9,6 +9,7 @@ import { checkOpenApi } from './checks/openapi.ts';
 import { checkReadmes } from './checks/readmes.ts';
 import { checkReference } from './checks/reference.ts';
 import { trackedFiles } from './checks/tracked-files.ts';
+import { LISTS } from './lists.ts';
 import { REFERENCE_PAGES } from './reference/pages.ts';
 
 const root = path.dirname(import.meta.dirname);
@@ -26,6 +27,7 @@ const checks: Check[] = [
   ]),
   { name: 'file lengths', run: async () => checkLengths(root, await trackedFiles(root)) },
   { name: 'a README for every package and service', run: async () => checkReadmes(await trackedFiles(root)) },
+  { name: 'the lists of operations, routes and commands', run: () => checkReference(root, LISTS) },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
   { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },
   { name: 'links between pages', run: async () => checkLinks(root, await trackedFiles(root)) },

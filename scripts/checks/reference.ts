@@ -1,11 +1,16 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
-/** Generated pages that are not what the code says now. */
-export function checkReference(root: string, pages: Readonly<Record<string, () => string>>): string[] {
-  return Object.entries(pages).flatMap(([file, render]) => {
+/** Generated files that are not what the code says now. */
+export async function checkReference(
+  root: string,
+  files: Readonly<Record<string, () => string | Promise<string>>>,
+): Promise<string[]> {
+  const faults: string[] = [];
+  for (const [file, render] of Object.entries(files)) {
     const at = path.join(root, file);
-    const isFresh = existsSync(at) && readFileSync(at, 'utf8') === render();
-    return isFresh ? [] : [`${file} is stale: run node scripts/write-reference.ts`];
-  });
+    const isFresh = existsSync(at) && readFileSync(at, 'utf8') === (await render());
+    if (!isFresh) faults.push(`${file} is stale: npm run generate`);
+  }
+  return faults;
 }

@@ -28,7 +28,7 @@ type ApiCommand<
   O extends Record<string, OptionSpec>,
   Name extends OperationName,
   Given = { args: Arguments<A>; options: Options<O> },
-> = Pick<Command, 'summary' | 'details' | 'examples'> & {
+> = Pick<Command, 'group' | 'summary' | 'details' | 'examples'> & {
   args?: A;
   options?: O;
   /** The operation. The first arguments of the command fill the parameters of its path, in their order. */

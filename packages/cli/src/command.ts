@@ -43,6 +43,8 @@ export type Given = {
 export type Command = {
   /** Its words, such as `['pillar', 'list']`. */
   path: readonly string[];
+  /** What its group is about, for the help. One command of each group says it. */
+  group?: string;
   summary: string;
   /** More for the help: what it does not do, where its input comes from. */
   details?: string;
@@ -58,7 +60,7 @@ export type Command = {
 
 type Definition<A extends Record<string, ArgumentSpec>, O extends Record<string, OptionSpec>> = Pick<
   Command,
-  'summary' | 'details' | 'examples' | 'calls'
+  'group' | 'summary' | 'details' | 'examples' | 'calls'
 > & {
   path: string;
   args?: A;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { DEPLOY } from '../src/host/deploy.ts';
 import { COMMANDS } from '../src/index.ts';
-import { GLOBAL_OPTIONS, GROUPS, parse } from '../src/terminal/command-line.ts';
+import { GLOBAL_OPTIONS, parse } from '../src/terminal/command-line.ts';
 import { candidates } from '../src/terminal/completion.ts';
 import { AUDIT_KUBE_STEPS } from './steps/audit-kube.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
@@ -24,7 +24,7 @@ function split(line: string): string[] {
 }
 
 describe('the table of commands', () => {
-  test('every command is run in a terminal and in a pipe', () => {
+  test('every command that is more than one request has a step', () => {
     const run = new Set(
       [
         ...ESTATE_STEPS,
@@ -42,6 +42,8 @@ describe('the table of commands', () => {
     );
     // These need hosts: test/deploy runs them.
     for (const { path } of DEPLOY) run.add(path.join(' '));
+    // test/examples runs the examples of every command, which is enough for one request.
+    for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());
   });
 
@@ -49,7 +51,8 @@ describe('the table of commands', () => {
     const groups = new Set(
       COMMANDS.flatMap(({ path }) => path.slice(0, -1).map((_, i) => path.slice(0, i + 1).join(' '))),
     );
-    assert.deepEqual([...groups].sort(), Object.keys(GROUPS).sort());
+    const told = COMMANDS.filter(({ group }) => group).map(({ path }) => path.slice(0, -1).join(' '));
+    assert.deepEqual(told.sort(), [...groups].sort(), 'one command of each group needs `group`');
   });
 
   for (const command of COMMANDS) {

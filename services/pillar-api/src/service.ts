@@ -35,7 +35,7 @@ import { listTouchedRoute } from './minions/list-touched.ts';
 import { settleAll } from './minions/membership/settle.ts';
 import { registerMinionRoute } from './minions/register-minion.ts';
 import { openApiRoutes } from './openapi/serve.ts';
-import { allRoutes } from './resources/index.ts';
+import { allRoutes } from './resources/index.generated.ts';
 import { createKms, type Kms } from './secrets/kms.ts';
 import { startRewrap } from './secrets/rewrap/worker.ts';
 import { startSubscriptions } from './subscriptions/exchange.ts';

@@ -12,13 +12,14 @@ import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorl
 const ROLES = ['viewer', 'editor', 'secret-reader', 'admin'] as const;
 type Role = (typeof ROLES)[number];
 
-/** Who may use what, written out by hand: it must not follow a mistake in the table it is to check. */
-const ALLOWED: Readonly<Record<string, readonly Role[]>> = {
+/**
+ * Every role may GET, and only an admin may do anything else, except for these. They are written out by hand, so that they
+ * cannot follow a mistake in the permissions that they check.
+ */
+const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /pillars': ['editor', 'admin'],
   'PUT /pillars/:pid': ['editor', 'admin'],
-  'GET /pillars/:pid': ROLES,
   'DELETE /pillars/:pid': ['editor', 'admin'],
-  'GET /pillars/:pid/versions': ROLES,
   'POST /pillars/list': ROLES,
   'POST /pillars/search': ROLES,
   'POST /import': ['editor', 'admin'],
@@ -26,100 +27,33 @@ const ALLOWED: Readonly<Record<string, readonly Role[]>> = {
   'GET /export': ['secret-reader', 'admin'],
   'POST /pillars/:pid/reveal': ['secret-reader', 'admin'],
   'POST /pillars/:pid/seal': ['editor', 'admin'],
-  'POST /pillars/:pid/unseal': ['admin'],
-  'POST /pillars/:pid/purge-history': ['admin'],
   'POST /pillars/:pid/replace': ['editor', 'admin'],
   'POST /pillars/:pid/rename': ['editor', 'admin'],
   'POST /pillars/:pid/move': ['editor', 'admin'],
-  'GET /pillars/:pid/versions/:tick': ROLES,
-  'GET /pillars/:pid/diff': ROLES,
   'POST /pillars/:pid/restore': ['editor', 'admin'],
   'POST /scopes/restore': ['editor', 'admin'],
-  'POST /pillars/:pid/purge': ['admin'],
-  'GET /history/deleted': ROLES,
-  'GET /history/retention': ROLES,
-  'POST /history/retention': ['admin'],
   'POST /masters/:master/minions/:id/move': ['editor', 'admin'],
   'POST /collections': ['editor', 'admin'],
-  'GET /collections': ROLES,
-  'GET /collections/:id': ROLES,
   'PATCH /collections/:id': ['editor', 'admin'],
   'PUT /collections/:id/rule': ['editor', 'admin'],
   'DELETE /collections/:id/rule': ['editor', 'admin'],
   'DELETE /collections/:id': ['editor', 'admin'],
-  'POST /masters': ['admin'],
-  'GET /masters': ROLES,
-  'GET /masters/:id': ROLES,
-  'PUT /masters/:id': ['admin'],
-  'DELETE /masters/:id': ['admin'],
-  'POST /masters/:id/tokens': ['admin'],
-  'DELETE /masters/:id/tokens/:jti': ['admin'],
   'PUT /masters/:master/minions/:id': ['editor', 'admin'],
-  'GET /minions': ROLES,
-  'GET /masters/:master/minions': ROLES,
-  'GET /masters/:master/minions/:id': ROLES,
   'DELETE /masters/:master/minions/:id': ['editor', 'admin'],
   'POST /generations': ['editor', 'admin'],
-  'GET /generations': ROLES,
-  'GET /generations/current': ROLES,
-  'POST /events/:number/retry-hooks': ['admin'],
-  'GET /generations/:id': ROLES,
-  'GET /masters/:master/minions/:id/policies/diff': ROLES,
-  'GET /masters/:master/minions/:id/policies': ROLES,
-  'GET /hooks': ROLES,
-  'GET /hooks/runs': ROLES,
-  'POST /hooks/:event/run': ['admin'],
   'POST /inventories': ['editor', 'admin'],
-  'GET /inventories': ROLES,
-  'GET /masters/:master/minions/:id/inventory': ROLES,
   'DELETE /masters/:master/minions/:id/inventory': ['editor', 'admin'],
-  'POST /tokens': ['admin'],
   'GET /tokens': ['admin'],
-  'DELETE /tokens/:id': ['admin'],
-  'GET /changes': ROLES,
-  'GET /whoami': ROLES,
-  'GET /keys': ROLES,
-  'POST /keys/:name/rotate': ['admin'],
-  'GET /keys/:name/rewrap': ROLES,
-  'POST /keys/:name/rewrap': ['admin'],
-  'POST /keys/:name/min-version': ['admin'],
-  'POST /keys/:name/destroy': ['admin'],
-  'POST /keys/:name/undestroy': ['admin'],
-  'GET /limits': ROLES,
-  'POST /revocations': ['admin'],
   'GET /revocations': ['admin'],
-  'DELETE /revocations/:id': ['admin'],
-  'GET /pillars/for-target': ROLES,
   'POST /tasks/templates': ['editor', 'admin'],
-  'GET /tasks/templates': ROLES,
-  'GET /tasks/templates/:tpl_id': ROLES,
   'PUT /tasks/templates/:tpl_id': ['editor', 'admin'],
   'DELETE /tasks/templates/:tpl_id': ['editor', 'admin'],
-  'GET /tasks/template/:tpl_id/with-defaults': ROLES,
-  'GET /tasks/template/:tpl_id/defaults': ROLES,
   'PUT /tasks/template/:tpl_id/defaults': ['editor', 'admin'],
   'POST /tasks': ['editor', 'admin'],
-  'GET /tasks': ROLES,
-  'GET /tasks/:task_id': ROLES,
   'POST /tasks/:task_id/state': ['editor', 'admin'],
   'DELETE /tasks/:task_id': ['editor', 'admin'],
   'POST /tasks/:task_id/token': ['secret-reader', 'admin'],
-  'POST /masters/:id/enrolments': ['admin'],
-  'POST /services': ['admin'],
-  'GET /services': ROLES,
-  'GET /services/:id': ROLES,
-  'PUT /services/:id': ['admin'],
-  'DELETE /services/:id': ['admin'],
-  'POST /services/:id/enrolments': ['admin'],
-  'DELETE /services/:id/enrolments/:sid': ['admin'],
-  'POST /services/:id/trusts': ['admin'],
-  'PUT /services/:id/subscription': ['admin'],
-  'GET /services/:id/subscription': ROLES,
-  'DELETE /services/:id/subscription': ['admin'],
-  'POST /services/:id/webhook-secret': ['admin'],
   'GET /services/:id/dead-letters': ['admin'],
-  'POST /services/:id/dead-letters/replay': ['admin'],
-  'POST /services/:id/dead-letters/discard': ['admin'],
   'GET /events': ['admin'],
   // Of workloads alone, with identities of their own.
   'POST /events': [],
@@ -138,15 +72,8 @@ const ALLOWED: Readonly<Record<string, readonly Role[]>> = {
   'POST /shared-files/open': [],
   'GET /shared-files/:id/pieces/:index': [],
   'GET /identity/minions/:id/pillars': [],
-  'GET /pillars/:pid/reach': ROLES,
-  'GET /pillars/:pid/impact': ROLES,
-  'GET /masters/:master/minions/:id/changes': ROLES,
-  'GET /counts': ROLES,
-  'GET /health': ROLES,
   'GET /audit': ['admin'],
-  'GET /explain': ROLES,
   'POST /explain/preview': ROLES,
-  'GET /metrics': ROLES,
 };
 
 describe('who may do what', () => {
@@ -167,13 +94,17 @@ describe('who may do what', () => {
   const pathOf = (url: string) =>
     url.replace(/:[a-z]+/gu, 'nothing').replace('/changes', '/changes?once=true');
 
-  test('the table names every route', () => {
-    const routes = OPERATIONS;
-    const names = routes.map(({ method, path: url }) => `${method} ${url}`);
-    assert.deepEqual([...names, 'GET /metrics'].sort(), Object.keys(ALLOWED).sort());
+  const routes = [...OPERATIONS.map(({ name }) => name), 'GET /metrics'];
+
+  test('every exception names a route', () => {
+    assert.deepEqual(
+      Object.keys(EXCEPTIONS).filter((name) => !routes.includes(name)),
+      [],
+    );
   });
 
-  for (const [route, allowed] of Object.entries(ALLOWED)) {
+  for (const route of routes) {
+    const allowed: readonly Role[] = EXCEPTIONS[route] ?? (route.startsWith('GET ') ? ROLES : ['admin']);
     test(`${route}: ${allowed.join(', ')}`, async () => {
       const [method = '', url = ''] = route.split(' ');
       for (const [role, client] of clients) {

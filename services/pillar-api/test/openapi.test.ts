@@ -9,7 +9,7 @@ import { stackForTests, type TestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { buildOpenApi, fillBody } from '../src/openapi/build.ts';
-import { allRoutes } from '../src/resources/index.ts';
+import { allRoutes } from '../src/resources/index.generated.ts';
 import { exampleSteps, type Step } from './examples.ts';
 import { startOidcIssuer } from './oidc-issuer.ts';
 import { etagOfAnswer, plain, sendPlain } from './support.ts';

@@ -33,6 +33,7 @@ const REQUEST_OPTIONS = {
 
 const check = defineCommand({
   path: 'audit policy check',
+  group: 'try an audit policy before it is rolled out',
   summary: 'check an audit policy, and count the events that each rule decides',
   details:
     'Needs no server. Warns of unknown fields, of rules that an earlier rule hides, and of rules that record Secrets of Kubernetes. Exit code 2: the policy is refused. Exit code 8: there are warnings.',

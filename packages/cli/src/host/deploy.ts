@@ -14,6 +14,7 @@ const FILE = {
 export const DEPLOY = [
   defineCommand({
     path: 'deploy apply',
+    group: 'a whole installation, from colonnade.yaml',
     summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
     details:
       'Works over SSH, as root or with sudo. Creates missing secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. You can run it again at any point.',
@@ -90,6 +91,7 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'backup create',
+    group: 'all data of that installation',
     summary: 'back up the estate, keys, streams, audit log and hooks at one moment',
     details:
       'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup does not have the root key: keep the folder "secrets" apart from it.',

@@ -92,6 +92,7 @@ export const PROFILES = [
   }),
   defineCommand({
     path: 'profile delete',
+    group: 'addresses and tokens kept on this host',
     summary: 'remove a profile with its token',
     details: 'The token itself stays valid: end it with "token delete".',
     args: { name: { help: 'profile' } },

@@ -23,6 +23,7 @@ type Row = LibraryEntry & { change?: string };
 export const TECHNIQUES = [
   defineCommand({
     path: 'technique list',
+    group: 'Salt states from git, which directives use',
     summary: 'list the loaded techniques, with their kind and their faults',
     examples: [['technique list', 'all of them']],
     run: async (session) => showRows(session, await readLoaded(session.api())),

@@ -23,6 +23,7 @@ const letterBody = ({ options: { number } }: { options: { number: string | undef
 /** Events, and the services that receive them. */
 export const EVENTS = [
   apiCommand('events list', {
+    group: 'stored events and dead letters',
     summary: 'list the events of the last seven days, oldest first',
     details:
       'With --json, each event has its data, unless a schema of its service marks a field as writeOnly.',
@@ -69,6 +70,7 @@ export const EVENTS = [
     body: letterBody,
   }),
   apiCommand('subscription set', {
+    group: 'which events an outside service receives',
     summary: 'set which events a service receives',
     details: 'It replaces the patterns, the scope and the webhook. Events that are in the inbox stay there.',
     args: {

@@ -9,6 +9,7 @@ const WAIT_S = 3600;
 /** Policies compiled anew. */
 export const GENERATIONS = [
   apiCommand('generation get', {
+    group: 'runs that compile the policies of minions',
     summary: 'show one generation, with the minions that it updated and those that failed',
     details:
       'A failed minion keeps its old policies, and is not told to refresh. It still gets the live pillar, unless its master serves generations.',

@@ -94,6 +94,7 @@ export const HISTORY = [
     columns: { PID: 'pid', TARGET: targetText, NAME: 'name', DELETED: 'at', BY: 'by', VALUE: versionValue },
   }),
   apiCommand('retention run', {
+    group: 'how much of the history is kept',
     summary: 'remove old versions now',
     examples: [['retention run --yes', 'without asking']],
     asks: () => 'remove what of the history is not kept, for good',

@@ -17,6 +17,7 @@ const options = {
 /** Executables that run for events. */
 export const HOOKS = [
   apiCommand('hooks history', {
+    group: 'executables that run for events',
     summary: 'list runs of hooks, the newest first',
     options: { event: { value: 'NAME', orArgument: true, help: 'only of this event' } },
     examples: [

@@ -35,6 +35,7 @@ const LIFETIME_OPTION = {
 export const MASTERS = [
   defineCommand({
     path: 'master create',
+    group: 'logical Salt masters',
     summary: 'register a logical master',
     details:
       'Its token and its Redis password are shown only once. With --save they go into new files of mode 0600 instead: token, redis-password, users.acl.',
@@ -141,6 +142,7 @@ export const MASTERS = [
       ),
   }),
   apiCommand('master token create', {
+    group: 'tokens of a master',
     summary: 'create another token for a master',
     details: 'The token is shown only once. Earlier tokens stay valid until they expire or are deleted.',
     args,

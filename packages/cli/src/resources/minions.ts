@@ -15,6 +15,7 @@ const COLUMNS = { MASTER: 'master', ID: 'id', COLLECTIONS: 'collections', 'REGIS
 /** Minions, and what they tell of themselves. */
 export const MINIONS = [
   apiCommand('inventory delete', {
+    group: 'facts that minions report, and pending minions',
     summary: 'delete the inventory of a minion; a pending minion is refused',
     details: 'The minion is pending again when its inventory is sent again.',
     args,
@@ -59,6 +60,7 @@ export const MINIONS = [
     },
   }),
   apiCommand('minion delete', {
+    group: 'minions of a master and their collections',
     summary: 'delete a minion that has no pillars',
     args,
     examples: [['minion delete salt-east shop-1.example --yes', 'without asking']],

@@ -27,6 +27,7 @@ import {
 
 export const PILLARS = [
   apiCommand('pillar delete', {
+    group: 'values of the estate, plain and secret',
     ...PILLAR,
     summary: 'delete a pillar; its history stays',
     examples: [

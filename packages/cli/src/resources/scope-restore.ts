@@ -9,6 +9,7 @@ import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 
 export const scopeRestore = defineCommand({
   path: 'scope restore',
+  group: 'whole scopes of the estate',
   summary: 'restore a whole scope to a point in time, after showing the changes',
   details:
     'If a pillar cannot be restored, nothing is restored and the exit code is 8. Use --pid to choose the other pillars. Each transaction restores up to 200 pillars. After an interruption, repeat the command with the clock that it showed.',

@@ -13,6 +13,7 @@ const STATES = ['running', 'succeeded', 'failed', 'cancelled'] as const;
 export const TASKS = [
   defineCommand({
     path: 'task create',
+    group: 'tasks and their state',
     summary: 'create a task with its pillars',
     args: { template: { help: 'task template' } },
     options: {

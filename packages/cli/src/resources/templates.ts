@@ -10,6 +10,7 @@ const args = { id: { help: 'template' } } as const;
 /** Templates of tasks. */
 export const TEMPLATES = [
   apiCommand('template create', {
+    group: 'task templates',
     summary: 'create a task template',
     args: { id: { help: 'its id; it cannot be changed' } },
     options: {

@@ -13,6 +13,7 @@ export const TOKENS = [
     fields: ({ limits, rates }) => [...allFields(asObject(rates)), ...allFields(asObject(limits))],
   }),
   apiCommand('revocation create', {
+    group: 'revoked OpenID Connect tokens',
     summary: 'revoke tokens of the OpenID Connect issuer: all of a user up to now, or one',
     options: {
       user: { value: 'NAME', help: 'every token of this user up to now' },
@@ -42,6 +43,7 @@ export const TOKENS = [
     columns: { ID: 'id', USER: 'sub', JTI: 'jti', REVOKED: 'revoked_at', ENDS: 'ends_at' },
   }),
   apiCommand('token create', {
+    group: 'API tokens of people and programs',
     summary: 'create an API token for a person or a program',
     details: 'The token is shown only once; only its hash is kept.',
     args: { user: { help: 'its user, as audit records will name it' } },

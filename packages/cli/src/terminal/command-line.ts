@@ -22,40 +22,6 @@ export const GLOBAL_OPTIONS = {
   url: { value: 'URL', help: 'address of pillar-api instead of the profile’s' },
 } satisfies Record<string, OptionSpec>;
 
-/** What the groups are about, for the help. */
-export const GROUPS: Readonly<Record<string, string>> = {
-  pillar: 'values of the estate, plain and secret',
-  collection: 'named groups of minions, in a tree',
-  'collection rule': 'membership by the facts of an inventory',
-  minion: 'minions of a master and their collections',
-  inventory: 'facts that minions report, and pending minions',
-  master: 'logical Salt masters',
-  'master token': 'tokens of a master',
-  service: 'outside programs that publish or receive events',
-  events: 'stored events and dead letters',
-  subscription: 'which events an outside service receives',
-  token: 'API tokens of people and programs',
-  template: 'task templates',
-  task: 'tasks and their state',
-  scope: 'whole scopes of the estate',
-  retention: 'how much of the history is kept',
-  key: 'keys of crypto-kms',
-  revocation: 'revoked OpenID Connect tokens',
-  store: 'the database or file of the estate',
-  'audit policy': 'try an audit policy before it is rolled out',
-  audit: 'the audit log on this host',
-  technique: 'Salt states from git, which directives use',
-  directive: 'techniques with parameters',
-  rule: 'which minions run which directives',
-  hooks: 'executables that run for events',
-  generation: 'runs that compile the policies of minions',
-  tls: 'rotation of ingress certificates in Kubernetes',
-  deploy: 'a whole installation, from colonnade.yaml',
-  backup: 'all data of that installation',
-  bus: 'the users of NATS',
-  profile: 'addresses and tokens kept on this host',
-};
-
 const NAME = 'colonnade';
 
 /**
@@ -95,7 +61,7 @@ function buildProgram(
     for (const [depth, word] of command.path.slice(0, -1).entries()) {
       const path = command.path.slice(0, depth + 1).join(' ');
       const known = parent.commands.find((one) => one.name() === word);
-      parent = known ?? configure(parent.command(word), GROUPS[path] ?? '');
+      parent = known ?? configure(parent.command(word), groupText(commands, path));
     }
     addCommand(parent, command, chosen);
   }
@@ -104,6 +70,10 @@ function buildProgram(
     `\nBegin with: ${NAME} login --url https://…   Each command: ${NAME} COMMAND --help`,
   );
   return program;
+}
+
+function groupText(commands: readonly Command[], words: string): string {
+  return commands.find(({ group, path }) => group && path.slice(0, -1).join(' ') === words)?.group ?? '';
 }
 
 function configure(command: Commander, summary: string): Commander {

@@ -1,3 +1,4 @@
+// Written by `npm run generate`.
 import { COLLECTION_OPERATIONS } from './collections.ts';
 import { EXPLAIN_OPERATIONS } from './explain.ts';
 import { HISTORY_OPERATIONS } from './history.ts';
@@ -19,7 +20,32 @@ import { TASK_OPERATIONS } from './tasks.ts';
 import { TEMPLATE_OPERATIONS } from './templates.ts';
 import { TOKEN_OPERATIONS } from './tokens.ts';
 
-/** Every operation of the HTTP API, in the order in which the documents name them. */
+export * from './collections.ts';
+export * from './common.ts';
+export * from './explain.ts';
+export * from './field-texts.ts';
+export * from './history.ts';
+export * from './hooks.ts';
+export * from './identity.ts';
+export * from './import.ts';
+export * from './inventories.ts';
+export * from './keys.ts';
+export * from './masters.ts';
+export * from './minions.ts';
+export * from './operation.ts';
+export * from './overview.ts';
+export * from './pillars.ts';
+export * from './roles.ts';
+export * from './search.ts';
+export * from './self.ts';
+export * from './services.ts';
+export * from './shared-files.ts';
+export * from './subscriptions.ts';
+export * from './tasks.ts';
+export * from './templates.ts';
+export * from './tokens.ts';
+
+/** Every operation of the HTTP API. */
 export const OPERATIONS = [
   ...PILLAR_OPERATIONS,
   ...HISTORY_OPERATIONS,

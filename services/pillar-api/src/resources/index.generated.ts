@@ -1,4 +1,6 @@
+// Written by `npm run generate`.
 import type { Route } from '../http/route.ts';
+import type { Parts } from './parts.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
 import { eventRoutes } from './events.ts';
@@ -11,7 +13,6 @@ import { masterRoutes } from './masters.ts';
 import { minionMoveRoutes } from './minion-move.ts';
 import { minionRoutes } from './minions.ts';
 import { overviewRoutes } from './overview.ts';
-import type { Parts } from './parts.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
 import { relocateRoutes } from './relocate.ts';
@@ -27,37 +28,35 @@ import { templateRoutes } from './templates.ts';
 import { tokenRoutes } from './tokens.ts';
 import { versionRoutes } from './versions.ts';
 
-/** What is done about every operation. */
-export function allRoutes(parts: Parts): readonly Route[] {
-  return [
-    ...pillarRoutes(parts),
-    ...secrecyRoutes(parts),
-    ...relocateRoutes(parts),
-    ...versionRoutes(parts),
-    ...pillarRestoreRoutes(parts),
-    ...scopeRestoreRoutes(parts),
-    ...searchRoutes(parts),
-    ...bulkRoutes(parts),
-    ...collectionRoutes(parts),
-    ...masterRoutes(parts),
-    ...serviceRoutes(parts),
-    ...eventRoutes(parts),
-    ...subscriptionRoutes(parts),
-    ...deadLetterRoutes(parts),
-    ...enrolmentRoutes(parts),
-    ...identityRoutes(parts),
-    ...sharedFileRoutes(parts),
-    ...templateRoutes(parts),
-    ...taskRoutes(parts),
-    ...minionRoutes(parts),
-    ...minionMoveRoutes(parts),
-    ...inventoryRoutes(parts),
-    ...tokenRoutes(parts),
-    ...revocationRoutes(parts),
-    ...keyRoutes(parts),
-    ...selfRoutes(parts),
-    ...overviewRoutes(parts),
-    ...explainRoutes(parts),
-    ...hookRoutes(parts),
-  ];
-}
+/** The route of every operation. */
+export const allRoutes = (parts: Parts): readonly Route[] => [
+  ...bulkRoutes(parts),
+  ...collectionRoutes(parts),
+  ...eventRoutes(parts),
+  ...explainRoutes(parts),
+  ...hookRoutes(parts),
+  ...identityRoutes(parts),
+  ...inventoryRoutes(parts),
+  ...keyRoutes(parts),
+  ...masterRoutes(parts),
+  ...minionMoveRoutes(parts),
+  ...minionRoutes(parts),
+  ...overviewRoutes(parts),
+  ...pillarRestoreRoutes(parts),
+  ...pillarRoutes(parts),
+  ...secrecyRoutes(parts),
+  ...relocateRoutes(parts),
+  ...revocationRoutes(parts),
+  ...scopeRestoreRoutes(parts),
+  ...searchRoutes(parts),
+  ...selfRoutes(parts),
+  ...enrolmentRoutes(parts),
+  ...serviceRoutes(parts),
+  ...sharedFileRoutes(parts),
+  ...deadLetterRoutes(parts),
+  ...subscriptionRoutes(parts),
+  ...taskRoutes(parts),
+  ...templateRoutes(parts),
+  ...tokenRoutes(parts),
+  ...versionRoutes(parts),
+];

@@ -1,0 +1,85 @@
+// Written by `npm run generate`.
+import { auditImport } from './host/audit-import.ts';
+import { auditFind, auditTail } from './host/audit-log.ts';
+import { AUDIT_POLICY } from './host/audit-policy.ts';
+import { auditReplay } from './host/audit-replay.ts';
+import { auditVerify } from './host/audit-verify.ts';
+import { busCreds } from './host/bus-creds.ts';
+import { busExchange } from './host/bus-exchange.ts';
+import { DEAD_LETTERS } from './host/dead-letters.ts';
+import { DEPLOY } from './host/deploy.ts';
+import { PROFILES } from './host/login.ts';
+import { status } from './host/status.ts';
+import { STORES } from './host/store.ts';
+import { TLS } from './host/tls.ts';
+import { compliance } from './policies/compliance.ts';
+import { TECHNIQUE_EDITOR } from './policies/editor.ts';
+import { RULES } from './policies/rules.ts';
+import { TECHNIQUES } from './policies/techniques.ts';
+import { changes } from './resources/changes.ts';
+import { COLLECTIONS } from './resources/collections.ts';
+import { EVENTS } from './resources/events.ts';
+import { explain } from './resources/explain.ts';
+import { exportCommand } from './resources/export.ts';
+import { GENERATIONS } from './resources/generations.ts';
+import { HISTORY } from './resources/history.ts';
+import { HOOKS } from './resources/hooks.ts';
+import { importCommand } from './resources/import.ts';
+import { KEYS } from './resources/keys.ts';
+import { MASTERS } from './resources/masters.ts';
+import { MEMBERSHIPS } from './resources/memberships.ts';
+import { MINIONS } from './resources/minions.ts';
+import { OVERVIEW } from './resources/overview.ts';
+import { pillarEdit } from './resources/pillar-edit.ts';
+import { PILLAR_VALUES } from './resources/pillar-values.ts';
+import { PILLARS } from './resources/pillars.ts';
+import { scopeRestore } from './resources/scope-restore.ts';
+import { SERVICES } from './resources/services.ts';
+import { TASKS } from './resources/tasks.ts';
+import { TEMPLATES } from './resources/templates.ts';
+import { TOKENS } from './resources/tokens.ts';
+import { UNDO } from './resources/undo.ts';
+
+export const FOUND_COMMANDS = [
+  auditImport,
+  auditFind,
+  auditTail,
+  AUDIT_POLICY,
+  auditReplay,
+  auditVerify,
+  busCreds,
+  busExchange,
+  DEAD_LETTERS,
+  DEPLOY,
+  PROFILES,
+  status,
+  STORES,
+  TLS,
+  compliance,
+  TECHNIQUE_EDITOR,
+  RULES,
+  TECHNIQUES,
+  changes,
+  COLLECTIONS,
+  EVENTS,
+  explain,
+  exportCommand,
+  GENERATIONS,
+  HISTORY,
+  HOOKS,
+  importCommand,
+  KEYS,
+  MASTERS,
+  MEMBERSHIPS,
+  MINIONS,
+  OVERVIEW,
+  pillarEdit,
+  PILLAR_VALUES,
+  PILLARS,
+  scopeRestore,
+  SERVICES,
+  TASKS,
+  TEMPLATES,
+  TOKENS,
+  UNDO,
+].flat();

@@ -1,0 +1,98 @@
+// The lists of all operations, routes and commands. They are made from the folders, so that a new file needs no line elsewhere.
+import { readdirSync } from 'node:fs';
+import path from 'node:path';
+
+const root = path.dirname(import.meta.dirname);
+const HEAD = '// Written by `npm run generate`.';
+
+/** The order in which documents name operations and tests run their examples. Others come after these. */
+const FIRST_OPERATIONS = [
+  ...['PILLAR', 'HISTORY', 'SEARCH', 'BULK', 'REVEAL', 'COLLECTION', 'MASTER', 'SERVICE', 'SUBSCRIPTION'],
+  ...['IDENTITY', 'SHARED_FILE', 'TEMPLATE', 'TASK', 'MINION', 'INVENTORY', 'TOKEN', 'KEY', 'SELF'],
+  ...['EXPLAIN', 'OVERVIEW', 'HOOK'],
+].map((kind) => `${kind}_OPERATIONS`);
+
+/** Each gets the folder of its list. Routes and commands import the operations, so those come first. */
+const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
+  async 'packages/contracts/src/http/index.generated.ts'(folder) {
+    const files = sourcesIn(folder);
+    const { imports, names } = await findExports(folder, files, (name) => name.endsWith('_OPERATIONS'));
+    const ordered = new Set([...FIRST_OPERATIONS.filter((name) => names.includes(name)), ...names]);
+    return textOf([
+      ...imports,
+      '',
+      ...files.map((file) => `export * from './${file}';`),
+      '',
+      '/** Every operation of the HTTP API. */',
+      'export const OPERATIONS = [',
+      ...[...ordered].map((name) => `  ...${name},`),
+      '] as const;',
+      '',
+      '/** `DELETE /services/:id` */',
+      "export type OperationName = (typeof OPERATIONS)[number]['name'];",
+    ]);
+  },
+  async 'services/pillar-api/src/resources/index.generated.ts'(folder) {
+    const { imports, names } = await findExports(folder, sourcesIn(folder), (name) =>
+      name.endsWith('Routes'),
+    );
+    return textOf([
+      "import type { Route } from '../http/route.ts';",
+      "import type { Parts } from './parts.ts';",
+      ...imports,
+      '',
+      '/** The route of every operation. */',
+      'export const allRoutes = (parts: Parts): readonly Route[] => [',
+      ...names.map((name) => `  ...${name}(parts),`),
+      '];',
+    ]);
+  },
+  async 'packages/cli/src/commands.generated.ts'(folder) {
+    const files = ['host', 'policies', 'resources'].flatMap((below) => sourcesIn(folder, below));
+    const { imports, names } = await findExports(folder, files, (_, value) => isCommand([value].flat()[0]));
+    return textOf([
+      ...imports,
+      '',
+      'export const FOUND_COMMANDS = [',
+      ...names.map((name) => `  ${name},`),
+      '].flat();',
+    ]);
+  },
+};
+
+/** The generated lists, by their path in the repository. */
+export const LISTS: Readonly<Record<string, () => Promise<string>>> = Object.fromEntries(
+  Object.entries(WRITERS).map(([file, write]) => [file, () => write(path.join(root, path.dirname(file)))]),
+);
+
+function sourcesIn(folder: string, below = '.'): string[] {
+  return readdirSync(path.join(folder, below))
+    .filter((name) => /^[\w-]+\.ts$/u.test(name))
+    .map((name) => path.posix.join(below, name))
+    .sort();
+}
+
+/** The wanted exports of some files, and the lines that import them. */
+async function findExports(
+  folder: string,
+  files: readonly string[],
+  isWanted: (name: string, value: unknown) => boolean,
+): Promise<{ imports: string[]; names: string[] }> {
+  const imports: string[] = [];
+  const names: string[] = [];
+  for (const file of files) {
+    const exported: Record<string, unknown> = await import(path.join(folder, file));
+    const wanted = Object.keys(exported).filter((name) => isWanted(name, exported[name]));
+    if (wanted.length > 0) imports.push(`import { ${wanted.join(', ')} } from './${file}';`);
+    names.push(...wanted);
+  }
+  return { imports, names };
+}
+
+function isCommand(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && 'examples' in value && 'run' in value;
+}
+
+function textOf(lines: readonly string[]): string {
+  return `${[HEAD, ...lines].join('\n')}\n`;
+}
