@@ -48,6 +48,6 @@ test('a connection that ends for good is told, unless its end was expected', { s
   const other = await open();
   await other.connection.close();
   await waitFor('the end to be told', () => told.length === 1);
-  assert.match(told[0]?.message ?? '', /ended for good/u);
+  assert.match(told[0]?.message ?? '', /will not reconnect/u);
   assert.equal(other.watch.isConnected(), false);
 });

@@ -77,7 +77,7 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
         older = all.length;
         return undefined;
       }
-      const detail = `none of ${all.length} anchors agrees with the log`;
+      const detail = `none of the ${all.length} anchors matches the log`;
       return { file, line: 0, seq: end?.seq ?? 0, what: 'no_anchor_agrees', detail };
     },
   };
@@ -103,10 +103,12 @@ function missingAnchor(
   leapt: boolean,
 ): Fault {
   const { seq, stream_created: stream } = anchor;
-  const elsewhere = end !== undefined && stream !== end.stream ? ` of the stream made ${stream}` : '';
+  const elsewhere = end !== undefined && stream !== end.stream ? ` of the stream created at ${stream}` : '';
   const within = elsewhere === '' && end !== undefined && end.seq >= seq;
-  const gone = leapt ? 'what was there is lost, as a gap record says' : 'no record ends there';
+  const gone = leapt
+    ? 'a gap record says that these records are lost'
+    : 'no record ends at this sequence number';
   const ends = within ? gone : `the log ends at ${end?.seq ?? 0}`;
-  const detail = `${ends}, an anchor vouches for ${seq}${elsewhere}`;
+  const detail = `${ends}, but an anchor exists for ${seq}${elsewhere}`;
   return { file, line: 0, seq, what: 'anchor_missing', detail };
 }

@@ -130,7 +130,7 @@ export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawL
   } catch (thrown) {
     if (!isUnreadable(thrown)) throw thrown;
     const why = thrown instanceof Error ? thrown.message : String(thrown);
-    throw new ColonnadeError('not_found', `${file} cannot be read to its end: ${why}`, { cause: thrown });
+    throw new ColonnadeError('not_found', `${file} cannot be read completely: ${why}`, { cause: thrown });
   } finally {
     // A reader that stops early ends only the last stream of a pipe.
     raw.destroy();

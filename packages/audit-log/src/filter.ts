@@ -43,7 +43,8 @@ function lower(read: Read, level: AuditLevel): Read {
   const { requestObject: _request, ...bare } = withRequest;
   const lowered = readEvent(canonicalBytes({ ...(level === 'Request' ? withRequest : bare), level }));
   // Cannot be: it was an event before its bodies went.
-  if (!lowered.ok) throw new Error(`a lowered event is none: ${lowered.detail}`);
+  if (!lowered.ok)
+    throw new Error(`an event is not valid after its audit level was lowered: ${lowered.detail}`);
   return lowered;
 }
 

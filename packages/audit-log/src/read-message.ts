@@ -66,8 +66,8 @@ function faultOf(parsed: unknown): string | undefined {
   if (apiVersion !== 'audit.k8s.io/v1') return 'apiVersion is not audit.k8s.io/v1';
   if (kind !== 'Event') return 'kind is not Event';
   if (typeof auditID !== 'string' || auditID === '') return 'auditID is missing';
-  if (!STAGES.has(stage)) return 'stage is none of audit.k8s.io/v1';
-  if (!LEVELS.has(level)) return 'level is none of audit.k8s.io/v1';
+  if (!STAGES.has(stage)) return 'stage is not a stage of audit.k8s.io/v1';
+  if (!LEVELS.has(level)) return 'level is not a level of audit.k8s.io/v1';
   return undefined;
 }
 

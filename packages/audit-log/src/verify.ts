@@ -61,7 +61,7 @@ function judgeBeginning({ opened, gone, removals }: Walk): Fault | undefined {
   if (opened !== undefined && (opened.head === CHAIN_START || removals.has(opened.head))) return undefined;
   if (gone !== undefined) return { ...gone, what: 'file_missing' };
   if (opened === undefined) return undefined;
-  const detail = 'no record of the sink says that it removed what was before';
+  const detail = 'earlier records are missing, and audit-sink did not record their removal';
   return { file: opened.file, line: 0, seq: opened.seq, what: 'beginning_missing', detail };
 }
 

@@ -40,7 +40,7 @@ const zUser = z.object({
 const zNamed = <T extends z.ZodType<{ name: string }>>(one: T) =>
   z
     .array(one)
-    .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, 'a name stands there twice');
+    .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, 'a name is listed twice');
 const zKubeconfig = z.object({
   apiVersion: z.literal('v1').optional(),
   kind: z.literal('Config').optional(),

@@ -92,9 +92,13 @@ export function watchConnection(
   void connection.closed().then((cause) => {
     if (endExpected) return;
     const why = cause instanceof Error ? cause.message : 'no reason given';
-    const error = new ColonnadeError('bus_unavailable', `the connection to NATS has ended for good: ${why}`, {
-      cause,
-    });
+    const error = new ColonnadeError(
+      'bus_unavailable',
+      `the connection to NATS is closed, and will not reconnect: ${why}`,
+      {
+        cause,
+      },
+    );
     logger.error({ err: error }, 'bus closed');
     onClosed?.(error);
   });

@@ -156,7 +156,10 @@ async function buried(verdict: Verdict): Promise<Verdict> {
 }
 
 function missing(): Verdict {
-  return { kind: 'retry', error: new ColonnadeError('internal', 'a message was left without a verdict') };
+  return {
+    kind: 'retry',
+    error: new ColonnadeError('internal', 'a handler neither acknowledged nor refused a message'),
+  };
 }
 
 async function acknowledge(

@@ -25,7 +25,7 @@ export function readUserNkey(seed: string): UserNkey {
   if (publicKey?.startsWith('U')) return { seed, publicKey };
   throw new ColonnadeError(
     'misconfigured',
-    'the nkey seed is none of a NATS user: it begins with SU; "colonnade bus creds USER" makes one',
+    'the nkey seed is not that of a NATS user, which begins with SU; "colonnade bus creds USER" creates one',
   );
 }
 

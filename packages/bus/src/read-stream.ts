@@ -49,7 +49,7 @@ export async function readStream(
   if (page.length > 0) return page;
   throw new ColonnadeError(
     'bus_unavailable',
-    `${stream} cannot be read: NATS is away, or its configuration and streams are out of date`,
+    `${stream} cannot be read: NATS is unreachable, or its configuration and streams are out of date`,
   );
 }
 

@@ -75,7 +75,7 @@ async function untilThereIsRoom(store: () => Promise<void>): Promise<void> {
       return await store();
     } catch (cause) {
       if (performance.now() > deadline) {
-        const text = 'the webhook has no reader any more, and the gap record that says so is not stored';
+        const text = "the webhook's reader was removed, but the gap record for it could not be stored";
         throw new ColonnadeError('bus_unavailable', text, { cause });
       }
     }

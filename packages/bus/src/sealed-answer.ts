@@ -64,7 +64,7 @@ export function createAnswerKeys(): AnswerKeys {
         const body = sealed.subarray(NONCE_BYTES, sealed.length - TAG_BYTES);
         return Buffer.concat([decipher.update(body), decipher.final()]);
       } catch (cause) {
-        throw new ColonnadeError('internal', 'an answer was not sealed for this process', { cause });
+        throw new ColonnadeError('internal', 'an answer was not encrypted for this process', { cause });
       }
     },
   };

@@ -75,7 +75,11 @@ export function isTimeout(thrown: unknown): boolean {
 export function fromNatsError(thrown: unknown, what: string): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   if (isNoResponders(thrown)) {
-    return new ColonnadeError('unavailable', `${what}: no service answers there`, { cause: thrown });
+    return new ColonnadeError(
+      'unavailable',
+      `${what}: no service answers; check that it runs and reaches NATS`,
+      { cause: thrown },
+    );
   }
   if (isTimeout(thrown)) {
     return new ColonnadeError('unavailable', `${what}: no answer within the time budget`, { cause: thrown });

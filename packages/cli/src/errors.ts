@@ -19,14 +19,14 @@ export const EXIT_MEANING: Readonly<Record<keyof typeof EXIT, string>> = {
   ok: 'done',
   unexpected: 'an unexpected fault, here or in a service',
   usage: 'a wrong command line, profile or file; nothing was sent',
-  notFound: 'what was named does not exist',
-  denied: 'no valid token, or one that may not do this',
+  notFound: 'the named object does not exist',
+  denied: 'the token is missing, invalid, or lacks a permission',
   conflict: 'it exists already, has changed, or is in use; read it again',
   unavailable: 'a service does not answer, or is overloaded; try the same command later',
   refused: 'the content was refused: a value, a name, a size',
   differs: 'a check found something: a changed audit log, a service that does not answer',
   interrupted: 'interrupted with Ctrl-C',
-  brokenPipe: 'the reader of the output has gone',
+  brokenPipe: 'the program that read the output has closed the pipe',
 };
 
 const OF_CODE: Readonly<Record<ErrorCode, keyof typeof EXIT>> = {
@@ -85,11 +85,11 @@ export function refuseFile(file: string, what = 'cannot be read'): (thrown: Node
 const ADVICE: Partial<Record<ErrorCode, string>> = {
   unauthorized: 'log in again: colonnade login',
   forbidden: 'ask for a token whose role allows this; "colonnade whoami" shows yours',
-  not_found: 'look for it with the list command of its kind',
+  not_found: 'find it with the matching list command, such as "colonnade pillar list"',
   unknown_minion: '"colonnade minion list" shows all minions',
   unknown_master: '"colonnade master list" shows all masters',
-  already_exists: 'change the one that is there, or choose another name',
-  conflict: 'read it again, and see what stands in the way',
+  already_exists: 'change the existing one, or choose another name',
+  conflict: 'read the record again, and resolve the conflict that the message names',
   precondition_failed: 'it has changed since it was read: read it again, then repeat the command',
   secret_immutable: 'a secret is changed with "colonnade pillar replace"',
   rate_limited: 'wait a minute',

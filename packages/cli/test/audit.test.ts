@@ -134,7 +134,7 @@ describe('colonnade audit, over rotated and compressed files', () => {
     const { code, stderr } = await cli.pipe([
       ...['audit', 'find', '--log', log, '--since', '1m', '--until', '5m'],
     ]);
-    assert.deepEqual([code, stderr.includes('--since is later')], [2, true], stderr);
+    assert.deepEqual([code, stderr.includes('--since must not be later')], [2, true], stderr);
   });
 
   test('a range that is none is refused before anything is sent', async () => {

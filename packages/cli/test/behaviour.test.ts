@@ -246,7 +246,7 @@ describe('what every command promises', () => {
     await waitFor('the second', () => seen.some(({ changed }) => changed?.includes('collections')), {
       limitMs: 30_000,
     });
-    assert.match(said, /broke off; going on after \S+\.\d+\n/u);
+    assert.match(said, /broke off; resuming after \S+\.\d+\n/u);
     assert.ok(!JSON.stringify(seen).includes('reset'));
     child.kill('SIGINT');
     assert.deepEqual(await once(child, 'exit'), [130, null]);

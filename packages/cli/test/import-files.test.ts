@@ -115,7 +115,7 @@ test('a JSON list of records is imported as lines of records are', async () => {
   for (const [file, why] of [
     ['cut.json', /cut\.json: .*\(line 2, column \d+\)/u],
     ['empty.json', /holds no record/u],
-    ['objects.json', /one a line: jq -c/u],
+    ['objects.json', /on one line: jq -c/u],
   ] as const) {
     const { thrown, changes } = await run(file);
     assert.match(String(thrown), why);
@@ -141,6 +141,6 @@ test('a file without records is refused, and one of something else is told what 
   const body = { ...report, acceptable: false, problems, counts: none };
   const { code, notes, text } = await run('own.yaml', { 'POST /import?format=yaml&dry_run=true': { body } });
   assert.equal(code, 7);
-  assert.match(notes, /^this is no file of records.*--minion-yaml.*\n$/u);
+  assert.match(notes, /^this is not a file of records.*--minion-yaml.*\n$/u);
   assert.equal(text, '');
 });

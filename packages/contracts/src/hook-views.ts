@@ -11,7 +11,7 @@ import { zMasterId, zMinionId } from './names.ts';
 /** Name of a folder of `hooks.d`. */
 export const zHookEventName = z
   .string()
-  .regex(/^[a-z]{1,20}(-[a-z]{1,20}){1,5}$/u, 'is no event that has hooks');
+  .regex(/^[a-z]{1,20}(-[a-z]{1,20}){1,5}$/u, 'is not an event that has hooks');
 
 const zPage = { limit: int({ min: 1, max: LIMITS.pageRows }), after: z.string().max(64).optional() };
 
@@ -55,11 +55,14 @@ export const zHookTry = z.strictObject({
   /** Every parameter of the event, but those the runner knows itself. */
   parameters: z
     .record(
-      z.string().regex(/^[A-Z][A-Z_]{0,63}$/u, 'is no parameter of hooks'),
+      z.string().regex(/^[A-Z][A-Z_]{0,63}$/u, 'is not a variable of hooks'),
       z
         .string()
         .max(LIMITS.hookParameterBytes)
-        .refine((s) => !s.includes('\0') && s.isWellFormed(), 'holds what no environment can carry'),
+        .refine(
+          (s) => !s.includes('\0') && s.isWellFormed(),
+          'has a character that an environment variable cannot hold',
+        ),
     )
     .optional(),
   /** Only say what would run, and with what. */

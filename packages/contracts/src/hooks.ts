@@ -48,7 +48,7 @@ export const hooksRun = defineEndpoint({
     /** For whom: the user who wants it. */
     by: z.string().min(1).max(256),
     parameters: z.record(
-      z.string().regex(/^RUDDER_[A-Z_]{1,64}$/u, 'is no parameter of hooks'),
+      z.string().regex(/^RUDDER_[A-Z_]{1,64}$/u, 'is not a variable of hooks'),
       z.string().max(LIMITS.hookParameterBytes),
     ),
   }),

@@ -26,13 +26,13 @@ function identifier(what: string) {
 export const zUserSub = identifier('user sub');
 export const zCollectionId = identifier('collection id').refine(
   (s) => s !== '.' && s !== '..',
-  'collection id is "." or "..", which no URL can carry',
+  'collection id is "." or "..", which cannot be part of a URL',
 );
 export const zTemplateId = identifier('task template id');
 /** Of a template that is made: part of URLs, as a minion's id is. What is sealed under older ones still opens. */
 export const zNewTemplateId = zTemplateId
   .refine((s) => !/[/\\]/u.test(s), 'task template id holds a slash')
-  .refine((s) => s !== '.' && s !== '..', 'task template id is "." or "..", which no URL can carry');
+  .refine((s) => s !== '.' && s !== '..', 'task template id is "." or "..", which cannot be part of a URL');
 export const zTaskId = identifier('task id');
 /** A plain environment such as `base` or `prod`. */
 export const zEnvName = identifier('environment name');
@@ -41,7 +41,7 @@ export const zOwnEnv = zEnvName.refine((s) => s !== 'auto', 'environment name "a
 /** Salt refuses minion ids with a path separator; so do we. */
 export const zMinionId = identifier('minion id')
   .refine((s) => !/[/\\]/u.test(s), 'minion id holds a slash')
-  .refine((s) => s !== '.' && s !== '..', 'minion id is "." or "..", which no URL can carry');
+  .refine((s) => s !== '.' && s !== '..', 'minion id is "." or "..", which cannot be part of a URL');
 /** A logical master. Narrow, since it becomes part of Redis keys and of ACL patterns. */
 export const zMasterId = z
   .string()

@@ -26,7 +26,9 @@ export function buildTlsEvent(
 }
 
 /** Name of an IngressTLS, as Kubernetes takes it. */
-const zTlsName = z.string().regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/u, 'is no name of an IngressTLS');
+const zTlsName = z
+  .string()
+  .regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/u, 'is not a valid name of an IngressTLS');
 const zFailure = z.strictObject({ namespace: z.string(), reason: z.string() });
 const zCounts = z.record(z.string(), int({ min: 0 }));
 

@@ -236,7 +236,7 @@ export const kmsEnrol = defineEndpoint({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
-    token: z.string().regex(ENROLMENT_TOKEN, 'is no one-time token'),
+    token: z.string().regex(ENROLMENT_TOKEN, 'is not a one-time token'),
     secret: zHostSecret.optional(),
   }),
   response: zIssued.extend({ workload: zWorkload }),
@@ -248,7 +248,7 @@ export const kmsUseHostKey = defineEndpoint({
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is no key of a host') }),
+  request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is not a key of a host') }),
   response: zIssued.extend({ workload: zWorkload }),
 });
 

@@ -17,7 +17,7 @@ export async function holdApiPort(dir: string, wanted: number): Promise<HeldPort
     wanted === 0
       ? await holdPort(last).catch(() => holdPort())
       : await holdPort(wanted).catch((cause: Error) => {
-          const why = `pillar-api cannot have port ${wanted}: ${cause.message}. Choose another one, or 0`;
+          const why = `pillar-api cannot listen on port ${wanted}: ${cause.message}. Choose another one, or 0`;
           throw new ColonnadeError('unavailable', why, { cause });
         });
   await writeFile(file, `${held.port}\n`);

@@ -30,7 +30,7 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
     }
     await rm(file, { force: true });
   }
-  throw new ColonnadeError('conflict', `${dir} is being locked by others at this moment; try again`);
+  throw new ColonnadeError('conflict', `another process is locking ${dir} at this moment; try again`);
 }
 
 /** One level after the other: Node's own recursive mkdir never returns below `/proc`. */

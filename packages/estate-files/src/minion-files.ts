@@ -27,7 +27,7 @@ export function recordsFromMinionFiles(
     }
     const id = file.slice(file.lastIndexOf('/') + 1).replace(SUFFIX, '');
     const twin = seen.get(id);
-    if (twin !== undefined) problems.push({ file, reason: `is of the same minion as ${twin}` });
+    if (twin !== undefined) problems.push({ file, reason: `is for the same minion as ${twin}` });
     seen.set(id, file);
     add(records, problems, file, { kind: 'minion', master, id });
     addPillars(records, problems, file, { tgt_type: 'minion', master, minion_id: id }, pillars, {

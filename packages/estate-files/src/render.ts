@@ -49,7 +49,7 @@ export function createRenderer(files: Files, problems: Problem[]): Renderer {
     const own = Object.setPrototypeOf(rest, null) as ValueObject;
     seen.set(name, own);
     if (!Array.isArray(include) || include.some((item) => typeof item !== 'string')) {
-      tell({ file, reason: 'an include with options (key, defaults): put its pillars in by hand' });
+      tell({ file, reason: 'an include with options (key, defaults): add its pillars by hand' });
       return own;
     }
     let merged: Value = none();

@@ -60,7 +60,7 @@ function readTarget(
   if (!Array.isArray(list)) return 'has no list of SLS files';
   const names = list.filter((item) => typeof item === 'string');
   const options = list.filter(isMapping);
-  if (names.length + options.length < list.length) return 'has something in its list that is no name';
+  if (names.length + options.length < list.length) return 'has an entry in its list that is not an SLS name';
   const unknown = options.flatMap((one) => Object.keys(one)).find((key) => key !== 'match');
   if (unknown !== undefined) return `has the option ${JSON.stringify(unknown)}, which is not read here`;
   const matcher = options.at(-1)?.match ?? 'compound';

@@ -96,7 +96,7 @@ test('what cannot be taken is named with its file and line, and no value is repe
     [{ 'top.sls': "base:\n  'web* and G@os:Debian': [a]\n", 'a.sls': '' }, 'top.sls', 2, /collection/u],
     [{ 'top.sls': "base:\n  '*': a\n", 'a.sls': '' }, 'top.sls', 2, /no list/u],
     [{ 'top.sls': "base:\n  '*': [a, {order: 1}]\n", 'a.sls': '' }, 'top.sls', 2, /"order"/u],
-    [{ 'top.sls': "base:\n  '*': [a, 7]\n", 'a.sls': '' }, 'top.sls', 2, /no name/u],
+    [{ 'top.sls': "base:\n  '*': [a, 7]\n", 'a.sls': '' }, 'top.sls', 2, /not an SLS name/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '_errors: hunter2\n' }, 'top.sls', undefined, /reserved/u],
     [{ 'a.sls': '' }, 'top.sls', undefined, /not in the tree/u],
   ];

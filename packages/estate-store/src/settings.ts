@@ -12,7 +12,7 @@ import { type EstatePlace, parsePlace } from './place.ts';
 /** The settings of a service that opens an estate. */
 export const storeSettings = {
   store: setting('STORE_URL', parsePlace, {
-    help: 'The store: `sqlite:///path`, or `mongodb://host:port,…/database`. `STORE_PATH=/path` is short for the first',
+    help: 'The store: `sqlite:///path`, or `mongodb://host:port,…/database`. `STORE_PATH=/path` is short for `sqlite:///path`',
   }),
   storeUser: optionalSetting('STORE_USER', plainText, { help: 'MongoDB user' }),
   storePassword: optionalSecretSetting('STORE_PASSWORD', { help: 'Password of the MongoDB user' }),

@@ -110,7 +110,11 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
       },
       missing: { masters: ['m1'], minions: ['m1/web1'], collections: [{ id: 'c1', owner: 'ada' }] },
     });
-    await refuses(adopt({ ...options, confirm }), 'conflict', /3 documents do not fit: mend or remove them/u);
+    await refuses(
+      adopt({ ...options, confirm }),
+      'conflict',
+      /3 documents do not fit: correct or remove them/u,
+    );
     await refuses(adopt({ ...options, confirm, leaveOut: true }), 'conflict', /do not fit/u);
     assert.deepEqual(await dump(), before);
   });
@@ -172,8 +176,8 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     const { confirm } = await planAdoption(options);
     await db.collection('pillars').updateOne({ name: 'a' }, { $set: { value: 2 } });
     const before = await dump();
-    await refuses(adopt({ ...options, confirm }), 'conflict', /not as it was when it was confirmed/u);
-    await refuses(adopt({ ...options, confirm: '' }), 'conflict', /not as it was when it was confirmed/u);
+    await refuses(adopt({ ...options, confirm }), 'conflict', /changed since the plan was confirmed/u);
+    await refuses(adopt({ ...options, confirm: '' }), 'conflict', /changed since the plan was confirmed/u);
     assert.deepEqual(await dump(), before);
   });
 
@@ -245,7 +249,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     await insert([root('m', 'x', web1)]);
     const { confirm } = await planAdoption(options);
     const elsewhere = { ...options, database: mongo.freshDatabase(), source: { database: options.database } };
-    await refuses(adopt({ ...elsewhere, confirm }), 'conflict', /not as it was/u);
+    await refuses(adopt({ ...elsewhere, confirm }), 'conflict', /changed since the plan/u);
     assert.deepEqual(await client.db(elsewhere.database).listCollections().toArray(), []);
 
     const { confirm: beside } = await planAdoption(elsewhere);
@@ -253,7 +257,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     const master = { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'register' } as const;
     const put = { kind: 'master.put', expect: 'absent', record: master } as const;
     await store.write({ mutations: [put], events: [], by: 'ada', atMs: 1 });
-    await refuses(adopt({ ...elsewhere, confirm: beside }), 'conflict', /not as it was/u);
+    await refuses(adopt({ ...elsewhere, confirm: beside }), 'conflict', /changed since the plan/u);
     await db.collection('pillars').updateOne({}, { $set: { updated_by: 'mallory' } });
     const now = await planAdoption(elsewhere);
     assert.deepEqual(now.missing.masters, []);

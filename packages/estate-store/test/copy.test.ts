@@ -268,7 +268,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
       await using copy = await open(target);
       assert.deepEqual(await copy.readClosedKids(), ['k1', 'k3']);
       const late = create('late', '{"$enc":{"kid":"k1"}}', { isSecret: true });
-      await refuses(write(copy, late), 'conflict', /given up/u);
+      await refuses(write(copy, late), 'conflict', /which is barred/u);
     });
   }
 
@@ -286,7 +286,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
         .updateOne({ pid: 'p3' }, { $set: { value: 1 } });
     };
     const copying = copyStore(source, target, { onProgress });
-    await refuses(copying, 'conflict', /the pillars of the copy are not those of the estate/u);
+    await refuses(copying, 'conflict', /the pillars of the copy differ from those of the estate/u);
     await refuses(open(target), 'misconfigured', /has not been finished/u);
   });
 

@@ -91,7 +91,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await reader.snapshot(look);
     await reader.listMasters();
     await reader.ping();
-    assert.match(await refusal(openMongoStore(as('merger'))), /^misconfigured: .*lacks a right/u);
+    assert.match(await refusal(openMongoStore(as('merger'))), /^misconfigured: .*lacks a privilege/u);
     assert.match(
       await refusal(openMongoStore({ ...as('api'), password: 'x' })),
       /^misconfigured: .*password/u,

@@ -59,7 +59,7 @@ export function createPlatformVerifier(): (trust: PlatformTrust, token: string) 
 }
 
 async function discover(issuer: string): Promise<JWTVerifyGetKey> {
-  if (!isProtected(issuer)) throw new Error('the issuer is no https URL');
+  if (!isProtected(issuer)) throw new Error('the issuer is not an https URL');
   const url = `${issuer.replace(/\/$/u, '')}/.well-known/openid-configuration`;
   const answer = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(ISSUER_LIMIT_MS) });
   const found = (await answer.json()) as { issuer: string; jwks_uri: string };

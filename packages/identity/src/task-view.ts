@@ -73,7 +73,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
       if (isStale())
         throw new ColonnadeError(
           'unavailable',
-          'the identity cannot be checked, because the view of which tasks live is too old: try again later',
+          'the identity cannot be checked, because the list of active tasks is out of date: try again later',
         );
       const expiresAtMs = live.get(task);
       if (expiresAtMs === undefined || (expiresAtMs !== null && expiresAtMs <= nowMs()))

@@ -57,7 +57,7 @@ export function createWorkloadCheck<K extends VerifyKey>({
   nowMs = Date.now,
 }: VerifyOptions<K>): (token: string) => Promise<Checked<K, WorkloadIdentity>> {
   const check = createTokenCheck<K, WorkloadIdentity>({
-    ...{ subject: 'the identity', not: 'is no token of a workload', nowMs, read: identityOf },
+    ...{ subject: 'the identity', not: 'is not a token of a workload', nowMs, read: identityOf },
     find: (kid) => keys.find(kid),
     options: async () => ({
       ...{ algorithms: ['EdDSA', 'ES256'], typ: WORKLOAD_TOKEN_TYP, clockTolerance: WORKLOAD_SKEW_S },
@@ -129,7 +129,7 @@ function identityOf(payload: JWTPayload, kid: string): WorkloadIdentity {
   if (!claims.success) throw refuse('has a wrong or missing claim');
   const { sub, jti, sid, gen, iat, exp, colonnade: workload } = claims.data;
   if (sub !== workloadSubject(workload)) throw refuse('has a subject that is not its workload');
-  if (exp - iat > WORKLOAD_LIFETIME_S) throw refuse('lives longer than a token may');
+  if (exp - iat > WORKLOAD_LIFETIME_S) throw refuse('has a longer lifetime than is allowed');
   return { workload, sub, jti, sid, kid, gen, expiresAtMs: exp * 1000 };
 }
 

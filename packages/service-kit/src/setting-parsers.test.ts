@@ -73,9 +73,9 @@ const cases: readonly [
     ],
     [
       ['10.0.0.0/33', /10\.0\.0\.0\/24$/u],
-      ['10.0.0.0/8/9', /no address/u],
-      ['localhost', /no address/u],
-      ['', /no address/u],
+      ['10.0.0.0/8/9', /not an address/u],
+      ['localhost', /not an address/u],
+      ['', /not an address/u],
     ],
   ],
   [

@@ -65,7 +65,7 @@ export function urlOf(...protocols: readonly string[]): Parse<string> {
     const url = URL.canParse(text) ? new URL(text) : undefined;
     if (url !== undefined && protocols.includes(url.protocol)) return text;
     throw new Error(
-      `is not such a URL; set one that begins with ${protocols.map((p) => `${p}//`).join(' or ')}`,
+      `is not a valid URL for this setting; set one that begins with ${protocols.map((p) => `${p}//`).join(' or ')}`,
     );
   };
 }
@@ -75,7 +75,7 @@ export const trueOrFalse: Parse<boolean> = (text) => oneOf(['true', 'false'])(te
 export function oneOf<const T extends string>(choices: readonly T[]): Parse<T> {
   return (text) => {
     const chosen = choices.find((choice) => choice === text);
-    if (chosen === undefined) throw new Error(`is none of the choices; set ${choices.join(', or ')}`);
+    if (chosen === undefined) throw new Error(`is not one of the choices; set ${choices.join(', or ')}`);
     return chosen;
   };
 }
@@ -85,13 +85,14 @@ export const networkAddress: Parse<string> = (text) => {
   const [address = '', bits = '0', ...rest] = text.split('/');
   const longest = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
   if (rest.length === 0 && /^\d{1,3}$/u.test(bits) && Number(bits) <= longest) return text;
-  throw new Error('has an entry that is no address or network; set one such as 10.0.0.7 or 10.0.0.0/24');
+  throw new Error('has an entry that is not an address or network; set one such as 10.0.0.7 or 10.0.0.0/24');
 };
 
 /** The address of a server, `host:port`. */
 export const hostAndPort: Parse<{ host: string; port: number }> = (text) => {
   const [, host, port] = /^([\w.-]+):(\d{1,5})$/u.exec(text) ?? [];
-  if (host === undefined || port === undefined) throw new Error('is no address of a server; set host:port');
+  if (host === undefined || port === undefined)
+    throw new Error('is not the address of a server; set host:port');
   return { host, port: portNumber(port) };
 };
 
@@ -100,7 +101,7 @@ export function listOf<T>(parseItem: Parse<T>, { min = 0 } = {}): Parse<readonly
   return (text) => {
     const items = text.split(',').map((item) => item.trim());
     const given = items.filter((item) => item !== '');
-    if (given.length < min) throw new Error(`names too few; set at least ${min}, separated by commas`);
+    if (given.length < min) throw new Error(`has too few entries; set at least ${min}, separated by commas`);
     return given.map(parseItem);
   };
 }

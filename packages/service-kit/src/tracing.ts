@@ -24,7 +24,7 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
     import('@opentelemetry/api'),
     import('@opentelemetry/sdk-node'),
   ]);
-  const warn = (reason: unknown) => logger.warn({ reason: String(reason) }, 'tracing has a fault');
+  const warn = (reason: unknown) => logger.warn({ reason: String(reason) }, 'tracing failed');
   api.diag.setLogger({ error: warn, warn, info: warn, debug: warn, verbose: warn }, api.DiagLogLevel.WARN);
   // Metrics are Prometheus', and logs go to standard output.
   const sdk = new NodeSDK({

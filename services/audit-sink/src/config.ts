@@ -183,6 +183,8 @@ function ingestFaults(config: AuditSinkConfig): string[] {
   if (config.ingestCertFile === undefined) faults.push('INGEST_TLS_CERT_FILE is missing');
   if (config.ingestKeyFile === undefined) faults.push('INGEST_TLS_KEY_FILE is missing');
   if (config.ingestClientCaFile === undefined && config.ingestToken === undefined)
-    faults.push('one of INGEST_CLIENT_CA_FILE and INGEST_TOKEN is needed: nobody could hand in events');
+    faults.push(
+      'one of INGEST_CLIENT_CA_FILE and INGEST_TOKEN is needed: without them, no sender can authenticate',
+    );
   return faults;
 }

@@ -17,39 +17,37 @@ const DELAY_BUCKETS = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 30, 120, 600, 3600, 
 const SIZE_BUCKETS = [1, 4, 16, 64, 256, 400, 1024, 4096];
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
-  const counted = metrics.counter('audit_sink_events_total', 'Events, by backend and what became of them.', [
+  const counted = metrics.counter('audit_sink_events_total', 'Events, by backend and outcome.', [
     'backend',
     'outcome',
   ]);
-  const errors = metrics.counter('audit_sink_errors_total', 'Batches that failed and come again.', [
+  const errors = metrics.counter('audit_sink_errors_total', 'Batches that failed and are retried.', [
     'backend',
     'code',
   ]);
-  const dropped = metrics.counter('audit_sink_dropped_total', 'Events a backend will never have.', [
+  const dropped = metrics.counter('audit_sink_dropped_total', 'Events that a backend has missed for good.', [
     'backend',
     'reason',
   ]);
   const gaps = metrics.counter('audit_sink_gaps_total', 'Gap records written.', ['backend', 'reason']);
-  const lag = metrics.gauge('audit_sink_lag', 'Events in the stream that a backend does not have yet.', [
-    'backend',
-  ]);
+  const lag = metrics.gauge('audit_sink_lag', 'Events in the stream that wait for a backend.', ['backend']);
   const backlog = metrics.gauge('audit_sink_backlog_ratio', "The backlog's share of its limit.", ['backend']);
   const sizes = metrics.histogram('audit_sink_batch_events', 'Events in a batch.', ['backend'], SIZE_BUCKETS);
   const delays = metrics.histogram(
     'audit_sink_delay_seconds',
-    'From the stream to the backend, for the oldest event of a batch.',
+    'Delay from the stream to the backend, for the oldest event of a batch.',
     ['backend'],
     DELAY_BUCKETS,
   );
-  const failing = metrics.gauge('audit_sink_failing', '1 while a backend takes nothing.', ['backend']);
+  const failing = metrics.gauge('audit_sink_failing', '1 while a backend accepts no events.', ['backend']);
   const writer = metrics.gauge('audit_sink_file_writer', '1 on the replica that writes the file.', []);
   const rotations = metrics.counter('audit_sink_rotations_total', 'Rotations of the file.', []);
   const requests = metrics.counter(
     'audit_sink_webhook_requests_total',
-    'Requests to the webhook, by answer.',
+    'Requests to the webhook, by response.',
     ['answer'],
   );
-  const ingested = metrics.counter('audit_sink_ingest_requests_total', 'EventLists offered, by answer.', [
+  const ingested = metrics.counter('audit_sink_ingest_requests_total', 'EventLists received, by response.', [
     'code',
   ]);
   return {
@@ -74,16 +72,16 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     batchFailed(backend: string, error: ColonnadeError, attempt: number) {
       errors.inc({ backend, code: error.code });
-      logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and comes again');
+      logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and is retried');
     },
     backendFailing(backend: string, error: unknown) {
       failing.set({ backend }, 1);
       errors.inc({ backend, code: 'unavailable' });
-      logger.error({ backend, err: error }, 'the backend takes nothing');
+      logger.error({ backend, err: error }, 'the backend accepts no events');
     },
     backendWorks(backend: string) {
       failing.set({ backend }, 0);
-      logger.info({ backend }, 'the backend takes events again');
+      logger.info({ backend }, 'the backend accepts events again');
     },
     gapWritten(gap: Gap) {
       gaps.inc({ backend: gap.backend, reason: gap.reason });
@@ -94,7 +92,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       failing.set({ backend: gap.backend }, 1);
       logger.error(
         { ...gap },
-        'records are gone from the stream that this file does not have; set AUDIT_LOG_ACCEPT_GAP_TO to go on',
+        'records that this file lacks are gone from the stream; set AUDIT_LOG_ACCEPT_GAP_TO to continue',
       );
     },
     deadLetter(backend: string, seq: number, reason: string, detail: string) {
@@ -110,17 +108,20 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       writer.set(0);
       logger.info({ file }, 'another replica writes the file');
     },
-    lockLost: (file: string) => logger.error({ file }, 'the lock was removed; nothing is written without it'),
+    lockLost: (file: string) =>
+      logger.error({ file }, 'the lock file was removed; audit-sink writes nothing without it'),
     rotated(file: string) {
       rotations.inc();
       logger.info({ file }, 'file rotated');
     },
-    replaced: (how: string) => logger.warn({ how }, 'the file was changed from outside'),
+    replaced: (how: string) => logger.warn({ how }, 'another program changed the file'),
     removed: (files: readonly string[]) => {
       if (files.length > 0) logger.info({ files }, 'rotated files removed');
     },
-    pruneFailed: (error: unknown) => logger.warn({ err: error }, 'rotated files could not be tidied'),
-    anchorFailed: (error: unknown) => logger.warn({ err: error }, 'the chain could not be anchored'),
+    pruneFailed: (error: unknown) =>
+      logger.warn({ err: error }, 'rotated files could not be compressed or removed'),
+    anchorFailed: (error: unknown) =>
+      logger.warn({ err: error }, 'the anchor of the hash chain could not be stored in NATS'),
     lag(backend: string, count: number, ratio: number) {
       lag.set({ backend }, count);
       backlog.set({ backend }, ratio);
@@ -129,7 +130,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       logger.error({ backend, waiting, ratio }, 'the backlog is near its limit');
     },
     alertUntold: (error: unknown) =>
-      logger.warn({ err: error }, 'the bus cannot be told of an alert: tried again'),
+      logger.warn({ err: error }, 'an alert cannot be published; trying again'),
     kubeconfigBad: (error: unknown) =>
       logger.error({ err: error }, 'the kubeconfig of the webhook cannot be used'),
     lagUnknown: (error: unknown) => logger.warn({ err: error }, 'the state of the stream is unknown'),

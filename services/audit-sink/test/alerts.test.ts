@@ -40,7 +40,7 @@ describe('alerts on the bus', () => {
     await using _one = await sink.start(changes);
     await using _two = await sink.start(changes);
     await publishMany(sink.publisher, 'event', 80);
-    const untold = 'the bus cannot be told of an alert';
+    const untold = 'an alert cannot be published';
     await waitFor('the faults', () => sink.logLines.filter((l) => l.includes(untold)).length >= 2, LIMIT);
     await waitFor('the alert', () => sink.logLines.some((l) => l.includes('backlog is near')), LIMIT);
     const MIB = 1024 * 1024;

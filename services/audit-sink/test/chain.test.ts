@@ -134,7 +134,7 @@ describe('the hash chain', () => {
       journal.splice(71);
     });
     assert.deepEqual([fault?.what, fault?.seq], ['anchor_missing', 100]);
-    assert.equal(fault?.detail, 'the log ends at 70, an anchor vouches for 100');
+    assert.equal(fault?.detail, 'the log ends at 70, but an anchor exists for 100');
   });
 
   test('so is a folder that was emptied', async () => {

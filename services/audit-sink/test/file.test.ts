@@ -238,7 +238,7 @@ describe('the file', () => {
     const written = (await readIds(log)).filter((id) => !id.startsWith('gap-'));
     assert.deepEqual(written.sort(), [...wanted].sort());
     assert.equal((await verifyLog(log, [])).fault, undefined);
-    assert.ok(sink.logLines.some((line) => line.includes('the lock was removed')));
+    assert.ok(sink.logLines.some((line) => line.includes('the lock file was removed')));
   });
 
   test('what is no event becomes a dead letter, and nothing behind it waits', async () => {

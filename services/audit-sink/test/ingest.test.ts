@@ -180,7 +180,7 @@ describe('the ingest endpoint', () => {
     const letters = (await sink.deadLetters()).slice(before);
     assert.deepEqual(
       letters.map((l) => [l.reason, l.detail]),
-      [['not_an_event', 'stage is none of audit.k8s.io/v1']],
+      [['not_an_event', 'stage is not a stage of audit.k8s.io/v1']],
     );
   });
 

@@ -70,7 +70,7 @@ describe('numbers of the stream', () => {
     await running[Symbol.asyncDispose]();
     const anchors = await sink.anchors();
     const { fault, lines } = await verifyLog(sink.logPath, anchors);
-    const detail = 'what was there is lost, as a gap record says, an anchor vouches for 25';
+    const detail = 'a gap record says that these records are lost, but an anchor exists for 25';
     assert.deepEqual(fault, { file: 'audit.log', line: 0, seq: 25, what: 'anchor_missing', detail });
     assert.equal(lines, 26);
     // What the log says itself hides nothing that it does not say.
@@ -82,7 +82,7 @@ describe('numbers of the stream', () => {
       await writeFile(file, `${kept.join('\n')}\n`);
     }
     const behind = await verifyLog(path.join(cut, 'audit.log'), anchors);
-    assert.equal(behind.fault?.detail, 'the log ends at 28, an anchor vouches for 30');
+    assert.equal(behind.fault?.detail, 'the log ends at 28, but an anchor exists for 30');
   });
 
   test('a stream that was made anew is told from the old one, though its numbers begin again', async () => {

@@ -123,7 +123,7 @@ export async function registerBootstrapToken(
     if ((await readers.find(tokenId)) === undefined) return { tokenId, registered: false };
     throw new ColonnadeError(
       'misconfigured',
-      'BOOTSTRAP_TOKEN_FILE holds a token with the id of another one',
+      'BOOTSTRAP_TOKEN_FILE holds a token with the id of another registered token',
     );
   }
 }

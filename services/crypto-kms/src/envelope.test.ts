@@ -303,7 +303,9 @@ test('another KEK of the same name does not open it, and no error says why', () 
   ]) {
     assert.throws(
       open,
-      (error: Error) => error.message === 'the sealed value does not open here' && error.cause === undefined,
+      (error: Error) =>
+        error.message === 'the sealed value was changed, or has another key, target or name' &&
+        error.cause === undefined,
     );
   }
 });

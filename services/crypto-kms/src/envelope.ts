@@ -158,7 +158,10 @@ export function decrypt(key: KeyObject | Buffer, nonce: Buffer, aad: string, sea
     return plaintext;
   } catch {
     plaintext.fill(0);
-    throw new ColonnadeError('decrypt_failed', 'the sealed value does not open here');
+    throw new ColonnadeError(
+      'decrypt_failed',
+      'the sealed value was changed, or has another key, target or name',
+    );
   }
 }
 
@@ -167,10 +170,7 @@ function parsePlaintext(plaintext: Buffer): Value {
     return parseValue(plaintext, OPENED_LIMITS);
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError(
-      'decrypt_failed',
-      'what was sealed is not a JSON value that can be kept exactly',
-    );
+    throw new ColonnadeError('decrypt_failed', 'the decrypted value is not JSON that can be stored exactly');
   }
 }
 
@@ -231,7 +231,9 @@ function readWrapping(
   if (typeof enc.kid !== 'string') throw malformed('kid', 'must be a text');
   const kek = find(enc.kid);
   if (kek === undefined)
-    throw new ColonnadeError('kid_unknown', 'sealed under a key that is none of ours', { field: 'kid' });
+    throw new ColonnadeError('kid_unknown', 'sealed under a key that crypto-kms does not have', {
+      field: 'kid',
+    });
   return {
     kek,
     wrapNonce: readBytes('dek_wrap_nonce_b64', enc.dek_wrap_nonce_b64 as Value, NONCE_BYTES),

@@ -17,7 +17,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'endpoint',
     'code',
   ]);
-  const lost = metrics.counter('kms_audit_lost_total', 'Audit records given up at shutdown.', []);
+  const lost = metrics.counter('kms_audit_lost_total', 'Audit records dropped at shutdown.', []);
   const unstorable = metrics.counter(
     'kms_audit_unstorable_total',
     'Audit records that cannot be stored, however often they are tried.',
@@ -62,17 +62,20 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     keyRotated: ({ kid, active_from_ms }: KeyVersion) =>
       logger.info({ kid, activeFrom: new Date(active_from_ms).toISOString() }, 'key rotated'),
     minVersionSet: ({ name, version }: { name: string; version: number }) =>
-      logger.info({ key: name, version }, 'least version of a key set: older ones open nothing'),
+      logger.info({ key: name, version }, 'minimum version of a key set: older versions are barred'),
     keyDestroyed: ({ kid, erase_after_ms }: KeyVersion) =>
       logger.warn({ kid, eraseAfter: new Date(erase_after_ms ?? 0).toISOString() }, 'key destroyed'),
-    keyUndestroyed: ({ kid }: KeyVersion) => logger.info({ kid }, 'key taken back'),
+    keyUndestroyed: ({ kid }: KeyVersion) => logger.info({ kid }, 'destroyed key restored'),
     keyErased: ({ kid }: KeyVersion) => logger.warn({ kid }, 'key erased'),
     keysUsed(versions: readonly KeyVersion[], warnAt: number) {
       for (const { kid, encryptions, state } of versions) {
         encryptionsOf.set({ kid }, encryptions);
         if (state !== 'active' || encryptions < warnAt || warned.has(kid)) continue;
         warned.add(kid);
-        logger.warn({ kid, encryptions, limit: USES_LIMIT }, 'the key has encrypted often: rotate it');
+        logger.warn(
+          { kid, encryptions, limit: USES_LIMIT },
+          'the key nears its limit of encryptions: rotate it',
+        );
       }
     },
     keysRead: (versions: readonly KeyVersion[]) =>
@@ -81,30 +84,29 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       keyringFaults.inc();
       logger.error({ err: error }, 'the keyring cannot be read or rotated');
     },
-    keyTold: (type: string, subject: string) => logger.debug({ type, subject }, 'the bus was told of a key'),
+    keyTold: (type: string, subject: string) => logger.debug({ type, subject }, 'event of a key published'),
     keyUntold(key: string, thrown: unknown, isFirst: boolean) {
       keysUntold.inc();
-      if (isFirst)
-        logger.warn({ key, err: thrown }, 'the bus cannot be told what became of a key: tried again');
+      if (isFirst) logger.warn({ key, err: thrown }, 'an event of a key cannot be published; trying again');
     },
     taskStatesFault(thrown: unknown) {
       taskFaults.inc();
-      logger.warn({ err: thrown }, 'which tasks live cannot be read');
+      logger.warn({ err: thrown }, 'the list of active tasks cannot be read');
     },
     prepublishedTooShort: (seconds: number) =>
       logger.warn(
         { seconds, least: PREPUBLISH_LEAST_S },
-        'KMS_KEY_PREPUBLISH_S is short: a new key may sign before everybody knows it',
+        'KMS_KEY_PREPUBLISH_S is short: a new key may sign before all verifiers know it',
       ),
     keyMissing: () => logger.warn({}, 'no key encryption key is configured: nothing can be sealed or opened'),
     identityLoaded: (kid: string) => logger.info({ kid }, 'identity key loaded'),
     bootstrapRead({ tokenId, registered }: { tokenId: string; registered: boolean }) {
       if (registered) logger.info({ tokenId }, 'bootstrap API token registered');
-      else logger.warn({ tokenId }, 'bootstrap API token was deleted and stays so');
+      else logger.warn({ tokenId }, 'bootstrap API token was deleted, and is not registered again');
     },
     recordsLost(count: number) {
       lost.inc(count);
-      logger.error({ count }, 'audit records given up at shutdown');
+      logger.error({ count }, 'audit records dropped at shutdown');
     },
     recordUnstorable(error: ColonnadeError) {
       unstorable.inc();

@@ -110,7 +110,11 @@ test('what the stream does not take is told when it does, also after a restart; 
     await witness.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
     await witness.close();
     const { version } = await rotate();
-    await waitFor('the fault', () => kms.logLines.some((line) => line.includes('cannot be told')), LIMIT);
+    await waitFor(
+      'the fault',
+      () => kms.logLines.some((line) => line.includes('cannot be published')),
+      LIMIT,
+    );
     return version.version;
   })();
   const MIB = 1024 * 1024;

@@ -28,7 +28,7 @@ test('a key that has encrypted often is warned of long before its limit, and the
   const warnings = () =>
     kms.logLines
       .map((line) => JSON.parse(line) as { level: string; msg: string; kid: string; limit: number })
-      .filter(({ msg }) => msg.includes('has encrypted often'));
+      .filter(({ msg }) => msg.includes('nears its limit of encryptions'));
 
   await seal();
   await waitFor('the first block in the metric', async () => (await gauge()) === USES_PER_BYTE);

@@ -138,11 +138,11 @@ describe('a broken state file is named, and left as it is', () => {
     await chmod(path.join(stateDir, 'identity-key.json'), 0o640);
     await assert.rejects(
       kms.start({ KMS_STATE_DIR: stateDir }),
-      /identity-key\.json is open to others: chmod 600/u,
+      /identity-key\.json is open to other users: chmod 600/u,
     );
     await chmod(path.join(stateDir, 'identity-key.json'), 0o600);
     await chmod(stateDir, 0o755);
-    await assert.rejects(kms.start({ KMS_STATE_DIR: stateDir }), /is open to others: chmod 700/u);
+    await assert.rejects(kms.start({ KMS_STATE_DIR: stateDir }), /is open to other users: chmod 700/u);
   });
 
   test('a bootstrap token that is none, or that others may read', async () => {

@@ -25,7 +25,7 @@ const EVENTS_KEEP_DAYS = 7;
 const variableName = withRule(
   plainText,
   isVariableName,
-  'holds what is no name of a variable; set names only',
+  'has an entry that is not the name of a variable; set names only',
 );
 
 export const hookRunnerSettings = {
@@ -48,7 +48,7 @@ export const hookRunnerSettings = {
     default: '5000',
   }),
   outputBytes: setting('HOOKS_OUTPUT_BYTES', byteCount({ max: 1024 * 1024 }), {
-    help: 'Output of a hook that is logged, for each stream, bytes. Of a longer output, a quarter is its beginning, the rest its end',
+    help: 'Output of a hook that is logged, for each stream, bytes. A longer output keeps its beginning (a quarter) and its end',
     default: '65536',
   }),
   concurrency: setting('HOOKS_CONCURRENCY', wholeNumber({ min: 1, max: 64 }), {
@@ -68,7 +68,7 @@ export const hookRunnerSettings = {
     default: '3600000',
   }),
   retryMs: setting('HOOKS_RETRY_MS', milliseconds(), {
-    help: 'Time for which an event of a service comes again while its hooks fail, milliseconds. Then it is a dead letter',
+    help: 'Time for which an event of a service is retried while its hooks fail, milliseconds. Then it is a dead letter',
     default: '86400000',
   }),
   historyDays: setting('HOOKS_HISTORY_DAYS', wholeNumber({ min: EVENTS_KEEP_DAYS + 1, max: 3660 }), {

@@ -76,19 +76,19 @@ describe('the queue', () => {
     assert.deepEqual(left, ['c.new']);
   });
 
-  test('what cannot be told stays, and is not told of as done', async () => {
+  test('what cannot be sent stays, and is not told of as done', async () => {
     const { left, logged } = await work(
       { a: 'east/x\n' },
       () => {
         throw new ColonnadeError('redis_unavailable', 'away');
       },
-      async (_, lines) => lines.some((line) => line.includes('cannot be told')),
+      async (_, lines) => lines.some((line) => line.includes('cannot be sent')),
     );
     assert.deepEqual(left, ['a']);
-    assert.doesNotMatch(logged, /masters told/u);
+    assert.doesNotMatch(logged, /refresh sent/u);
   });
 
-  test('what is no list is left alone, and one that cannot be told does not hold up those after it', async () => {
+  test('what is no list is left alone, and one that cannot be sent does not hold up those after it', async () => {
     const asked: string[] = [];
     const { left } = await work(
       { 'a/x': 'east/w\n', b: 'west/x\n', c: 'east/y\n' },

@@ -66,7 +66,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
         signal,
       );
       if (signal.aborted && result.status === 'error') {
-        throw new ColonnadeError('unavailable', 'the runner stops');
+        throw new ColonnadeError('unavailable', 'hook-runner is stopping');
       }
       if (result.fault?.retryable) throw result.fault;
       await recordRun(auditor, planned, result);

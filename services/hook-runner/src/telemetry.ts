@@ -26,7 +26,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics, generationLeve
 
 function hookEvents(logger: Logger, metrics: Metrics) {
   const runs = metrics.counter('hook_runs_total', 'Runs of the hooks of an event.', ['event', 'status']);
-  const hooks = metrics.counter('hooks_total', 'Hooks, by what became of them.', ['event', 'status']);
+  const hooks = metrics.counter('hooks_total', 'Hooks, by outcome.', ['event', 'status']);
   const seconds = metrics.histogram('hook_seconds', 'Time a hook took.', ['event'], HOOK_SECONDS);
   const slow = metrics.counter('hooks_slow_total', 'Hooks over their warn timeout.', ['event']);
   const dropped = metrics.counter('hook_output_dropped_bytes_total', 'Output over the limit.', ['event']);
@@ -38,12 +38,12 @@ function hookEvents(logger: Logger, metrics: Metrics) {
         onIgnored(ignored) {
           for (const { name, why } of ignored) logger.debug({ ...about(name), why }, 'no hook');
         },
-        onHeadFault: (hook, fault) => logger.warn({ ...about(hook), fault }, 'hook states a bad timeout'),
+        onHeadFault: (hook, fault) => logger.warn({ ...about(hook), fault }, 'hook has an invalid timeout'),
         onUnsafe: (hook, why) => logger.warn({ ...about(hook), why }, 'hook is unsafe'),
         onLine: (hook, stream, line) => logger.info({ ...about(hook), stream, line }, 'hook says'),
         onSlow(hook, warnMs) {
           slow.inc({ event });
-          logger.warn({ ...about(hook), warnMs }, 'hook takes long');
+          logger.warn({ ...about(hook), warnMs }, 'hook runs longer than its warn timeout');
         },
         onEnd(result) {
           hooks.inc({ event, status: result.status });
@@ -84,7 +84,12 @@ function factsOf({ status, reason, durationMs, slow, droppedBytes }: HookResult)
 /** As Rudder logs them: namespaces `policy.generation` and `policy.generation.timing`. */
 function generationEvents(logger: Logger, metrics: Metrics) {
   const generations = metrics.counter('generations_total', 'Generations, by how they ended.', ['status']);
-  const steps = metrics.histogram('generation_step_seconds', 'Time of the steps.', ['step'], HOOK_SECONDS);
+  const steps = metrics.histogram(
+    'generation_step_seconds',
+    'Duration of each step of a generation.',
+    ['step'],
+    HOOK_SECONDS,
+  );
   const minions = metrics.counter('generation_minions_total', 'Minions of generations.', ['outcome']);
   const general = logger.child({ namespace: 'policy.generation' });
   const timing = logger.child({ namespace: 'policy.generation.timing' });
@@ -120,13 +125,13 @@ function generationEvents(logger: Logger, metrics: Metrics) {
       else general.error(facts, 'Policy update failed');
     },
     policiesChecked: (checked: number, of: number, ms: number) =>
-      general.info({ checked, of, ms: Math.round(ms) }, 'policies on disk compared with what is noted'),
+      general.info({ checked, of, ms: Math.round(ms) }, 'policies on disk compared with the database'),
     policiesUnusable: (minion: string, error: unknown) =>
       general.error({ minion, err: error }, 'folder of policies cannot be repaired'),
     policiesDiffer: (minions: readonly string[]) =>
       general.warn(
         { minions: minions.slice(0, NAMED_MOST), count: minions.length },
-        'policies on disk are not those noted, and are generated anew',
+        'policies on disk differ from the database, and are generated again',
       ),
     generationWaits: (generation: string, { atMostMs, failures }: Pause) =>
       general.warn(
@@ -150,7 +155,7 @@ function generationEvents(logger: Logger, metrics: Metrics) {
 function serviceEvents(logger: Logger, metrics: Metrics) {
   const leads = metrics.gauge('hook_runner_leads', '1 on the replica that runs hooks.', []);
   const taken = metrics.counter('hook_events_total', 'Events taken from the stream.', ['outcome']);
-  const failures = metrics.counter('hook_failures_total', 'Events that failed and come again.', ['code']);
+  const failures = metrics.counter('hook_failures_total', 'Events that failed and are retried.', ['code']);
   const refreshes = metrics.counter('refresh_minions_total', 'Minions to be refreshed.', ['outcome']);
   const requests = metrics.counter('hook_requests_total', 'Requests on the bus.', ['endpoint', 'code']);
   return {
@@ -166,10 +171,10 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       leads.set(0);
       logger.error(
         { file },
-        'the lead is lost: another runner has it, or its files were removed or replaced',
+        'no longer the leader: another hook-runner took over, or the state files were removed or replaced',
       );
     },
-    leadFailed: (error: unknown) => logger.error({ err: error }, 'the lead cannot be taken; trying again'),
+    leadFailed: (error: unknown) => logger.error({ err: error }, 'cannot become the leader; trying again'),
     historyRestored: (rows: number) => logger.info({ rows }, 'history restored from its copy'),
     copyFailed: (error: unknown) => logger.warn({ err: error }, 'the history cannot be copied; trying again'),
     orphanEnded: (pid: number) => logger.warn({ pid }, 'hook of an earlier runner ended'),
@@ -182,7 +187,7 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     },
     failed(error: ColonnadeError, attempt: number) {
       failures.inc({ code: error.code });
-      logger.error({ code: error.code, attempt, err: error }, 'event failed and comes again');
+      logger.error({ code: error.code, attempt, err: error }, 'event failed and is retried');
     },
     eventBuried: (run: string, tries: number) =>
       logger.error({ run, tries }, 'hooks of an event failed for too long: it is a dead letter'),
@@ -190,16 +195,16 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       logger.error({ err: error }, 'an event whose hooks failed cannot be tried again now'),
     refreshTold(generation: string, masters: number, minions: number) {
       refreshes.inc({ outcome: 'told' }, minions);
-      logger.info({ generation, masters, minions }, 'masters told whom to refresh');
+      logger.info({ generation, masters, minions }, 'refresh sent to the masters');
     },
     refreshDropped(generation: string, minions: number) {
       refreshes.inc({ outcome: 'dropped' }, minions);
-      logger.error({ generation, minions }, 'refresh dropped: its masters could not be told for too long');
+      logger.error({ generation, minions }, 'refresh dropped: it could not be sent to the masters in time');
     },
     refreshUnreadable: (generation: string, lines: number) =>
       logger.error({ generation, lines }, 'lines of a list of refreshes cannot be read, and are left out'),
-    refreshFailed: (error: unknown) => logger.warn({ err: error }, 'masters cannot be told whom to refresh'),
-    pruneFailed: (error: unknown) => logger.warn({ err: error }, 'history cannot be tidied'),
+    refreshFailed: (error: unknown) => logger.warn({ err: error }, 'a refresh cannot be sent to the masters'),
+    pruneFailed: (error: unknown) => logger.warn({ err: error }, 'old history cannot be removed'),
     handled: ({ endpoint, code }: { endpoint: string; code: string }) => requests.inc({ endpoint, code }),
   };
 }

@@ -169,7 +169,7 @@ describe('two runners on one folder', () => {
       const leads = async ({ url }: ServiceProcess) =>
         /hook_runner_leads\{[^}]*\} 1/u.test(await (await fetch(`${url}/metrics`)).text());
       const lost = async (name: string) =>
-        (await readFile(path.join(prepared.dir, `${name}.log`), 'utf8')).includes('the lead is lost');
+        (await readFile(path.join(prepared.dir, `${name}.log`), 'utf8')).includes('no longer the leader');
       await waitFor('a leader', async () => (await leads(one)) || (await leads(two)));
       const name = (await leads(one)) ? 'one' : 'two';
       await prepared.publish('pillar.updated', '/pillars/before', { pid: 'p' });

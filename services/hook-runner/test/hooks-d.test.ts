@@ -55,7 +55,7 @@ test('how long hooks may take that state nothing', () => {
 test('hooks can stop what the description of their event says they can', () => {
   for (const name of HOOK_EVENT_NAMES) {
     const { when, veto } = HOOK_EVENTS[name];
-    assert.equal(veto, /an error (?:stops|keeps)/u.test(when), name);
+    assert.equal(veto, /an error (?:stops|keeps|prevents)/u.test(when), name);
   }
 });
 

@@ -189,7 +189,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.deepEqual([status, results.length], ['ok', 0]);
     assert.deepEqual(
       ignored.map(({ name, why }) => `${name} ${why}`),
-      ['10', '20', '30', '40'].map((name) => `${name} no regular file`),
+      ['10', '20', '30', '40'].map((name) => `${name} not a regular file`),
     );
   });
 

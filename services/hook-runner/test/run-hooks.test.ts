@@ -75,8 +75,8 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     assert.deepEqual(ignored, [
       { name: '20-not-executable', why: 'not executable' },
       { name: '30-off.Disabled', why: 'suffix' },
-      { name: '50-folder-link', why: 'no regular file' },
-      { name: '60-dangling', why: 'no regular file' },
+      { name: '50-folder-link', why: 'not a regular file' },
+      { name: '60-dangling', why: 'not a regular file' },
     ]);
   });
 

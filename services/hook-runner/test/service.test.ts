@@ -169,7 +169,7 @@ describe('a runner', () => {
       ['10 warn', '20 debug', '30 debug', '40 error'],
     );
     assert.deepEqual(
-      prepared.logged('hook takes long').map(({ hook }) => hook),
+      prepared.logged('hook runs longer than its warn timeout').map(({ hook }) => hook),
       ['20'],
     );
     const metrics = await (await fetch(`${url}/metrics`)).text();

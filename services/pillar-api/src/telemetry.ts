@@ -9,9 +9,16 @@ export type Events = ReturnType<typeof createEvents>;
 export function createEvents(logger: Logger, metrics: Metrics) {
   const labels = ['method', 'route', 'status'] as const;
   const requests = metrics.counter('api_http_requests_total', 'HTTP requests answered', labels);
-  const seconds = metrics.histogram('api_http_request_seconds', 'Time to answer', ['method', 'route']);
+  const seconds = metrics.histogram('api_http_request_seconds', 'Time to answer a request', [
+    'method',
+    'route',
+  ]);
   const bus = metrics.counter('api_bus_requests_total', 'Requests on the bus', ['endpoint', 'code']);
-  const suppressed = metrics.counter('api_denials_suppressed_total', 'Denials beyond the limit', ['kind']);
+  const suppressed = metrics.counter(
+    'api_denials_suppressed_total',
+    'Denied requests beyond the rate limit, which get no audit record of their own',
+    ['kind'],
+  );
   const trimmed = metrics.counter('api_history_trimmed_total', 'Old versions removed', []);
   const rewraps = metrics.counter('api_rewrap_values_total', 'Stored values rewrapped', ['outcome']);
   const rewrapLeft = metrics.gauge('api_rewrap_left', 'Values under older keys, when last counted', []);
@@ -55,10 +62,10 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       inventories.inc({ outcome });
     },
     changesFailed(error: unknown): void {
-      logger.warn({ err: error }, 'the store did not say what changed');
+      logger.warn({ err: error }, 'the changes of the store cannot be read');
     },
     taskStatesFailed(error: unknown): void {
-      logger.warn({ err: error }, 'which tasks live could not be told to other services');
+      logger.warn({ err: error }, 'the list of active tasks could not be published');
     },
     taskWithoutIdentity(e: { task: string; code: string }): void {
       logger.info(e, 'a task was made without an identity');
@@ -78,7 +85,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       rewraps.inc({ outcome: 'failed' }, e.failed);
     },
     rewrapFaulty(e: { pid: string; code: string; kid: string }): void {
-      logger.warn(e, 'a stored value does not open in its place, and is not rewrapped');
+      logger.warn(e, 'a stored value cannot be decrypted, and is not rewrapped');
     },
     rewrapLeft(e: { left: number }): void {
       rewrapLeft.set(e.left);
@@ -92,7 +99,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     keysReopened(e: { error: { code: string } }): void {
       logger.warn(
         { err: e.error },
-        'values are stored under a key that opens nothing: lower the least version',
+        'values are stored under a barred key version: lower the minimum version',
       );
     },
     historyTrimFailed(e: { error: { code: string } }): void {
@@ -102,7 +109,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       logger.info(e, 'first admin token registered');
     },
     importsSwept(e: { swept: number }): void {
-      logger.info(e, 'unfinished imports swept');
+      logger.info(e, 'unfinished imports removed');
     },
     minionRegistered(e: { master: string; minionId: string }): void {
       logger.info(e, 'minion registered on its first request');
@@ -114,8 +121,10 @@ function createRelayEvents(logger: Logger, metrics: Metrics) {
   const published = metrics.counter('api_relay_published_total', 'Events acknowledged by the stream', [
     'duplicate',
   ]);
-  const failures = metrics.counter('api_relay_failures_total', 'Relay rounds that failed', ['code']);
-  const leading = metrics.gauge('api_relay_leading', '1 while this process holds the lease of the relay', []);
+  const failures = metrics.counter('api_relay_failures_total', 'Failed attempts to publish the outbox', [
+    'code',
+  ]);
+  const leading = metrics.gauge('api_relay_leading', '1 on the process that publishes the outbox', []);
   const rows = metrics.gauge('api_outbox_rows', 'Events that wait in the outbox, counted up to 1000', []);
   const age = metrics.gauge('api_outbox_oldest_age_seconds', 'Age of the oldest event that waits', []);
   return {
@@ -124,7 +133,7 @@ function createRelayEvents(logger: Logger, metrics: Metrics) {
     },
     relayFailed(e: { error: { code: string }; retryInMs: number }): void {
       failures.inc({ code: e.error.code });
-      logger.warn({ err: e.error, retryInMs: e.retryInMs }, 'relay round failed');
+      logger.warn({ err: e.error, retryInMs: e.retryInMs }, 'the outbox could not be published');
     },
     relayLeads(e: { fence: number | undefined }): void {
       leading.set(e.fence === undefined ? 0 : 1);

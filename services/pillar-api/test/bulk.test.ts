@@ -178,7 +178,7 @@ describe('import, export and search', () => {
       }
       const hole = records.toSpliced(2, 1).join('');
       const refused = await send('POST', '/import', hole, mediaType);
-      assert.match(refused.text, /the export had \d+ records, and here are \d+/u);
+      assert.match(refused.text, /the export had \d+ records, but the file has \d+/u);
       const found = plain(
         await sendPlain(world.admin, 'POST', '/pillars/search', { value: `cut ${format}` }),
       );

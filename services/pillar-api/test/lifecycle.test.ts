@@ -338,7 +338,7 @@ describe('a deletion', () => {
     });
     assertProblem(refused, 409, 'conflict');
     const { detail, said } = plain(refused);
-    assert.equal(detail, 'the hook 10-check keeps the minion (exit code 1)');
+    assert.equal(detail, 'the hook 10-check refused the deletion (exit code 1)');
     assert.match(String(said), /web-1 serves traffic/u);
     assert.equal((await world.admin.send('GET', url)).status, 200);
     await hook('exit 33');

@@ -19,7 +19,7 @@ import { readAddresses } from './spec.ts';
 const folder = withRule(
   plainText,
   (path) => /^(\/[A-Za-z0-9._-]+)+\/$/u.test(path),
-  'holds what is no folder; set such as /etc/kubernetes/, with a slash at both ends',
+  'has an entry that is not a folder; set one such as /etc/kubernetes/, with a slash at both ends',
 );
 
 /** Shorter would keep a core busy. */

@@ -61,6 +61,6 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
     case 'DowntimeNotAllowed':
       return `Allow it: kubectl patch ingresstls ${name} --type=merge -p '{"spec":{"apiServerOIDC":{"restart":{"allowDowntime":true}}}}'`;
     default:
-      return `Mend the cause, then run: ${retry}`;
+      return `Fix the cause, then run: ${retry}`;
   }
 }

@@ -56,7 +56,8 @@ async function planPass(ingress: IngressTls, deps: PlanDeps): Promise<TlsPlan> {
 
 async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<Found> {
   const blocked = (reason: string, message: string): Found => ({ ...NOTHING, blocked: { reason, message } });
-  if (ingress.metadata.deletionTimestamp !== undefined) return blocked('Deleting', 'it is on its way out');
+  if (ingress.metadata.deletionTimestamp !== undefined)
+    return blocked('Deleting', 'the IngressTLS is being deleted');
   const { spec, refused } = judgeSpec(ingress, deps.allowed);
   if (refused !== undefined) return { ...NOTHING, blocked: refused };
   const found = await readSource(deps.client, spec);
@@ -68,7 +69,7 @@ async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<Found> {
   if (typeof job === 'string') return blocked('NotPermitted', job);
   const secrets = deps.sync.plan(job);
   const changes = secrets.changes.map(({ namespace, does }): TlsStep => {
-    const why = does === 'create' ? 'there is none' : 'its tls.crt or tls.key is not that of the source';
+    const why = does === 'create' ? 'there is none' : 'its tls.crt or tls.key differs from the source';
     return { kind: 'secret', name: namespace, does, why };
   });
   return {

@@ -83,7 +83,8 @@ export async function createTlsRotator(
   const routes = createRoutes({ client, watches, allowed, sync, roller, leader: () => lease.holder() });
   started.use(bus.serve({ ...SERVICE, onHandled: telemetry.handled }, routes));
   health.addCheck('watches', () => {
-    if (!controller.isSynced()) throw new Error('the API server has not been listed yet');
+    if (!controller.isSynced())
+      throw new Error('tls-rotator has not yet loaded its resources from the API server');
   });
   started.defer(() => health.setDraining());
   const running = started.move();

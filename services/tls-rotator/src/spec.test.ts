@@ -37,7 +37,7 @@ test('a spec is held against what the settings allow', () => {
       /folder of the manifest/u,
     ],
     [key('/etc/kubernetes/manifests/other.yaml'), 'unprocessable', /folder of the manifest/u],
-    [{ destCAPath: '/etc/kubernetes/colonnade-tls/journal' }, 'unprocessable', /or in ours/u],
+    [{ destCAPath: '/etc/kubernetes/colonnade-tls/journal' }, 'unprocessable', /or in colonnade-tls/u],
     [
       { reload: { enabled: true, issuerURL: 'https://x', configPath: '/etc/kubernetes/manifests/a.yaml' } },
       'unprocessable',

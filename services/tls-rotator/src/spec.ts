@@ -58,7 +58,7 @@ const zNodes = z
   })
   .refine(
     ({ matchLabels, list }) => (matchLabels === undefined) !== (list === undefined),
-    'either matchLabels or list',
+    'set either matchLabels or list',
   );
 
 const zRestart = z.strictObject({
@@ -215,7 +215,7 @@ function requireApart(path: string, manifestPath: string): void {
   if (![manifests, ours].some((folder) => path.startsWith(`${folder}/`))) return;
   throw new ColonnadeError(
     'unprocessable',
-    `spec.apiServerOIDC: ${path} is in the folder of the manifest or in ours (colonnade-tls). Both are reserved: choose another path`,
+    `spec.apiServerOIDC: ${path} is in the folder of the manifest or in colonnade-tls. Both are reserved: choose another path`,
   );
 }
 

@@ -94,7 +94,7 @@ function recordEvents(
     'Audit records and events that NATS has not taken yet.',
     [],
   );
-  const gone = metrics.counter('tls_spool_lost_total', 'Audit records and events given up.', []);
+  const gone = metrics.counter('tls_spool_lost_total', 'Audit records and events dropped.', []);
   let away = false;
   return {
     pending(count) {
@@ -151,7 +151,7 @@ function passEvents(logger: Logger, metrics: Metrics) {
         logger.warn({ ingresstls: name, notAfter: status.source.notAfter }, 'source expires soon');
     },
     deletionWaits: (facts: { name: string; message: string }) =>
-      logger.warn(facts, 'deletion waits for a node that was begun'),
+      logger.warn(facts, 'deletion waits until the work on a node is finished'),
     passFailed({ name, error }: { name: string; error: ColonnadeError }) {
       passes.inc({ outcome: error.code });
       logger.warn({ ingresstls: name, code: error.code, err: error }, 'pass failed');

@@ -41,8 +41,8 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     SIZES,
   );
   const failures = metrics.counter('audit_failures_total', 'Audit records not acknowledged', ['stage']);
-  const lost = metrics.counter('audit_dropped_total', 'Audit records given up', []);
-  const waiting = metrics.gauge('audit_waiting', 'Audit records that wait to be sent', []);
+  const lost = metrics.counter('audit_dropped_total', 'Audit records dropped', []);
+  const waiting = metrics.gauge('audit_waiting', 'Audit records waiting to be sent', []);
   const refused = metrics.counter(
     'audit_rejected_total',
     'Requests refused because their audit record could not be stored',
@@ -67,12 +67,12 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     },
     dropped({ count }) {
       lost.inc(count);
-      logger.error({ count }, 'audit records given up');
+      logger.error({ count }, 'audit records dropped');
     },
     waiting: ({ count }) => waiting.set(count),
     rejected({ auditID, error }) {
       refused.inc();
-      logger.error({ auditID, err: error }, 'request refused, it could not be put on record');
+      logger.error({ auditID, err: error }, 'request refused: its audit record could not be stored');
     },
     policyLoaded({ rules, warnings }) {
       reloads.inc({ outcome: 'loaded' });
@@ -80,7 +80,7 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     },
     policyRefused({ error }) {
       reloads.inc({ outcome: 'refused' });
-      logger.error({ err: error }, 'audit policy refused, the one before it stays');
+      logger.error({ err: error }, 'audit policy refused; the previous policy stays in use');
     },
   };
 }

@@ -124,6 +124,6 @@ export function createRequestRecord(options: RecordOptions): RequestRecord {
 }
 
 function withheld({ code }: AuditOutcome): string {
-  const done = code < 400 ? 'the request was carried out, but its end' : 'the end of the request';
-  return `${done} could not be put on record; the answer is withheld`;
+  const done = code < 400 ? 'the request was carried out, but its result' : 'the result of the request';
+  return `${done} could not be recorded in the audit log; the answer is withheld`;
 }

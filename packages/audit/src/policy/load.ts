@@ -46,7 +46,10 @@ function checkResources(entry: RawRule['resources'][number], place: string, repo
   const { group, resources, resourceNames } = entry;
   const isGroup = group === '' || group === '*' || (group.length <= SUBDOMAIN_MAX && SUBDOMAIN.test(group));
   if (!isGroup)
-    report(`${place}.group`, `${quote(group)} is no API group: a DNS name in lower case, without a version`);
+    report(
+      `${place}.group`,
+      `${quote(group)} is not an API group: write a DNS name in lower case, without a version`,
+    );
   if (resourceNames.length > 0 && resources.length === 0)
     report(`${place}.resourceNames`, 'names need at least one resource');
 }
@@ -109,7 +112,7 @@ function read(input: string | Uint8Array): { node: Node; warnings: string[] } {
 
 /** The apiVersion of a Policy. Kubernetes takes a missing kind for a Policy, and looks for both names in any case. */
 function checkKind(node: Node): string {
-  if (node.kind !== 'map') throw policyError('a policy is a map', 'the policy');
+  if (node.kind !== 'map') throw policyError('a policy must be a mapping', 'the policy');
   const version = fieldOf(node, 'apiVersion') ?? '';
   const kind = fieldOf(node, 'kind') ?? '';
   if (version !== VERSION && version !== OLD_VERSION) {

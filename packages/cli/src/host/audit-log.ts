@@ -17,7 +17,7 @@ import { isWrite, lastStages, REQUEST_COLUMNS, showStage } from './audit-lines.t
 /** Which records; the names are those of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
   user: { value: 'NAME', help: 'only requests of this user' },
-  verb: { value: 'VERB', help: 'what was done, such as create or reveal' },
+  verb: { value: 'VERB', help: 'only this verb, such as create or reveal' },
   resource: { value: 'NAME', help: 'kind of object, such as pillars or pillars/reveal' },
   namespace: { value: 'NAME', help: 'its namespace: target type or collection' },
   name: { value: 'NAME', orArgument: true, help: 'the object' },
@@ -37,7 +37,7 @@ export const auditFind = defineCommand({
   path: 'audit find',
   summary: 'find records in the audit log and its rotated files, oldest first',
   details:
-    'A terminal shows a table: one row for each request, and for each change of a batch. A pipe gets one line for each stage of a request. --json prints the records as they stand in the log. Lines that the journal does not know are left out, with exit code 8.',
+    'A terminal shows a table: one row for each request, and for each change of a batch. A pipe gets one line for each stage of a request. --json prints the records unchanged. Lines that are not in the journal are left out, with exit code 8.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
@@ -96,7 +96,7 @@ export const auditTail = defineCommand({
   ],
   async run({ out, env, json, signal }, { options }) {
     const last = options.lines ?? '10';
-    if (!/^\d{1,6}$/u.test(last)) throw usageError(`--lines: "${last}" is no number`);
+    if (!/^\d{1,6}$/u.test(last)) throw usageError(`--lines: "${last}" is not a number`);
     const matches = createMatcher(readQuery(options, Date.now()));
     const wanted = (line: string) => {
       const read = readEvent(Buffer.from(line));
@@ -126,7 +126,7 @@ export function readQuery(options: QueryOptions, nowMs: number): Query {
   const { user, verb, resource, namespace, name, 'audit-id': auditID } = options;
   const [since, until] = [timeOf('since', options.since, nowMs), timeOf('until', options.until, nowMs)];
   if (since !== undefined && until !== undefined && Date.parse(since) > Date.parse(until))
-    throw usageError('--since is later than --until: nothing can be between them');
+    throw usageError('--since must not be later than --until');
   const query = { user, verb, resource, namespace, name, cluster: options.cluster, auditID, since, until };
   return Object.fromEntries(Object.entries(query).filter(([, text]) => text !== undefined));
 }
@@ -136,7 +136,7 @@ export function logPath(options: { log: string | undefined }, env: NodeJS.Proces
   const file = options.log ?? env.COLONNADE_AUDIT_LOG;
   if (file) return file;
   throw usageError(
-    'which audit log: give --log FILE, or set COLONNADE_AUDIT_LOG; it is on the host of audit-sink',
+    'no audit log is named: give --log FILE, or set COLONNADE_AUDIT_LOG; the log is on the host of audit-sink',
   );
 }
 

@@ -156,7 +156,7 @@ function describedRequest(options: Options<typeof REQUEST_OPTIONS>): AuditAttrib
 
 function describeRule({ rules }: AuditPolicy, at: number): Record<'rule' | 'level' | 'matches', string> {
   const rule = rules[at];
-  if (rule === undefined) return { rule: 'no rule', level: 'None', matches: 'what no rule matches' };
+  if (rule === undefined) return { rule: 'no rule', level: 'None', matches: 'requests that no rule matches' };
   return { rule: `rules[${at}]`, level: rule.level, matches: conditionsOf(rule).join('; ') || 'everything' };
 }
 

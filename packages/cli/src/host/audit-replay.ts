@@ -97,7 +97,7 @@ export const auditReplay = defineCommand({
       if (options['dry-run']) continue;
       const sent = await sendList(list, send, stop).catch((thrown: unknown) => {
         signal.throwIfAborted();
-        const last = `the last one there is ${result.last}: go on with --since its time`;
+        const last = `the last record sent is ${result.last}: continue with --since and its time`;
         const why = thrown instanceof Error ? thrown.message : String(thrown);
         const message = `${why}; ${result.last === null ? 'none was sent' : last}`;
         throw new ColonnadeError('unavailable', message, { cause: thrown });

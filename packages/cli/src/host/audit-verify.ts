@@ -12,9 +12,9 @@ export const auditVerify = defineCommand({
   summary: 'check that nobody has changed the audit log',
   details:
     'It names the first line that was changed, removed, added or moved. It also finds missing files, sequence numbers and anchors. An old file may be missing only if audit-sink recorded its removal. It reads the anchors from the stream AUDIT_ANCHORS, as the NATS user "operator". Without anchors, it cannot detect a log that was rewritten as a whole. Exit code 0 if the log is intact, 8 if it is not, 3 if there is no log.',
-  options: { ...LOG_OPTION, offline: { help: 'do not ask the bus for the anchors' } },
+  options: { ...LOG_OPTION, offline: { help: 'do not read the anchors from NATS' } },
   examples: [
-    ['audit verify --log audit.log', 'with the anchors of the bus'],
+    ['audit verify --log audit.log', 'with the anchors in NATS'],
     ['audit verify --log audit.log --offline', 'a copy of the log on another host'],
   ],
   async run(session, { options }) {
@@ -24,7 +24,7 @@ export const auditVerify = defineCommand({
     const anchors = options.offline ? undefined : await readAnchors(session);
     // Before the walk: the log goes on meanwhile, and may be ahead of the last anchor, never behind it.
     if (anchors === undefined || anchors.length === 0) await listReadable(file);
-    progress.say(`walking the chain of ${file}`);
+    progress.say(`checking the hash chain of ${file}`);
     const {
       lines,
       anchors: met,

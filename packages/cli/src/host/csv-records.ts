@@ -183,6 +183,6 @@ function cellValue(cell: string, type: string, isSecret: boolean): Value {
       throw doubt('would be spelled differently as a number, as 1.10 becomes 1.1');
     return value;
   } catch (thrown) {
-    throw thrown instanceof ValueError ? doubt(`is no valid JSON: ${thrown.message}`) : thrown;
+    throw thrown instanceof ValueError ? doubt(`is not valid JSON: ${thrown.message}`) : thrown;
   }
 }

@@ -115,7 +115,7 @@ export const DEPLOY = [
     },
     examples: [
       ['backup restore backups/monday', 'onto empty hosts'],
-      ['backup restore backups/monday --replace', 'set an installation back'],
+      ['backup restore backups/monday --replace', 'return an installation to the backup'],
     ],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options.file, { createSecrets: true });

@@ -113,7 +113,7 @@ async function rootNotes(
   const others = asList(asObject(value).items).map((one) => textOf(asObject(one).id));
   const other = others.find((id) => id !== master);
   if (other === undefined) return [];
-  const reason = `"*" becomes root pillars, which the minions of other masters (${other} …) get too; name a collection for it (--collection '*=ID') where only those of ${master} are meant`;
+  const reason = `"*" becomes root pillars, which the minions of other masters (${other} …) get too; to limit them to ${master}, name a collection (--collection '*=ID')`;
   return [{ file: 'top.sls', reason }];
 }
 
@@ -229,7 +229,7 @@ async function readFolder(
   folder: string,
   wanted: RegExp,
 ): Promise<{ files: Map<string, string>; skipped: string[] }> {
-  if (!(await isDirectory(folder))) throw usageError(`${folder} is no folder`);
+  if (!(await isDirectory(folder))) throw usageError(`${folder} is not a folder`);
   const files = new Map<string, string>();
   const skipped: string[] = [];
   const nameOf = (place: string) => path.relative(folder, place).replaceAll(path.sep, '/');

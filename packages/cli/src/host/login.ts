@@ -78,7 +78,7 @@ export const PROFILES = [
   defineCommand({
     path: 'logout',
     summary: 'delete the token of a profile; its address stays',
-    details: 'The token itself stays valid: end it with "token delete".',
+    details: 'The token itself stays valid: revoke it with "token delete".',
     examples: [['logout', 'of the current profile']],
     async run({ env, chosen, out, json }) {
       const { name, profile } = chooseProfile(env, chosen.profile);
@@ -87,13 +87,13 @@ export const PROFILES = [
       const { token: _token, ...rest } = profile;
       await writeProfiles(env, { ...profiles, profiles: { ...profiles.profiles, [name]: rest } });
       if (json) return await out.json({ profile: name });
-      out.note(`the token of profile "${name}" is forgotten`);
+      out.note(`the token of profile "${name}" is removed`);
     },
   }),
   defineCommand({
     path: 'profile delete',
     summary: 'remove a profile with its token',
-    details: 'The token itself stays valid: end it with "token delete".',
+    details: 'The token itself stays valid: revoke it with "token delete".',
     args: { name: { help: 'profile' } },
     options: YES_OPTION,
     examples: [['profile delete test --yes', 'without asking']],

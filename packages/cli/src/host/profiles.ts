@@ -44,7 +44,7 @@ export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
     return decode(zProfiles, text);
   } catch (thrown) {
     const why = thrown instanceof Error ? thrown.message : '';
-    throw usageError(`${file} is broken (${why}): mend it, or remove it and log in again`);
+    throw usageError(`${file} is broken (${why}): correct it, or remove it and log in again`);
   }
 }
 
@@ -81,7 +81,7 @@ export function readPrivate(file: string, what: string): string | undefined {
         throw usageError(`${what} ${file} has mode 0${shown}, so others may read it: chmod 600 ${file}`);
       }
       if (ours !== undefined && ours !== 0 && uid !== ours) {
-        throw usageError(`${what} ${file} belongs to somebody else`);
+        throw usageError(`${what} ${file} belongs to another user`);
       }
     }
     return readFileSync(file, 'utf8');
@@ -106,7 +106,7 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_NATS_CA_FILE: 'CA of the NATS servers',
   COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, as `--log`',
   COLONNADE_EXPECT: 'optional services that `status` requires, as `--expect`',
-  EDITOR: 'editor of `pillar edit`; `VISUAL` beats it',
+  EDITOR: 'editor of `pillar edit`; `VISUAL` takes precedence',
   NO_COLOR: 'set to anything: no bold text',
 };
 
@@ -155,7 +155,7 @@ export function busSettings(env: NodeJS.ProcessEnv, chosen: Chosen): BusSettings
   if (url === undefined || file === undefined) {
     const how = 'colonnade login --nats-url … --nats-nkey-file …';
     throw usageError(
-      `this needs the bus: set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or keep them in the profile with "${how}"; npm start writes them to .colonnade/data/cli.env`,
+      `this command needs NATS: set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save them in the profile with "${how}"; npm start writes them to .colonnade/data/cli.env`,
     );
   }
   const nkeySeed = readPrivate(file, 'the nkey file')?.trim();

@@ -42,7 +42,7 @@ export async function openRecords(file: string, format: ImportSource['format']):
   if (format === 'yaml') return source;
   if (text.trimStart().startsWith('[')) return await listSource(file, await source.open());
   if (/^\s*\{(?:[^\n]*[,{[])?[ \t\r]*\n/u.test(text))
-    throw usageError(`${file}: a record goes over several lines; make it one a line: jq -c . FILE`);
+    throw usageError(`${file}: a record spans several lines; put each record on one line: jq -c . FILE`);
   return source;
 }
 

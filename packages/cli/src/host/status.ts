@@ -17,7 +17,7 @@ export const status = defineCommand({
     'It shows the running services, how full each stream is, and how far each reader is behind. Exit code 8: a service, a NATS server, the exchange or the store does not answer, or nobody reads a stream. tls-rotator is optional: it counts as missing only if --expect or COLONNADE_EXPECT names it. The command connects as the NATS user "operator". Set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
   options: {
     expect: {
-      help: 'a service that this installation has',
+      help: 'an optional service that must answer too',
       value: 'SERVICE',
       choices: [...OPTIONAL_SERVICES],
       repeat: true,
@@ -25,7 +25,7 @@ export const status = defineCommand({
   },
   examples: [
     ['status', 'everything'],
-    ['status --expect tls-rotator', 'where a Kubernetes cluster is rotated for'],
+    ['status --expect tls-rotator', 'also require tls-rotator'],
     ['colonnade status --json | jq .missing', 'for a program'],
   ],
   async run(session, { options }) {

@@ -45,7 +45,7 @@ export const TLS = [
         else await out.line('nothing would be changed');
         if (plan.steps_left_off > 0) out.note(`${plan.steps_left_off} more steps`);
         for (const { namespace, reason } of failures) out.note(`${namespace} would fail: ${reason}`);
-        if (blocked !== null) out.note(`in the way: ${blocked.reason}: ${blocked.message}`);
+        if (blocked !== null) out.note(`blocked: ${blocked.reason}: ${blocked.message}`);
       }
       return blocked === null && failures.length === 0 ? EXIT.ok : EXIT.differs;
     },
@@ -78,7 +78,7 @@ export const TLS = [
         const [only] = items;
         if (name !== undefined && only !== undefined) await showOne(out, only);
         else await showAll(out, items);
-        if (leader === null) out.note('no tls-rotator leads: nothing is done');
+        if (leader === null) out.note('no tls-rotator is the leader, so nothing is rotated');
       }
       return leader !== null && items.every(isReady) ? EXIT.ok : EXIT.differs;
     },

@@ -25,13 +25,16 @@ export async function checkFolder(dir: string, names: readonly string[]): Promis
     }
   } catch (thrown) {
     const { code, message } = thrown as NodeJS.ErrnoException;
-    throw new ColonnadeError('misconfigured', `new files cannot be made in ${dir}: ${code ?? message}`);
+    throw new ColonnadeError('misconfigured', `new files cannot be created in ${dir}: ${code ?? message}`);
   }
 }
 
 /** Says where what is shown only once goes: into a file of mode 0600, or before the operator's eyes. */
 export const SAVE_OPTION = {
-  save: { value: 'DIR', help: 'write it to the file "token" there, mode 0600, and do not show it' },
+  save: {
+    value: 'DIR',
+    help: 'write the token to the file "token" in this folder, mode 0600, and do not show it',
+  },
 } as const;
 
 /** Has a token made, and shows it, or saves it and shows the rest. */
@@ -43,7 +46,7 @@ export async function makeToken(
   if (save !== undefined) await checkFolder(save, ['token']);
   const { value } = await make();
   if (save === undefined) {
-    session.out.note('the token is shown this once: keep it now');
+    session.out.note('the token is shown only once: save it now');
     return await show(session, value, allFields);
   }
   const { token, ...rest } = asObject(value);

@@ -17,7 +17,7 @@ export const RULES = [
     summary: 'create a directive: a technique with parameters',
     details:
       'A directive is stored as the pillar directive/ID: "pillar edit" changes it. It runs where a rule names it. Its default name comes from techniques/default-directive-names.conf, or else is the name of the technique.',
-    args: { id: { help: 'what rules call it' }, technique: { help: 'ID/VERSION' } },
+    args: { id: { help: 'the id by which rules name the directive' }, technique: { help: 'ID/VERSION' } },
     options: {
       ...TARGET_OPTIONS,
       parameters: { value: 'FILE', help: 'its parameters, YAML or JSON; "-": standard input' },

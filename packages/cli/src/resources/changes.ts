@@ -40,7 +40,7 @@ export const changes = defineCommand({
         if (failures === undefined || !isPassing(thrown)) throw thrown;
         if (failures === WAITS_MS.length) throw goOnLater(thrown, last);
       }
-      session.out.note(`the stream broke off; going on after ${last}`);
+      session.out.note(`the stream broke off; resuming after ${last}`);
       await delay(WAITS_MS[failures ?? 0], undefined, { signal: session.signal });
       failures = (failures ?? 0) + 1;
     }
@@ -78,7 +78,7 @@ function createPrinter({ out, json }: Session, once: boolean) {
     if (!begun && !once && out.isTerminal) out.note('(from now on; Ctrl-C ends it)');
     begun = true;
     const clock = textOf(data.clock);
-    if (name === 'reset') await line(clock, 'all', 'everything is to be read again');
+    if (name === 'reset') await line(clock, 'all', 'anything may have changed: read everything again');
     for (const key of asList(data.changed)) {
       const [kind = '', ...rest] = textOf(key).split(':');
       await line(clock, kind, rest.join(':'));

@@ -55,7 +55,7 @@ export const EVENTS = [
   apiCommand('events retry-hooks', {
     summary: "run the failed hooks of a service's event again",
     args: { number: { help: 'number of the event, as "events dead" or "events list" shows it' } },
-    examples: [['events retry-hooks 17', 'after you have mended the hook']],
+    examples: [['events retry-hooks 17', 'after you have fixed the hook']],
     calls: 'POST /events/:number/retry-hooks',
     idField: 'number',
   }),

@@ -55,7 +55,7 @@ export const exportCommand = defineCommand({
 
 /** @throws ColonnadeError `misconfigured` when it cannot be made, or is there already */
 async function openDraft(file: string) {
-  const refuse = refuseFile(file, 'cannot be made');
+  const refuse = refuseFile(file, 'cannot be created');
   // The name is taken at once, so that nobody else's file is overwritten at the end.
   await (await open(file, 'wx', 0o600).catch(refuse)).close();
   const draft = `${file}.part`;

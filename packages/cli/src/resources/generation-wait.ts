@@ -30,6 +30,6 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
   }
   throw new ColonnadeError(
     'expired',
-    `the generation has not ended after ${limitS} s; it goes on, see "colonnade generation status"`,
+    `the generation has not ended after ${limitS} s; it is still running, see "colonnade generation status"`,
   );
 }

@@ -12,6 +12,6 @@ const shown = (names_left_out: number) =>
   );
 
 test('names that are left out are told of, and nothing is said of none', () => {
-  assert.deepEqual(shown(9000).at(-1), ['not shown', '9000 more, which the counts have']);
+  assert.deepEqual(shown(9000).at(-1), ['not shown', '9000 more, included in the counts']);
   assert.ok(!shown(0).some(([name]) => name.includes('not shown') || name === 'names_left_out'));
 });

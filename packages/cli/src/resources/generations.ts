@@ -76,6 +76,6 @@ export function generationFields({ updated, failed, names_left_out, timing = [],
     ...asList(timing)
       .map(asObject)
       .map(({ step, ms }) => [textOf(step), `${textOf(ms)} ms`] as const),
-    ...(more > 0 ? [['not shown', `${more} more, which the counts have`] as const] : []),
+    ...(more > 0 ? [['not shown', `${more} more, included in the counts`] as const] : []),
   ];
 }

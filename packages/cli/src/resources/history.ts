@@ -96,7 +96,7 @@ export const HISTORY = [
   apiCommand('retention run', {
     summary: 'remove old versions now',
     examples: [['retention run --yes', 'without asking']],
-    asks: () => 'remove what of the history is not kept, for good',
+    asks: () => 'remove for good the versions that the retention does not keep',
     calls: 'POST /history/retention',
   }),
   apiCommand('retention show', {

@@ -136,7 +136,7 @@ function folderFields(folder: ValueObject): (readonly [string, string])[] {
     ...(fault === undefined ? [] : ([['fault', textOf(fault)]] as const)),
     ...asList(hooks).map((one) => {
       const { name, warn_ms, kill_ms, faults, fault: why } = asObject(one);
-      const times = `warned of after ${textOf(warn_ms)} ms, killed after ${textOf(kill_ms)} ms`;
+      const times = `warning after ${textOf(warn_ms)} ms, killed after ${textOf(kill_ms)} ms`;
       const notes = [...asList(faults), ...(why === undefined ? [] : [why])].map(textOf).join('; ');
       return [`hook ${textOf(name)}`, notes === '' ? times : `${times}; ${notes}`] as const;
     }),

@@ -77,7 +77,7 @@ export const importCommand = defineCommand({
     await confirm('make these changes', yes);
     const done = await send({ confirm: textOf(plan.confirm) }).finally(() => {
       if (session.signal.aborted)
-        session.out.note('interrupted: all or nothing was imported; --dry-run shows which');
+        session.out.note('interrupted: either all records or none were imported; --dry-run shows which');
     });
     if (session.json) await session.out.json(done);
     else session.out.note(`done, clock ${textOf(done.clock)}`);
@@ -120,7 +120,7 @@ async function showReport(
   const problems = asList(report.problems).map(asObject);
   if (counted.length === 0 && problems.length > 0 && problems.every(lacksKind)) {
     const instead = "for a minion's own YAML use --minion-yaml, for a pillar tree --salt-tree";
-    return out.note(`this is no file of records, each of which has a "kind": ${instead}`);
+    return out.note(`this is not a file of records, each of which has a "kind": ${instead}`);
   }
   const columns: Columns = {
     ...(describe === undefined

@@ -17,7 +17,7 @@ const versionBody = (given: { args: { version: string } }) => ({
 /** Keys of crypto-kms, in the order in which one needs the commands. */
 export const KEYS = [
   apiCommand('key list', {
-    summary: 'list the keys of the KMS and their versions',
+    summary: 'list the keys of crypto-kms and their versions',
     details:
       'The key "pillars" encrypts secrets; its retired versions only decrypt. The key "identity" signs tokens of workloads; its retired versions only verify. VALUES counts the stored secrets of a version, with their history. ENCRYPTIONS is an upper bound of its uses, which must stay below 2^32. The list is empty if crypto-kms has no keyring.',
     examples: [['key list', 'all versions']],
@@ -29,7 +29,7 @@ export const KEYS = [
     },
   }),
   apiCommand('key rotate', {
-    summary: 'make the next version of a key',
+    summary: 'create the next version of a key',
     details:
       'The new version is used after a minute, when every replica has it. Existing secrets stay readable, and are rewrapped in the background. Existing tokens stay valid until they expire. Back up the state folder of crypto-kms afterwards.',
     args,
@@ -70,7 +70,7 @@ export const KEYS = [
       ['key min-version pillars 3 --yes', 'versions 1 and 2 no longer decrypt'],
       ['key min-version identity 3 --yes', 'refuse tokens that versions 1 and 2 signed'],
     ],
-    asks: (of) => `let versions of ${of.name} below ${of.version} open nothing, and those from it on open`,
+    asks: (of) => `bar the versions of ${of.name} below ${of.version}, and allow all later versions`,
     calls: 'POST /keys/:name/min-version',
     body: versionBody,
     shows: (session, _, given) =>
@@ -82,7 +82,8 @@ export const KEYS = [
       'The version must be below the minimum version, and no stored secret may use it. "key undestroy" restores it until it is erased. After that, backups that use this version need a backup of the keyring.',
     args: { ...args, version },
     examples: [['key destroy pillars 1 --yes', 'without asking']],
-    asks: (of) => `destroy version ${of.version} of ${of.name}: backups from its time will not open`,
+    asks: (of) =>
+      `destroy version ${of.version} of ${of.name}: backups that use it can no longer be decrypted`,
     calls: 'POST /keys/:name/destroy',
     body: versionBody,
   }),

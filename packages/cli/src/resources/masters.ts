@@ -28,7 +28,7 @@ const options = {
 const LIFETIME_OPTION = {
   'token-lifetime': {
     value: 'SPAN',
-    help: 'how long its token lives: seconds, or 90m, 8h, 7d (default: 365 days)',
+    help: 'how long its token is valid: seconds, or 90m, 8h, 7d (default: 365 days)',
   },
 } as const;
 
@@ -42,7 +42,7 @@ export const MASTERS = [
     options: {
       ...options,
       ...LIFETIME_OPTION,
-      save: { value: 'DIR', help: 'write the credentials there and do not show them' },
+      save: { value: 'DIR', help: 'write the credentials into this folder, and do not show them' },
     },
     examples: [
       ['master create salt-east --env prod --save salt-east', 'credentials into files'],
@@ -117,7 +117,7 @@ export const MASTERS = [
     args,
     options: {
       ...options,
-      'clear-envs': { help: 'take all environments away' },
+      'clear-envs': { help: 'remove all environments' },
       ...IF_MATCH_OPTION,
       ...LOSS_OPTION,
     },

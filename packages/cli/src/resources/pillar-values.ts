@@ -105,7 +105,7 @@ export const PILLAR_VALUES = [
       const secret = json ? answer : (asObject(answer).value ?? null);
       const text = typeof secret === 'string' ? secret : orderedText(secret);
       if (file === undefined) return await out.write(out.isTerminal ? `${escapeText(text)}\n` : text);
-      await writeFile(file, text, { mode: 0o600, flag: 'wx' }).catch(refuseFile(file, 'cannot be made'));
+      await writeFile(file, text, { mode: 0o600, flag: 'wx' }).catch(refuseFile(file, 'cannot be created'));
     },
   }),
   apiCommand('pillar set', {

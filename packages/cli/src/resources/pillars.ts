@@ -50,7 +50,7 @@ export const PILLARS = [
     calls: 'GET /pillars/for-target',
     query({ args: { type, id }, options: { user, pillarenv } }) {
       if (!(TGT_TYPES as readonly string[]).includes(type))
-        throw usageError(`"${type}" is none of ${TGT_TYPES.join(', ')}`);
+        throw usageError(`"${type}" is not one of ${TGT_TYPES.join(', ')}`);
       return { pillarenv, user_sub: user, tgt_type: type, tgt_id: id };
     },
     columns: PILLAR_COLUMNS,
@@ -211,5 +211,5 @@ async function showNamesIn(
   const { pillars, pillars_more } = asObject(value);
   const wanted = asList(pillars).filter((one) => [undefined, asObject(one).name].includes(options.name));
   await session.out.table(columnsOf({ PID: 'pid', NAME: 'name', SECRET: secretText })).add(wanted);
-  if (pillars_more === true) session.out.note('there are more than are named here');
+  if (pillars_more === true) session.out.note('the list is incomplete: there are more pillars');
 }

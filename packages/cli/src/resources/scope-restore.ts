@@ -20,7 +20,7 @@ export const scopeRestore = defineCommand({
       help: 'a clock, or a time: RFC 3339, or a span such as 90m, 12h, 7d',
     },
     pid: { value: 'PID', repeat: true, help: 'only this pillar; repeatable' },
-    'dry-run': { help: 'only show it' },
+    'dry-run': { help: 'only show what would change' },
     ...YES_OPTION,
   },
   examples: [
@@ -78,7 +78,7 @@ async function restoreParts(session: Session, body: ValueObject, preview: ValueO
     }
   } catch (thrown) {
     session.out.note(
-      `${countOf(all)} of ${total} are restored; the same command with --at ${textOf(body.at)} goes on`,
+      `${countOf(all)} of ${total} are restored; to continue, run the same command with --at ${textOf(body.at)}`,
     );
     throw thrown;
   }

@@ -72,7 +72,7 @@ export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target
   if (collection !== undefined) return { tgt_type: 'collection', collection_id: collection };
   if (minion === undefined) return undefined;
   if (master === undefined)
-    throw usageError(`${names.minion} needs ${names.master}: the id alone does not name it`);
+    throw usageError(`${names.minion} needs ${names.master}: several masters can have a minion with this id`);
   return { tgt_type: 'minion', minion_id: minion, master };
 }
 

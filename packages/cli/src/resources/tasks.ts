@@ -33,7 +33,7 @@ export const TASKS = [
         repeat: true,
         help: 'use your saved default with this name, plain or secret; repeatable',
       },
-      save: { value: 'DIR', help: 'write its identity to the file "token" there, mode 0600' },
+      save: { value: 'DIR', help: 'write the task’s token to the file "token" in this folder, mode 0600' },
       identity: {
         value: 'FILE',
         help: 'its identity block, YAML or JSON, such as {file: true}; "-": standard input',
@@ -96,7 +96,7 @@ export const TASKS = [
     },
     examples: [
       ['task list', 'all of them'],
-      ['task list --state running', 'those under way'],
+      ['task list --state running', 'the running tasks'],
     ],
     calls: 'GET /tasks',
     query: ({ options: { state, template } }) => ({ state, tpl_id: template }),
@@ -117,7 +117,7 @@ export const TASKS = [
     body({ args: { state } }) {
       const known = STATES.find((one) => one === state);
       if (known !== undefined) return { state: known };
-      throw usageError(`"${state}" is none of ${STATES.join(', ')}`);
+      throw usageError(`"${state}" is not one of ${STATES.join(', ')}`);
     },
   }),
   apiCommand('task token', {

@@ -13,7 +13,7 @@ export const TEMPLATES = [
     summary: 'create a task template',
     args: { id: { help: 'its id; it cannot be changed' } },
     options: {
-      name: { value: 'NAME', orArgument: true, help: 'what people call it (default: the id)' },
+      name: { value: 'NAME', orArgument: true, help: 'display name (default: the id)' },
       schema: { value: 'FILE', required: true, help: 'its JSON Schema, YAML or JSON; "-": standard input' },
     },
     examples: [['template create deploy --name "Deploy a version" --schema deploy.json', 'from a file']],
@@ -83,7 +83,7 @@ export const TEMPLATES = [
     summary: 'change the name or the schema of a task template',
     args,
     options: {
-      name: { value: 'NAME', orArgument: true, help: 'what people call it from now on' },
+      name: { value: 'NAME', orArgument: true, help: 'the new display name' },
       schema: { value: 'FILE', help: 'its JSON Schema, YAML or JSON; "-": standard input' },
       ...IF_MATCH_OPTION,
     },

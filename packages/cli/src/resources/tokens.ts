@@ -32,7 +32,7 @@ export const TOKENS = [
     summary: 'delete a revocation',
     args: { id: { help: 'id of the revocation' } },
     examples: [['revocation delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
-    asks: ({ id }) => `take revocation ${id} back`,
+    asks: ({ id }) => `delete revocation ${id}`,
     calls: 'DELETE /revocations/:id',
   }),
   apiCommand('revocation list', {
@@ -56,11 +56,11 @@ export const TOKENS = [
       scope: {
         value: 'SCOPE',
         repeat: true,
-        help: 'a role for a part: ROLE:tgt_types=…;collections=…;name_prefixes=…, lists with commas; repeatable',
+        help: 'a role for a part of the estate: ROLE:tgt_types=…;collections=…;name_prefixes=…, lists with commas; repeatable',
       },
       'expires-in': {
         value: 'SPAN',
-        help: 'how long it lives: seconds, or 90m, 8h, 7d (default: until it is deleted)',
+        help: 'how long the token is valid: seconds, or 90m, 8h, 7d (default: until it is deleted)',
       },
     },
     examples: [

@@ -198,7 +198,7 @@ function asOption(name: string, spec: OptionSpec): Option {
     const allowed = spec.choices;
     option.argParser((text: string, before: readonly string[] | undefined) => {
       if (allowed !== undefined && !allowed.includes(text)) {
-        throw usageError(`--${name}: "${text}" is none of ${allowed.join(', ')}`);
+        throw usageError(`--${name}: "${text}" is not one of ${allowed.join(', ')}`);
       }
       return [...(before ?? []), text];
     });

@@ -7,7 +7,7 @@ import { canAsk, confirm } from './prompt.ts';
 export type SideEffect = { text: string; isLoss: boolean };
 
 export const LOSS_OPTION = {
-  yes: { short: 'y', help: 'do not ask, and do not warn, before something is taken away' },
+  yes: { short: 'y', help: 'do not ask or warn before something is removed' },
 } satisfies Record<string, OptionSpec>;
 
 /**

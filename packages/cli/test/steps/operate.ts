@@ -24,7 +24,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   },
   { command: 'profile list', args: () => [], env: OWN_HOME, shows: /\* +main +http/, reads: true },
   { command: 'profile use', args: () => ['main'], env: OWN_HOME, shows: /main/ },
-  { command: 'logout', args: () => [], env: OWN_HOME, shows: /forgotten/ },
+  { command: 'logout', args: () => [], env: OWN_HOME, shows: /token of profile .* is removed/ },
   {
     command: 'profile delete',
     args: (m) => ['main', ...yesIn(m)],

@@ -137,7 +137,7 @@ export const COLLECTION_OPERATIONS = [
     body: zCollectionCreate,
     answer: zCollectionView,
     status: 201,
-    fields: { name: 'Name for people.' },
+    fields: { name: 'Display name.' },
     example: { body: { id: 'web', name: 'Web servers' } },
     moreExamples: [{ body: { id: 'db', name: 'Databases' } }],
   }),
@@ -162,7 +162,7 @@ export const COLLECTION_OPERATIONS = [
     scope: 'target',
     body: zCollectionPatch,
     answer: zCollectionView,
-    fields: { name: 'Name for people. This or `parent_id` is required.' },
+    fields: { name: 'Display name. This or `parent_id` is required.' },
     example: { params: { id: 'web' }, ifMatch: '/collections/web', body: { name: 'Web' } },
   }),
   operation('DELETE /collections/:id', {

@@ -27,7 +27,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   since: 'Only changes at or after this time.',
   until: 'Only changes before this time.',
   confirm: '`confirm` from a dry run. The import is refused if its changes differ from that run.',
-  replace_secrets: 'Give secrets that exist the values in the file.',
+  replace_secrets: 'Replace existing secrets with the values in the file.',
   format: '`yaml` or `json`. An import takes it from the `Content-Type`, an export is YAML by default.',
   secrets: '`sealed`: export secrets encrypted (default). `omit`: leave them out.',
   id: 'Id of the new record. Default: a random one.',
@@ -39,7 +39,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
     '`register`: a new minion is registered by its first request (default). `refuse`: it gets an error.',
   serve:
     '`live`: minions get the present pillars. `generation`: only what their hooks accepted. Default: as before, or `live`.',
-  token_lifetime_s: 'Seconds until the token ends. Default: 365 days.',
+  token_lifetime_s: 'Seconds until the token expires. Default: 365 days.',
   expires_in_s: 'Seconds until it expires. Default: never.',
   types: 'Event types of the service: `type`, and optionally a JSON Schema of their data in `schema`.',
   type: 'One of the types of the service.',

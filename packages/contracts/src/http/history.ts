@@ -142,7 +142,7 @@ export const zRetentionRun = z.strictObject({
 
 export const HISTORY_OPERATIONS = [
   operation('POST /pillars/:pid/replace', {
-    summary: 'Gives a secret another value',
+    summary: 'Replaces the value of a secret',
     permission: 'pillar:write',
     scope: 'target',
     body: zPillarReplace,

@@ -81,7 +81,7 @@ export const IDENTITY_OPERATIONS = [
     idempotency: 'refused',
     body: zIdentityRenew,
     fields: {
-      task: 'Of a master only: a task of `GET /identity/tasks`. Its `identity` block sets audience and algorithm.',
+      task: 'For masters only: a task of `GET /identity/tasks`. Its `identity` block sets audience and algorithm.',
     },
     answer: zIdentityToken,
     status: 201,
@@ -147,7 +147,8 @@ export const IDENTITY_OPERATIONS = [
     },
   }),
   operation('GET /identity/tasks', {
-    summary: 'Lists the living tasks whose tokens the calling master delivers, with its minions of each',
+    summary:
+      'Lists the active tasks whose tokens the calling master delivers, each with the minions of that master',
     permission: 'identity:minions',
     scope: 'none',
     query: zPageQuery,

@@ -135,7 +135,7 @@ export const MASTER_OPERATIONS = [
     body: zEnrolmentCreate,
     answer: zEnrolment,
     status: 201,
-    fields: { expires_in_s: 'Seconds until the one-time token ends.' },
+    fields: { expires_in_s: 'Seconds until the one-time token expires.' },
     example: { params: { id: 'salt-west' }, body: { expires_in_s: 600 }, keep: { enrolment_token: 'token' } },
   }),
 ] as const;

@@ -59,7 +59,7 @@ export const OVERVIEW_OPERATIONS = [
   }),
   operation('GET /health', {
     summary:
-      'Shows what needs attention: services, streams, subscribers, hooks, generations, and the ends of ingress certificates and API tokens',
+      'Shows what needs attention: services, streams, subscribers, hooks, generations, and the expiry of ingress certificates and API tokens',
     permission: 'metrics:read',
     scope: 'estate',
     audited: { verb: 'get' },

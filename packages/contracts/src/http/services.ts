@@ -162,7 +162,7 @@ export const SERVICE_OPERATIONS = [
     body: zEnrolmentCreate,
     answer: zEnrolment,
     status: 201,
-    fields: { expires_in_s: 'Seconds until the one-time token ends.' },
+    fields: { expires_in_s: 'Seconds until the one-time token expires.' },
     example: {
       params: { id: 'shop' },
       body: { expires_in_s: 600 },
@@ -170,7 +170,8 @@ export const SERVICE_OPERATIONS = [
     },
   }),
   operation('POST /services/:id/trusts', {
-    summary: 'Enrols whoever has a token of a platform, such as a Kubernetes service account',
+    summary:
+      'Enrols every host that has a matching token of a platform, such as a Kubernetes service account',
     permission: 'service:write',
     scope: 'estate',
     body: zPlatformTrust,

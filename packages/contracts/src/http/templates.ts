@@ -66,7 +66,7 @@ export const zPillarNames = z.array(zPillarName).max(LIMITS.pillarsPerTask, tooM
 export const zNamedValues = z
   .array(zNamedValue)
   .max(LIMITS.pillarsPerTask, tooMany)
-  .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, 'a name stands there twice');
+  .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, 'a name is listed twice');
 
 /** `PUT /tasks/template/{tpl_id}/defaults`: sets those named, removes those listed, leaves the others. */
 export const zDefaultsPut = z.strictObject({
@@ -87,7 +87,7 @@ export const TEMPLATE_OPERATIONS = [
     body: zTemplateCreate,
     answer: zTemplateView,
     status: 201,
-    fields: { name: 'Name for people.' },
+    fields: { name: 'Display name.' },
     example: {
       body: {
         id: 'deploy',
@@ -123,7 +123,7 @@ export const TEMPLATE_OPERATIONS = [
     audited: { resource: 'tasktemplates', subresource: null },
     body: zTemplateUpdate,
     answer: zTemplateView,
-    fields: { name: 'Name for people.' },
+    fields: { name: 'Display name.' },
     example: {
       params: { tpl_id: 'deploy' },
       ifMatch: '/tasks/templates/deploy',

@@ -18,7 +18,7 @@ export const SCOPED_ROLES = [
 function scopeList<S extends z.ZodType>(item: S, what: string) {
   return z
     .array(item)
-    .min(1, `${what} is empty: leave it out, or the role holds for nothing`)
+    .min(1, `${what} is empty, so the role would apply to nothing: leave it out`)
     .max(LIMITS.scopeEntries, `${what} has more than ${LIMITS.scopeEntries} entries`)
     .optional();
 }

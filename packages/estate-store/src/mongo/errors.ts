@@ -8,7 +8,7 @@ const LOCK_TIMEOUT = 24;
 const INTERRUPTED = 11601;
 
 export const OTHER_INDEX =
-  'an index of another program, with other options, stands where ours must be: drop it';
+  'an index of another program, with other options, conflicts with an index of Colonnade: drop it';
 
 /** TransactionTooLarge, TransactionTooLargeForCache. */
 const TOO_LARGE = [257, 388];
@@ -20,14 +20,14 @@ export const TOO_MUCH =
 
 /** Codes of the server (its error_codes.yml) that no retry mends, with what they become. */
 const BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
-  [13, { code: 'misconfigured', message: 'the user of the database lacks a right' }],
+  [13, { code: 'misconfigured', message: 'the MongoDB user lacks a privilege: check its role' }],
   [18, { code: 'misconfigured', message: 'the database refuses the user or the password' }],
   [73, { code: 'misconfigured', message: 'the name of a database or collection cannot be used' }],
   [85, { code: 'misconfigured', message: OTHER_INDEX }],
   [86, { code: 'misconfigured', message: OTHER_INDEX }],
-  [10334, { code: 'too_large', message: 'a document would be larger than the database takes' }],
-  [17419, { code: 'too_large', message: 'a document would be larger than the database takes' }],
-  [17420, { code: 'too_large', message: 'a document would be larger than the database takes' }],
+  [10334, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
+  [17419, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
+  [17420, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
   ...TOO_LARGE.map((code) => [code, { code: 'too_large', message: TOO_MUCH }] as const),
   [DUPLICATE_KEY, { code: 'already_exists', message: 'a record with this key exists' }],
 ]);
@@ -70,7 +70,7 @@ function classify(thrown: unknown): { code: ErrorCode; message: string } {
     const known = BY_CODE.get(codeOf(thrown));
     if (known !== undefined) return known;
     if (UNAVAILABLE.has(codeOf(thrown)) || isTransient(thrown) || isCommitUnknown(thrown)) {
-      return { code: 'unavailable', message: 'the database cannot do this now' };
+      return { code: 'unavailable', message: 'the database cannot do this now: try again later' };
     }
     return { code: 'internal', message: `the database failed (${String(thrown.code)})` };
   }

@@ -58,7 +58,8 @@ function checkAuthorities(pem: string): void {
   const begun = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/gu) ?? [];
   const whole =
     pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----.*?-----END [A-Z0-9 ]*CERTIFICATE-----/gsu) ?? [];
-  if (whole.length === 0 || whole.length < begun.length) throw new Error('no certificate, or a part of one');
+  if (whole.length === 0 || whole.length < begun.length)
+    throw new Error('no certificate, or an incomplete one');
   for (const one of whole) new X509Certificate(one);
 }
 

@@ -110,7 +110,10 @@ export function createWriteQueue(
 function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: Waiting[]) {
   let timer: NodeJS.Timeout | undefined;
   const refuseBehind = (): void => {
-    const stuck = new ColonnadeError('unavailable', 'the database confirms no writes now');
+    const stuck = new ColonnadeError(
+      'unavailable',
+      'the database does not confirm writes now: try again later',
+    );
     for (const { reject } of waiting.splice(jobs.length)) reject(stuck);
   };
   return {

@@ -12,7 +12,7 @@ export function packText(value: Value): string {
     return hasEncMarker(value) ? canonicalText(value) : orderedText(value);
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError('value_invalid', `not a value that can be kept: ${thrown.message}`, {
+    throw new ColonnadeError('value_invalid', `not a value that can be stored: ${thrown.message}`, {
       cause: thrown,
     });
   }

@@ -20,7 +20,7 @@ export function refuseClosed(kids: readonly string[], closed: readonly string[])
   if (kid === undefined) return;
   throw new ColonnadeError(
     'conflict',
-    `the value is encrypted with the key version ${kid}, which is given up: seal it again`,
+    `the value is encrypted with the key version ${kid}, which is barred: seal it again`,
   );
 }
 
@@ -28,7 +28,7 @@ export function refuseClosed(kids: readonly string[], closed: readonly string[])
 export function stillUsed(kid: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
-    `values are stored under ${kid}: rewrap them first, and let imports end`,
+    `values are stored under ${kid}: rewrap them first, and wait for running imports`,
   );
 }
 

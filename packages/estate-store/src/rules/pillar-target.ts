@@ -22,7 +22,7 @@ export function neededTarget({ tgtType, tgtId, pillarenv }: ResolvedTarget): Nee
   if (tgtType !== 'minion') return { kind: tgtType, id: tgtId };
   const env = parseEnv(pillarenv);
   if (env.kind !== 'minion' || pillarenv !== minionEnv(tgtId, env.master)) {
-    throw new ColonnadeError('bad_request', 'the pillarenv is not that of the minion', {
+    throw new ColonnadeError('bad_request', 'the pillarenv does not match the minion', {
       field: 'pillarenv',
     });
   }

@@ -8,7 +8,7 @@ export function openSealedCursor(after: string | undefined): SealedCursor {
   if (after === undefined) return { table: 'pillars', pid: '', tick: -1 };
   const [table, tick, ...pid] = after.split(' ');
   if ((table !== 'pillars' && table !== 'versions') || !/^-?\d+$/u.test(tick ?? ''))
-    throw new ColonnadeError('bad_request', 'not a place among sealed values');
+    throw new ColonnadeError('bad_request', 'not a cursor of the list of secrets');
   return { table, tick: Number(tick), pid: pid.join(' ') };
 }
 

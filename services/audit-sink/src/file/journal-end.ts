@@ -47,7 +47,7 @@ function readHeader(file: string, line: string): JournalHeader {
   } catch (cause) {
     throw new ColonnadeError(
       'misconfigured',
-      `${file} is no journal of an audit log in the format ${JOURNAL_FORMAT}; move it and its log away`,
+      `${file} is not a journal of an audit log in the format ${JOURNAL_FORMAT}; move it and its log away`,
       {
         cause,
       },

@@ -59,7 +59,10 @@ test('a KEK that is configured is version one, under its own kid', async () => {
   assert.ok((await world.open()).find('core-kek-v1')?.key.equals(first.key));
   await world.open({ first });
   const another = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
-  await assert.rejects(world.open({ first: another }), { code: 'misconfigured', message: /another one/u });
+  await assert.rejects(world.open({ first: another }), {
+    code: 'misconfigured',
+    message: /differs from the one in the keyring/u,
+  });
   await assert.rejects(world.open({ first: { ...first, kid: 'late' } }), {
     code: 'misconfigured',
     message: /not in the keyring/u,

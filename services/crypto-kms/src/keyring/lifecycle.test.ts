@@ -54,7 +54,7 @@ test('versions below the least one open nothing, until it is lowered', async () 
 test('a version that seals or will seal is never barred or given up, nor one there is not', async () => {
   await using world = await prepare();
   await world.ring.rotate();
-  await refused(world.ring.setMinVersion(3), 'bad_request', /version 2 seals/u);
+  await refused(world.ring.setMinVersion(3), 'bad_request', /version 2 still seals/u);
   await refused(world.ring.setMinVersion(9), 'not_found', /no such version/u);
   for (const [version, why] of [
     [1, /can still decrypt/u],

@@ -84,7 +84,7 @@ export function keyRoutes(
 /** @throws ColonnadeError `conflict` (no keyring), `not_found` */
 function theKey(keyrings: readonly Keyring[], name: string): Keyring {
   if (keyrings.length === 0)
-    throw new ColonnadeError('conflict', 'there is no keyring: start the KMS with KMS_ROOT_KEY_FILE');
+    throw new ColonnadeError('conflict', 'there is no keyring: start crypto-kms with KMS_ROOT_KEY_FILE');
   const found = keyrings.find((one) => one.name === name);
   if (found === undefined)
     throw new ColonnadeError('not_found', `there is no such key, only ${keyrings.map(nameOf).join(' and ')}`);

@@ -244,7 +244,7 @@ export function openKey(root: RootKey, context: string, sealed: SealedKey): Buff
   try {
     return decrypt(root.key, nonce, aadOf(root, context), bytes);
   } catch {
-    throw fault('does not open: it was changed, or belongs elsewhere');
+    throw fault('cannot be decrypted: it was changed, or belongs to another keyring');
   }
 }
 

@@ -20,7 +20,7 @@ export function openStateDir(dir: string): void {
     mkdirSync(dir, { recursive: true, mode: 0o700 });
     const stat = statSync(dir);
     if ((stat.mode & 0o077) !== 0)
-      throw new ColonnadeError('misconfigured', `${dir} is open to others: chmod 700`);
+      throw new ColonnadeError('misconfigured', `${dir} is open to other users: chmod 700`);
     for (const name of readdirSync(dir)) {
       if (!name.startsWith(TEMP_PREFIX)) continue;
       const temp = path.join(dir, name);
@@ -131,7 +131,7 @@ export async function removeStateFile(file: string): Promise<boolean> {
 /** What the file system says, as an error of ours. */
 export function stateFault(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
-  return new ColonnadeError('unavailable', 'the state folder of the KMS cannot be read or written', {
+  return new ColonnadeError('unavailable', 'the state folder of crypto-kms cannot be read or written', {
     cause: thrown,
   });
 }
@@ -141,7 +141,7 @@ async function readPrivate(file: string, maxBytes: number): Promise<Buffer | und
     await using handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW);
     const stat = await handle.stat();
     if ((stat.mode & 0o077) !== 0)
-      throw new ColonnadeError('misconfigured', `${file} is open to others: chmod 600`);
+      throw new ColonnadeError('misconfigured', `${file} is open to other users: chmod 600`);
     if (stat.size > maxBytes)
       throw new ColonnadeError('misconfigured', `${file} is too large to be a file of this service`);
     return await handle.readFile();

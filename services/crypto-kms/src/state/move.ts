@@ -39,7 +39,7 @@ export async function moveToStream(
   if (there === undefined || (there.isMovedOut && !how.isNew)) await swap(stream, snapshot);
   else if (!isDeepStrictEqual(there.entries, snapshot.entries)) {
     throw refuse(
-      `the stream ${KMS_STATE_STREAM} holds another state; \`to-stream --replace\` gives up its keys`,
+      `the stream ${KMS_STATE_STREAM} holds another state; \`to-stream --replace\` discards its keys`,
     );
   }
   // Reads it back, and leaves the copy that keeps crypto-kms from using the folder's files.

@@ -68,7 +68,7 @@ export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
     },
     async trust({ workload, sid }, proof) {
       if (await state.create(nameOf(sid), zHostKey, { format, workload, proof })) return hostKey(sid, '');
-      throw new ColonnadeError('conflict', 'there is an enrolment of this id');
+      throw new ColonnadeError('conflict', 'an enrolment with this id already exists');
     },
   };
 }

@@ -100,12 +100,15 @@ export function checkAudience({ audience, algorithm }: IssueOptions, allowed: re
     throw new ColonnadeError('unprocessable', 'algorithm: RS256 needs an audience');
   }
   if (audience === undefined || (audience !== WORKLOAD_AUDIENCE && allowed.includes(audience))) return;
-  throw new ColonnadeError('forbidden', 'no token is made for this audience; see KMS_IDENTITY_AUDIENCES');
+  throw new ColonnadeError(
+    'forbidden',
+    'tokens for this audience are not allowed; see KMS_IDENTITY_AUDIENCES',
+  );
 }
 
 function minionOf(workload: Workload, minion: string): Workload {
   if (workload.kind === 'master') return { kind: 'minion', master: workload.master, minion };
-  throw new ColonnadeError('forbidden', "only a master's identity gives those of its minions");
+  throw new ColonnadeError('forbidden', 'only a master can get identities for its minions');
 }
 
 function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Route {
@@ -198,11 +201,14 @@ export function openForWorkloadRoute({
         if (workload.kind === 'task') await tasks.requireLive(workload.task);
         checkBatchBytes(items);
         if (!limit.take(sub, items.length))
-          throw new ColonnadeError('rate_limited', 'the workload asks for more items per second than it may');
+          throw new ColonnadeError(
+            'rate_limited',
+            'the workload asks for more items per second than its rate limit allows',
+          );
         return answerEach(items, call, ({ context, enc }) => {
           checkOpenContext(context);
           if (!isOwnScope(workload, context) || context.tgt_id.includes(':'))
-            throw new ColonnadeError('kms_refused', 'the scope is not the one of this workload', {
+            throw new ColonnadeError('kms_refused', 'the scope does not belong to this workload', {
               field: 'context',
             });
           return openValue(keys, aadOf(context), enc);

@@ -14,7 +14,7 @@ export async function loadRsaKey(file: string): Promise<SigningKey> {
   if (privateKey?.asymmetricKeyType !== 'rsa' || bits < LEAST_BITS) {
     throw new ColonnadeError(
       'misconfigured',
-      `${SETTING}: ${file} is no unencrypted RSA key of at least ${LEAST_BITS} bits; make one with "openssl genrsa 3072"`,
+      `${SETTING}: ${file} is not an unencrypted RSA key of at least ${LEAST_BITS} bits; make one with "openssl genrsa 3072"`,
     );
   }
   const publicKey = createPublicKey(privateKey);

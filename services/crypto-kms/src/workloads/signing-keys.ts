@@ -67,7 +67,7 @@ export function createSigningKeys(
       if (keyring === undefined)
         throw new ColonnadeError(
           'key_not_configured',
-          'there are no identities of workloads without a keyring: start the KMS with KMS_ROOT_KEY_FILE',
+          'there are no identities of workloads without a keyring: start crypto-kms with KMS_ROOT_KEY_FILE',
         );
       const { kid, key } = keyring.active();
       const version = keyring.versions().find((one) => one.kid === kid)?.version as number;

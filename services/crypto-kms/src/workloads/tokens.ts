@@ -88,7 +88,10 @@ export function createWorkloadTokens(parts: {
         throw new ColonnadeError('unauthorized', 'the identity is refused: its enrolment was revoked');
       const gen = Math.min(identity.gen ?? key.version, key.version);
       if (gen < keys.minVersion())
-        throw new ColonnadeError('unauthorized', 'the identity is refused: the key it comes of was barred');
+        throw new ColonnadeError(
+          'unauthorized',
+          'the identity is refused: the key that signed its first token was barred',
+        );
       return { ...identity, gen };
     },
   };
@@ -126,7 +129,7 @@ export async function openEnrolments(state: State, nowMs: () => number): Promise
         format: 'colonnade-enrolment/1',
         ...{ workload, secret_sha256: hash(secret).toString('hex'), expires_at_ms },
       });
-      if (!made) throw new ColonnadeError('conflict', 'there is an enrolment of this id');
+      if (!made) throw new ColonnadeError('conflict', 'an enrolment with this id already exists');
       return { token: `cole_${sid}_${secret}`, expires_at_ms };
     },
     async use(token, first) {

@@ -88,7 +88,7 @@ async function askMerger(bus: Asker, minions: readonly TouchedMinion[], fresh: b
   const request = fresh ? { minions: asked, fresh } : { minions: asked };
   try {
     const { items } = await bus.request(mergerCompile, request, startCall(COMPILE_BUDGET_MS));
-    if (items.length === 0) throw new ColonnadeError('internal', 'the merger has answered nothing');
+    if (items.length === 0) throw new ColonnadeError('internal', 'pillar-merger has answered for no minion');
     return minions.slice(0, items.length).map((minion, i) => ({ minion, result: resultOf(items[i]) }));
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;

@@ -70,7 +70,7 @@ export async function generate(
   await compileMinions(timed(deps.bus, watch), minions, step.take, deps.stop.taking, pending.rewrite);
   const gone = () => removeGone(pending, minions, config, store);
   step.failed.push(...(await watch.time(STEPS.remove, gone)));
-  if (deps.stop.taking.aborted) throw new ColonnadeError('unavailable', 'the runner stops');
+  if (deps.stop.taking.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
   const failed = step.failed.map(({ minion, reason }) => ({ minion: nameOf(minion), reason }));
   const again = triedAgain(step.failed, pending.tries);
   if (again.length > 0) telemetry.minionsWait(id, again);

@@ -40,9 +40,9 @@ export function buildEnvironment(
 
 function checkParameter(name: string, value: string): void {
   const refuse = (why: string) => new ColonnadeError('bad_request', why, { field: name.slice(0, 64) });
-  if (!isVariableName(name)) throw refuse('the name of a parameter is none of a variable');
-  if (value.includes('\0')) throw refuse(`${name} holds a NUL, which no environment can carry`);
+  if (!isVariableName(name)) throw refuse('the name of a parameter is not a valid variable name');
+  if (value.includes('\0')) throw refuse(`${name} holds a NUL, which an environment variable cannot hold`);
   if (Buffer.byteLength(name) + Buffer.byteLength(value) + 1 > MAX_VARIABLE_BYTES) {
-    throw refuse(`${name} is longer than an environment can carry`);
+    throw refuse(`${name} is too long for an environment variable`);
   }
 }

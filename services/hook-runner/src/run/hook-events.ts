@@ -18,28 +18,29 @@ const OTHER: Timeouts = { warnMs: 30_000, killMs: 300_000 };
 
 const NODE = {
   RUDDER_NODE_ID: 'id of the minion',
-  RUDDER_NODE_HOSTNAME: 'its fully qualified host name; its id where no inventory has told',
+  RUDDER_NODE_HOSTNAME: 'its fully qualified host name; its id if no inventory has one',
   RUDDER_NODE_POLICY_SERVER_ID: 'id of its master',
   RUDDER_AGENT_TYPE: 'kind of its agent: `salt` unless its inventory says otherwise',
 };
 
 const SYSTEM = {
-  RUDDER_NODE_OS_NAME: 'name of its operating system; empty when unknown, as the three that follow',
-  RUDDER_NODE_OS_VERSION: 'version of that',
-  RUDDER_NODE_OS_SP: 'service pack of that',
-  RUDDER_NODE_OS_STRING: 'long name of that',
+  RUDDER_NODE_OS_NAME: 'name of its operating system; empty when unknown',
+  RUDDER_NODE_OS_VERSION: 'version of its operating system; empty when unknown',
+  RUDDER_NODE_OS_SP: 'service pack of its operating system; empty when unknown',
+  RUDDER_NODE_OS_STRING: 'long name of its operating system; empty when unknown',
   RUDDER_NODE_IPS: 'its addresses, separated by blanks',
 };
 
 const FOLDERS = {
   RUDDER_POLICIES_DIRECTORY_CURRENT: 'folder of its policies',
   RUDDER_POLICIES_DIRECTORY_NEW: 'folder of its next policies, during a generation',
-  RUDDER_POLICIES_DIRECTORY_ARCHIVE: 'folder of its policies before those',
+  RUDDER_POLICIES_DIRECTORY_ARCHIVE: 'folder of its previous policies',
   RUDDER_NODE_ROLES: 'its roles, separated by commas',
 };
 
 const GENERATION = {
-  RUDDER_GENERATION_DATETIME: 'when the generation began, ISO 8601 in UTC with milliseconds; its name too',
+  RUDDER_GENERATION_DATETIME:
+    'when the generation began, ISO 8601 in UTC with milliseconds; also the name of the generation',
 };
 
 const GENERATION_END = {
@@ -62,7 +63,7 @@ const OWN = {
   COLONNADE_EVENT_TYPE: 'its type, such as `colonnade.pillar.updated.v1`',
   COLONNADE_EVENT_SUBJECT: 'what it is about, such as `/pillars/<pid>`',
   COLONNADE_EVENT_TIME: 'when it happened, ISO 8601 in UTC with milliseconds',
-  COLONNADE_EVENT_CLOCK: 'clock of the estate; 0 for what is not of the estate',
+  COLONNADE_EVENT_CLOCK: 'clock of the estate; 0 for an event that is not a change of the estate',
   COLONNADE_EVENT_DATA: 'its data as JSON; never the value of a pillar',
 };
 
@@ -73,7 +74,7 @@ function event(when: string, parameters: HookEvent['parameters'], more: Partial<
 const OUTSIDE = {
   COLONNADE_EVENT_ID: 'id of the event, as its service gave it: the same each time it is delivered',
   COLONNADE_EVENT_TYPE: 'its type, such as `order.placed`',
-  COLONNADE_EVENT_SOURCE: 'whose it is, such as `urn:colonnade:service:shop`',
+  COLONNADE_EVENT_SOURCE: 'the service that published it, such as `urn:colonnade:service:shop`',
   COLONNADE_EVENT_SUBJECT: 'what it is about; empty when its service did not say',
   COLONNADE_EVENT_TIME: 'when it happened, as its service says',
   COLONNADE_EVENT_DATA: 'its data as JSON: whatever its service sent',
@@ -90,13 +91,13 @@ export const HOOK_EVENTS = {
       'file with that inventory, as text; empty when it was too large or of a foreign media type',
     COLONNADE_ERROR_MESSAGE: 'why it could not be used, in one line',
   }),
-  'node-inventory-received-pending': event(
-    'after the inventory of a minion was received that is not accepted, new or known',
-    { ...NODE, ...SYSTEM },
-  ),
+  'node-inventory-received-pending': event('after the inventory of a pending minion was received', {
+    ...NODE,
+    ...SYSTEM,
+  }),
   'node-post-acceptance': event('after a minion was accepted', NODE),
   'node-pre-deletion': event(
-    'before a minion is deleted; an error keeps it',
+    'before a minion is deleted; an error prevents the deletion',
     { ...NODE, ...FOLDERS },
     { veto: true },
   ),
@@ -127,11 +128,11 @@ export const HOOK_EVENTS = {
     },
     { timeouts: PER_NODE },
   ),
-  'policy-generation-finished': event('after a generation has ended well', {
+  'policy-generation-finished': event('after a generation has succeeded', {
     ...GENERATION,
     ...GENERATION_END,
     ...NODE_IDS,
-    RUDDER_NUMBER_NODES_UPDATED: 'how many those are',
+    RUDDER_NUMBER_NODES_UPDATED: 'number of these minions',
     RUDDER_ROOT_POLICY_SERVER_UPDATED: '0 if the root policy server is among them, else 1',
     ...UPDATED,
   }),
@@ -144,11 +145,11 @@ export const HOOK_EVENTS = {
   }),
   'pillar-changed': event('after a pillar was created, changed or deleted, or an import changed many', OWN),
   'key-changed': event(
-    'after a version of a key was made, became the active one, was retired, barred, destroyed, taken back or erased',
+    'after a version of a key was created, activated, retired, barred, destroyed, restored or erased',
     OWN,
   ),
   'tls-rotated': event('after TLS material was rotated, or its rotation failed', OWN),
-  'external-event': event('after a service outside published an event', OUTSIDE),
+  'external-event': event('after an outside service published an event', OUTSIDE),
   'audit-alert': event('after the audit raised an alert', OWN),
 } satisfies Readonly<Record<string, HookEvent>>;
 

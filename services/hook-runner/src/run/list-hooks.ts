@@ -40,7 +40,7 @@ export type Hook = {
 };
 
 /** Something in the folder that is no hook, and why. */
-export type Ignored = { name: string; why: 'suffix' | 'not executable' | 'no regular file' };
+export type Ignored = { name: string; why: 'suffix' | 'not executable' | 'not a regular file' };
 
 type Listing = { hooks: readonly Hook[]; ignored: readonly Ignored[] };
 
@@ -78,7 +78,7 @@ async function classify(folder: string, bytes: Buffer, suffixes: readonly string
   const where = Buffer.concat([Buffer.from(`${folder}/`), bytes]);
   if (hasIgnoredSuffix(name, suffixes)) return { name, why: 'suffix' };
   const facts = await stat(where).catch(() => undefined);
-  if (!facts?.isFile()) return { name, why: 'no regular file' };
+  if (!facts?.isFile()) return { name, why: 'not a regular file' };
   const executable = await access(where, constants.X_OK).then(
     () => true,
     () => false,

@@ -128,10 +128,10 @@ async function start(command: HookCommand, stdout: Capture, stderr: Capture): Pr
 const START_FAULTS: Readonly<Record<string, string>> = {
   ENOENT: 'the file, its interpreter or its folder is not there',
   EACCES: 'the file or its interpreter may not be executed',
-  ENOEXEC: 'the file is no program and names no interpreter (#!)',
+  ENOEXEC: 'the file is not a program and names no interpreter (#!)',
   ETXTBSY: 'the file is being written',
   E2BIG: 'its environment is too large',
-  ELOOP: 'its links go in a circle',
+  ELOOP: 'its symbolic links form a loop',
 };
 
 function startFault(error: Error): string {
@@ -168,7 +168,7 @@ async function supervise(
   const ended = new Promise<Why>((resolve) => {
     const killed = `killed after ${timeouts.killMs} ms`;
     kill = setTimeout(() => resolve({ status: 'killed', reason: killed }), timeouts.killMs);
-    stop = () => resolve({ status: 'unknown', reason: 'ended together with the runner' });
+    stop = () => resolve({ status: 'unknown', reason: 'ended together with hook-runner' });
   });
   if (signal?.aborted) stop();
   signal?.addEventListener('abort', stop, { once: true });
@@ -180,7 +180,7 @@ async function supervise(
   await endGroup(child.pid as number, graceMs);
   const end = await within(exited, GIVE_UP_MS);
   if (end !== undefined) return { why: first, end };
-  return { why: { ...first, reason: `${first.reason}, and is still there` }, end };
+  return { why: { ...first, reason: `${first.reason}, and is still running` }, end };
 }
 
 /** What the hook itself wrote is in the pipes when it ends; what a process it left behind may still write is not waited for. */

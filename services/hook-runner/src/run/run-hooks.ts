@@ -188,7 +188,7 @@ async function run(
 }
 
 function nobodySaw(): HookEnd {
-  return notStarted('unknown', 'the runner ended while it ran; it was not run again');
+  return notStarted('unknown', 'hook-runner ended while the hook ran; it was not run again');
 }
 
 function notStarted(status: HookStatus, reason: string): HookEnd {

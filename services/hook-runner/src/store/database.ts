@@ -64,10 +64,7 @@ function migrate(raw: DatabaseSync, database: Database): void {
   database.transaction(() => {
     const from = database.get<{ user_version: number }>('PRAGMA user_version')?.user_version ?? 0;
     if (from > MIGRATIONS.length) {
-      throw new ColonnadeError(
-        'misconfigured',
-        "the file of hook-runner's database was written by a newer program",
-      );
+      throw new ColonnadeError('misconfigured', 'the database of hook-runner was written by a newer program');
     }
     raw.exec('CREATE TABLE IF NOT EXISTS migrated (count INTEGER PRIMARY KEY) STRICT');
     const done = database.get<{ count: number | null }>('SELECT max(count) AS count FROM migrated')?.count;
@@ -82,7 +79,7 @@ function guard<T>(work: () => T): T {
     return work();
   } catch (thrown) {
     if (thrown instanceof ColonnadeError) throw thrown;
-    throw new ColonnadeError('unavailable', "the file of hook-runner's database cannot be used", {
+    throw new ColonnadeError('unavailable', 'the database of hook-runner cannot be used', {
       cause: thrown,
     });
   }

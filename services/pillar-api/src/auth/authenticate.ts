@@ -115,7 +115,7 @@ async function ofIssuer(
     workload: undefined,
     ...rightsOf(identity, store),
     granted: async () => {
-      const how = 'an admin makes you one with POST /tokens';
+      const how = 'ask an admin to create one with POST /tokens';
       throw new ColonnadeError('forbidden', `this needs an API token of your own, not the issuer's: ${how}`);
     },
   };

@@ -72,7 +72,7 @@ export function createIssuerKeys(issuer: string, nowMs: () => number = () => per
 }
 
 export function unavailable(cause: unknown): ColonnadeError {
-  return new ColonnadeError('unavailable', 'the issuer of the token cannot be asked for its keys', { cause });
+  return new ColonnadeError('unavailable', "the keys of the token's issuer cannot be fetched", { cause });
 }
 
 async function readJwksUri(issuer: string): Promise<string> {
@@ -81,7 +81,7 @@ async function readJwksUri(issuer: string): Promise<string> {
   if (response.status !== 200) throw new Error(`discovery answered ${response.status}`);
   const document = zDiscovery.parse(await response.json());
   if (document.issuer !== issuer) throw new Error('discovery names another issuer');
-  if (!isSafeUrl(document.jwks_uri)) throw new Error('jwks_uri is neither https nor of this host');
+  if (!isSafeUrl(document.jwks_uri)) throw new Error('jwks_uri is neither https nor on localhost');
   return document.jwks_uri;
 }
 

@@ -21,7 +21,7 @@ const zGroupRole = z
   })
   .refine(
     ({ role, ...scope }) => isWhole(scope as Partial<ScopedRole>) || role !== 'admin',
-    'an admin has no scope: what only an admin may do has no target',
+    'an admin has no scope: the role always applies to the whole estate',
   );
 const zGroupRoles = z.array(zGroupRole).min(1).max(LIMITS.oidcGroupRoles);
 export type GroupRole = z.infer<typeof zGroupRole>;

@@ -18,7 +18,7 @@ function rolesWith(wanted: Permission): string {
 export function requirePermission(held: ReadonlySet<Permission>, wanted: Permission): void {
   if (held.has(wanted)) return;
   const who = rolesWith(wanted);
-  const how = who === '' ? 'no role has it; an identity of a workload may' : `roles: ${who}`;
+  const how = who === '' ? 'no role has it; use the identity token of a workload' : `roles: ${who}`;
   throw new ColonnadeError('forbidden', `this needs the permission ${wanted} (${how})`);
 }
 

@@ -56,7 +56,7 @@ export function createWorkloads(store: StateStore, keys: KeySet): Workloads {
       if (!(await isAlive(store, identity, nowMs)))
         throw new ColonnadeError(
           'unauthorized',
-          'the identity is refused: its workload is unknown, has ended or was taken back',
+          'the identity is refused: its workload is unknown, has ended or was revoked',
         );
       return { kind: 'identity', identity, token };
     },

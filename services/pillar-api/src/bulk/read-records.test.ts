@@ -20,7 +20,7 @@ function read(file: string): string {
 }
 
 describe('whether an export came whole', () => {
-  const begins = 'an export begins before the one before it has ended';
+  const begins = 'an export begins before the previous export has ended';
   const cases: readonly (readonly [file: string, result: string])[] = [
     ['', 'whole'],
     ['...', 'whole'],
@@ -34,11 +34,11 @@ describe('whether an export came whole', () => {
     ['b', 'the file ends after 0 records, without the end of its export: it was cut'],
     ['b..', 'the file ends after 2 records, without the end of its export: it was cut'],
     ['b..2b.', 'the file ends after 1 records, without the end of its export: it was cut'],
-    ['b.2', 'the export had 2 records, and here are 1'],
-    ['b...2', 'the export had 2 records, and here are 3'],
-    ['b..2.', 'it stands behind the end of the export'],
-    ['..2', 'the end of an export whose beginning is not there'],
-    ['b..22', 'the end of an export whose beginning is not there'],
+    ['b.2', 'the export had 2 records, but the file has 1'],
+    ['b...2', 'the export had 2 records, but the file has 3'],
+    ['b..2.', 'it comes after the end of the export'],
+    ['..2', 'it ends an export that has no beginning'],
+    ['b..22', 'it ends an export that has no beginning'],
     ['b.b.1', begins],
     ['b.o.1', begins],
   ];

@@ -148,24 +148,24 @@ export function createWholeness(): Wholeness {
   let records = 0;
   return {
     count() {
-      if (state === 'closed') throw refuse('it stands behind the end of the export');
+      if (state === 'closed') throw refuse('it comes after the end of the export');
       records += 1;
     },
     mark({ version, records: said }) {
       if (version < MARKED_VERSION) {
-        if (state === 'open') throw refuse('an export begins before the one before it has ended');
+        if (state === 'open') throw refuse('an export begins before the previous export has ended');
         return;
       }
       if (said === undefined) {
-        if (state === 'open') throw refuse('an export begins before the one before it has ended');
+        if (state === 'open') throw refuse('an export begins before the previous export has ended');
         state = 'open';
         records = 0;
         return;
       }
-      if (state !== 'open') throw refuse('the end of an export whose beginning is not there');
+      if (state !== 'open') throw refuse('it ends an export that has no beginning');
       state = 'closed';
       if (said === records) return;
-      throw refuse(`the export had ${said} records, and here are ${records}`);
+      throw refuse(`the export had ${said} records, but the file has ${records}`);
     },
     end() {
       if (state !== 'open') return;
@@ -174,7 +174,7 @@ export function createWholeness(): Wholeness {
   };
 }
 
-const REMEDY = 'export again; to import a part on purpose, take the records of kind estate out';
+const REMEDY = 'export again; to import only a part, remove the records of kind estate';
 
 function refuse(why: string): ColonnadeError {
   return new ColonnadeError('unprocessable', `${why}; ${REMEDY}`);

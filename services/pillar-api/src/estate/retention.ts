@@ -77,7 +77,7 @@ export function startRetention(settings: RetentionSettings, deps: Deps): History
   };
   const run: HistoryRetention['run'] = async (budgetMs, by) => {
     if (running !== undefined)
-      throw new ColonnadeError('conflict', 'old versions are being removed just now');
+      throw new ColonnadeError('conflict', 'old versions are being removed just now; try again later');
     running = runOnce(budgetMs, by);
     try {
       return await running;

@@ -163,7 +163,7 @@ export async function arrange(
 }
 
 function tooEntangled(): ColonnadeError {
-  const why = `over ${MAX_PLACED} pillars have one another's names, and would be restored in one transaction`;
+  const why = `over ${MAX_PLACED} pillars have swapped names, and would have to be restored in one transaction`;
   return new ColonnadeError('unprocessable', `${why}: rename some of them first`);
 }
 
@@ -206,6 +206,6 @@ export function checkFree({ conflicts }: ScopeChanges): void {
   const why = `${conflicts.length} pillars cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;
   throw new ColonnadeError(
     'conflict',
-    `${why}: see conflicts of a dry run, and leave them out by naming others in pids`,
+    `${why}: a dry run lists the conflicts; to restore the other pillars, name them in pids`,
   );
 }

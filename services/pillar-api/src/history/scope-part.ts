@@ -143,7 +143,11 @@ export function writeStart({ phase, at, since, after }: PartStart): string {
 export function readStart(text: string): PartStart {
   const [, phase, at, since, after] = /^(delete|put):(\d{1,15}):(\d{0,15}):(.*)$/su.exec(text) ?? [];
   if (phase === undefined || after === undefined || after.length > LIMITS.idBytes)
-    throw new ColonnadeError('unprocessable', 'cursor: not one of this list', { field: 'cursor' });
+    throw new ColonnadeError(
+      'unprocessable',
+      'cursor: does not belong to this list; start from the first page',
+      { field: 'cursor' },
+    );
   return {
     phase: phase === 'put' ? 'put' : 'delete',
     at: Number(at),

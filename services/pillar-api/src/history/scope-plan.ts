@@ -30,7 +30,7 @@ export function tickAt(
   const { marks, now, nowMs, floor } = history;
   const isTick = 'tick' in at;
   if (isTick ? at.tick > now : at.timeMs > nowMs) {
-    throw new ColonnadeError('unprocessable', 'at: is not in the past', { field: 'at' });
+    throw new ColonnadeError('unprocessable', 'at: must be in the past', { field: 'at' });
   }
   if (isTick ? at.tick < floor.tick : at.timeMs < floor.atMs) {
     const since = `clock ${floor.tick}, ${new Date(floor.atMs).toISOString()}`;

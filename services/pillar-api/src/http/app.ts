@@ -207,7 +207,7 @@ function authorise(request: FastifyRequest): void {
   if (request.principal.workload?.kind === 'enrolment' && permission !== 'identity:enrol')
     throw new ColonnadeError(
       'unauthorized',
-      'a one-time token is good for POST /identity/enrol alone, and a key for POST /identity/token',
+      'a one-time token is valid only for POST /identity/enrol, and a key only for POST /identity/token',
     );
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');

@@ -16,7 +16,11 @@ export function readCursor(cursor: string | undefined): string | undefined {
   const text = Buffer.from(cursor, 'base64url').toString('utf8');
   if (text.startsWith(PREFIX) && writeCursor(text.slice(PREFIX.length)) === cursor)
     return text.slice(PREFIX.length);
-  throw new ColonnadeError('unprocessable', 'cursor: not one that this API gave out', { field: 'cursor' });
+  throw new ColonnadeError(
+    'unprocessable',
+    'cursor: not one that this API gave out; start from the first page',
+    { field: 'cursor' },
+  );
 }
 
 export function pageOptions(asked: { limit?: string | number | undefined; cursor?: string | undefined }): {

@@ -62,7 +62,7 @@ function checkSize(rows: readonly PillarRecord[]): void {
 function openedOf(opened: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
   const value = opened.get(row);
   // Cannot be: every secret was opened, or an error thrown.
-  if (value === undefined) throw new ColonnadeError('internal', 'a secret was not opened');
+  if (value === undefined) throw new ColonnadeError('internal', 'a secret could not be decrypted');
   return value;
 }
 
@@ -81,8 +81,7 @@ async function openAll(
     const answer = await kms.openForWorkload({ token, items }, call);
     for (const [at, row] of batch.entries()) {
       const item = answer.items[at];
-      if (item === undefined)
-        throw new ColonnadeError('internal', 'the key service answered with too few items');
+      if (item === undefined) throw new ColonnadeError('internal', 'crypto-kms answered with too few items');
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
       opened.set(row, restoreOrder(item.result, row.value));
     }

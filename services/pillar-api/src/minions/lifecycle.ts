@@ -77,5 +77,7 @@ function refusalOf({ results, fault }: HookRun): ColonnadeError {
     return new ColonnadeError('conflict', why);
   }
   const said = last.message === '' ? undefined : clipText(last.message, 2000);
-  return new ColonnadeError('conflict', `the hook ${last.hook} keeps the minion (${last.reason})`, { said });
+  return new ColonnadeError('conflict', `the hook ${last.hook} refused the deletion (${last.reason})`, {
+    said,
+  });
 }

@@ -98,7 +98,7 @@ function checkClaims(claims: MasterCredential, master: MasterRecord): void {
   const ofMaster = claims.sub === masterSubject(master.id);
   const listed = master.tokenIds.includes(claims.tokenId);
   if (!ofMaster || !listed)
-    throw new ColonnadeError('unauthorized', 'the token is not a valid one of this master');
+    throw new ColonnadeError('unauthorized', 'the token is not valid for this master');
 }
 
 /** Masters remembered; the estate has as many as have a valid token. */

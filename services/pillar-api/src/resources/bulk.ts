@@ -24,7 +24,7 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
       const format = body.mediaType === BULK_MEDIA_TYPES.yaml ? 'yaml' : 'json';
       if (query.format !== undefined && query.format !== format) {
-        const why = 'format: is not what the Content-Type says';
+        const why = 'format: does not match the Content-Type';
         throw new ColonnadeError('unprocessable', why, { field: 'format' });
       }
       if (running >= IMPORTS_AT_ONCE)

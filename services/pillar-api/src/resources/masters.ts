@@ -87,7 +87,8 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
           };
         },
         (thrown) => {
-          const how = 'delete its minions and then it, or make it a token with POST /masters/{id}/tokens';
+          const how =
+            'delete its minions and then the master, or create a token with POST /masters/{id}/tokens';
           return asHalfDeleted(thrown, 'its tokens are revoked, but the master is still there', how);
         },
       ),

@@ -109,6 +109,6 @@ async function valueFor(
   if (bad.size === 0) return version.value;
   throw new ColonnadeError(
     'conflict',
-    'this version does not open any more: it was sealed with a key that crypto-kms does not have',
+    'this version cannot be decrypted: it was sealed with a key that crypto-kms does not have',
   );
 }

@@ -143,7 +143,7 @@ export function requireNamePermission(principal: Principal, name: string): void 
 
 /** As in Salt.Box, the value of a sealed pillar is never updated. */
 function secretImmutable({ pid }: PillarRecord): ColonnadeError {
-  const how = `POST /pillars/${pid}/replace gives it another one`;
+  const how = `POST /pillars/${pid}/replace replaces it`;
   return new ColonnadeError('secret_immutable', `the value of a secret cannot be changed by PUT: ${how}`);
 }
 
@@ -165,7 +165,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       requirePermission(input.principal.permissions, 'pillar:write');
       const unseal = pillars.change(async (pillar, { principal }: typeof input) => {
         await requireOn(principal, 'secret:reveal', pillar);
-        if (!pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is no secret');
+        if (!pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is not a secret');
         const value = await openStored(kms, input, pillar);
         checkOpenValue(value);
         return withValue(pillar, value, false);
@@ -177,8 +177,8 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       'POST /pillars/:pid/replace',
       pillars.change(async (pillar, input) => {
         if (!pillar.isSecret) {
-          const how = `PUT /pillars/${pillar.pid} changes its value, POST /pillars/${pillar.pid}/seal makes it one`;
-          throw new ColonnadeError('conflict', `this pillar is no secret: ${how}`);
+          const how = `PUT /pillars/${pillar.pid} changes its value, POST /pillars/${pillar.pid}/seal makes it a secret`;
+          throw new ColonnadeError('conflict', `this pillar is not a secret: ${how}`);
         }
         return withValue(pillar, await sealForStore(kms, input, pillar, input.body.value), true);
       }),
@@ -188,7 +188,10 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       const pillar = await pillars.find(input);
       const { pid, name, tick: clock } = pillar;
       if (!pillar.isSecret)
-        throw new ColonnadeError('conflict', `this pillar is no secret: GET /pillars/${pid} shows its value`);
+        throw new ColonnadeError(
+          'conflict',
+          `this pillar is not a secret: GET /pillars/${pid} shows its value`,
+        );
       return { body: { pid, name, value: await openStored(kms, input, pillar), clock } };
     }),
   ];

@@ -184,7 +184,7 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
     );
   }
   if (token.id === principal.tokenId) {
-    const how = 'make another, and delete this one with it';
+    const how = 'create another admin token, and delete this one with it';
     throw new ColonnadeError('conflict', `an admin token cannot delete itself: ${how}`);
   }
   return { kind: 'token.requireAdmin', id: principal.tokenId };

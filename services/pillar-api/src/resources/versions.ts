@@ -114,7 +114,11 @@ async function readVersions(
 function readTick(after: string | undefined): number | undefined {
   if (after === undefined) return undefined;
   if (/^[1-9][0-9]{0,14}$/u.test(after)) return Number(after);
-  throw new ColonnadeError('unprocessable', 'cursor: not one of this list', { field: 'cursor' });
+  throw new ColonnadeError(
+    'unprocessable',
+    'cursor: does not belong to this list; start from the first page',
+    { field: 'cursor' },
+  );
 }
 
 /** @throws ColonnadeError `unprocessable`: it never was, or the retention has removed it */

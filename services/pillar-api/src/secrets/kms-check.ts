@@ -64,14 +64,14 @@ export async function requireOpening(kms: Check, sealed: readonly Sealed[], call
   if (bad.size === 0) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `the key service has sealed ${bad.size} of ${sealed.length} values so that they do not open; nothing is stored`,
+    `crypto-kms encrypted ${bad.size} of ${sealed.length} values that it cannot decrypt again; nothing is stored`,
   );
 }
 
 /** @throws ColonnadeError `internal` */
 export function checkCount(answered: readonly unknown[], asked: readonly unknown[]): void {
   if (answered.length === asked.length) return;
-  throw new ColonnadeError('internal', 'the key service answered with another number of items');
+  throw new ColonnadeError('internal', 'crypto-kms answered with the wrong number of items');
 }
 
 /** In parts that one message holds. */

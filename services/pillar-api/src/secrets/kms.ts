@@ -172,10 +172,10 @@ function asKmsError(thrown: unknown): unknown {
   switch (thrown.code) {
     case 'bus_unavailable':
     case 'unavailable':
-      return new ColonnadeError('kms_unavailable', 'the key service does not answer', { cause: thrown });
+      return new ColonnadeError('kms_unavailable', 'crypto-kms does not answer', { cause: thrown });
     case 'unauthorized':
     case 'forbidden':
-      return new ColonnadeError('kms_refused', `the key service refuses: ${thrown.message}`, {
+      return new ColonnadeError('kms_refused', `crypto-kms refuses: ${thrown.message}`, {
         cause: thrown,
       });
     default:

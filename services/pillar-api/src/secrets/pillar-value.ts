@@ -21,7 +21,7 @@ const TAG_BYTES = 16;
 export function checkOpenValue(value: Value): void {
   checkShape(value);
   if (hasEncMarker(value) || hasNestedEncMarker(value)) {
-    throw invalid('the key "$enc" marks a sealed value and may stand only at the top of a new secret');
+    throw invalid('the key "$enc" marks a sealed value and is allowed only at the top of a new secret');
   }
   const bytes = canonicalBytes(value).length;
   if (bytes > LIMITS.valueBytes) throw invalid(`it has ${bytes} bytes, more than ${LIMITS.valueBytes}`);

@@ -101,7 +101,7 @@ export async function openFile(transfer: Transfer, wanted: WantedFile) {
   const items = [{ context: toWire(keyContext(source, file)), enc: file.key }];
   const [opened] = (await kms.openForWorkload({ token, items }, call)).items;
   if (opened?.ok) return { id: file.id, size: file.size, mac: file.mac, key: String(opened.result) };
-  const why = `crypto-kms does not open the key of the file (${opened?.error.code}): send it again from its source`;
+  const why = `crypto-kms cannot decrypt the key of the file (${opened?.error.code}): send it again from its source`;
   throw new ColonnadeError('kms_refused', why);
 }
 

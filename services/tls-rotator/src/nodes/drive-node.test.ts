@@ -99,7 +99,7 @@ describe('work on a node', () => {
       { isOutdated: () => true, stop: stop.signal },
     );
     const end = await driveNode(returning.job);
-    assert.match(end.end === 'waiting' ? end.message : '', /the rotator is stopping/u);
+    assert.match(end.end === 'waiting' ? end.message : '', /tls-rotator is stopping/u);
     assert.equal(looks, 3);
   });
 

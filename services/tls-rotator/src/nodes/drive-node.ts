@@ -68,7 +68,7 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
       await pause(backoffMs(count, { firstMs: job.pollMs, maxMs: 10_000 }), job.stop);
     }
     if (job.stop.aborted)
-      return { end: 'waiting', message: 'the rotator is stopping; whoever comes next goes on' };
+      return { end: 'waiting', message: 'tls-rotator is stopping; the next leader continues' };
   }
 }
 
@@ -93,7 +93,7 @@ async function step(
   await job.onPhase(phaseOf(action, facts.journal), messageOf(action), facts);
   if (action.do === 'nothing') return { end: 'done' };
   const isFirst = action.do === 'begin' || (action.do === 'fail' && facts.journal === undefined);
-  if (isFirst && !job.mayBegin()) return { end: 'waiting', message: 'no node is begun now' };
+  if (isFirst && !job.mayBegin()) return { end: 'waiting', message: 'no work on a node starts now' };
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: isUnfinished(facts) };
   if (action.do === 'wait') {

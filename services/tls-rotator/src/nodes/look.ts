@@ -120,7 +120,7 @@ async function lookAt(
     if (!isAllowedFile(begunWith, allowed))
       throw new ColonnadeError(
         'forbidden',
-        `work on ${begunWith} was begun, which ALLOWED_NODE_PATHS does not allow`,
+        `work on ${begunWith} has begun, but ALLOWED_NODE_PATHS does not allow that path`,
       );
     access = { ...asked, paths: { ...asked.paths, ca: begunWith } };
     facts = await session.look(access);

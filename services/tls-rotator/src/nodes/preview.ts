@@ -41,7 +41,7 @@ function stepOf(look: NodeLook, looks: readonly NodeLook[], oidc: OidcSpec): Nod
   if (facts === undefined || plan === undefined) return step('unreachable', fault ?? '');
   if (isDone(look)) return step('done', '');
   if (look.obstacle !== undefined) return step('wait', look.obstacle.message);
-  if (isUnfinished(facts)) return step('finish', 'work on it was begun and not ended');
+  if (isUnfinished(facts)) return step('finish', 'work on it has begun and is not finished');
   const views = looks.map((l) => ({ name: l.node.name, ready: l.ready }));
   const action = nextAction(facts, plan, {
     ...{ ready, loaded },
@@ -50,7 +50,7 @@ function stepOf(look: NodeLook, looks: readonly NodeLook[], oidc: OidcSpec): Nod
   });
   if (action.do === 'wait') return step('wait', action.reason);
   if (action.do === 'fail') return step('stop', `${action.step}: ${action.reason}`);
-  if (action.do === 'write-key') return step('write-key', 'its key file is not that of the source');
+  if (action.do === 'write-key') return step('write-key', 'its key file differs from the source');
   if (action.do !== 'begin') return step('finish', 'its manifest is not where it belongs');
   const { apply = 'restart' } = action.journal;
   if (facts.ca?.hash !== plan.target) return step(apply, `${plan.file ?? 'its file'} is to be written`);

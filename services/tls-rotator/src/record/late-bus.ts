@@ -31,7 +31,7 @@ export function connectLate(config: BusConfig, logger: Logger): LateBus {
   const connecting = (async () => {
     for (let tries = 0; !stopped.signal.aborted && bus === undefined; tries += 1) {
       bus = await connectService('tls-rotator', config, logger).catch((thrown) => {
-        if (tries === 0) logger.warn({ err: thrown }, 'NATS is away: records and events are kept');
+        if (tries === 0) logger.warn({ err: thrown }, 'NATS is unreachable: records and events are kept');
         return undefined;
       });
       if (bus === undefined) await pause(RETRY_MS, stopped.signal);

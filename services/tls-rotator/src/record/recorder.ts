@@ -65,7 +65,9 @@ export function createRecorder(deps: RecorderDeps): Recorder {
         outcome: failure === undefined ? { code: 200 } : { code: 500, reason: 'failed', message: failure },
       }),
     removed: (ingress) =>
-      tell(ingress, [{ type: 'Normal', reason: 'Finished', message: 'nothing is kept equal any more' }]),
+      tell(ingress, [
+        { type: 'Normal', reason: 'Finished', message: 'its Secrets are no longer kept in sync' },
+      ]),
   };
 }
 

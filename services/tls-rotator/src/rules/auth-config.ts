@@ -26,7 +26,7 @@ function parseConfig(text: string): Document.Parsed {
   const document = parseDocument(text);
   if (document.errors.length > 0) throw refuse('is not valid YAML');
   if (document.get('kind') !== 'AuthenticationConfiguration')
-    throw refuse('is no AuthenticationConfiguration');
+    throw refuse('is not an AuthenticationConfiguration');
   return document;
 }
 

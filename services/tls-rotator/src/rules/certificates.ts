@@ -132,7 +132,7 @@ function readKey(text: string, what: string): KeyObject | string {
   if (text.length > MAX_BYTES) return `${what} is larger than ${MAX_BYTES} bytes`;
   if ((text.match(/-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----/gu) ?? []).length !== 1)
     return `${what} does not hold exactly one private key in PEM`;
-  if (/ENCRYPTED/u.test(text)) return `${what} is encrypted; nobody there can open it`;
+  if (/ENCRYPTED/u.test(text)) return `${what} is encrypted; store it without a passphrase`;
   try {
     return createPrivateKey(writeBlocks(text));
   } catch {
@@ -158,9 +158,7 @@ function chainFaults(
   const fault = (reason: string): Fault[] => [{ check: 'chain', reason }];
   for (const [index, certificate] of chain.entries()) {
     if (index > 0 && !certificate.ca)
-      return fault(
-        `certificate ${index + 1} of tls.crt is not a CA: the leaf stands first, then its issuers`,
-      );
+      return fault(`certificate ${index + 1} of tls.crt is not a CA: the leaf comes first, then its issuers`);
     const issuer = chain[index + 1];
     if (issuer !== undefined && !isIssuedBy(certificate, issuer))
       return fault(`certificate ${index + 1} of tls.crt is not issued by the one after it`);

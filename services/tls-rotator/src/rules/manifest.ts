@@ -31,7 +31,7 @@ export function whyUnread(manifest: string, file: string): string | undefined {
   if (flags.length === 0 || flags.some(({ path }) => path === file)) return undefined;
   const flag = flags.find(({ word }) => word.startsWith('--oidc-ca-file'));
   const has = flag === undefined ? 'has no --oidc-ca-file' : `has ${flag.word}`;
-  return `its API server does not read ${file}: the manifest ${has}. Mend the flag or destCAPath`;
+  return `its API server does not read ${file}: the manifest ${has}. Correct the flag or destCAPath`;
 }
 
 function readYaml(text: string): unknown {

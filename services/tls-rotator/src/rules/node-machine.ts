@@ -82,7 +82,11 @@ function withoutJournal(facts: NodeFacts, plan: NodePlan, around: Surroundings):
   if (manifest.where === 'missing') return lost(undefined);
   if (manifest.where === 'parked') return { do: 'unpark' };
   if (!around.ready)
-    return { do: 'wait', phase: 'Waiting', reason: 'its API server is not ready, so nothing is begun on it' };
+    return {
+      do: 'wait',
+      phase: 'Waiting',
+      reason: 'its API server is not ready, so no work starts on this node',
+    };
   const apply = applyOf(plan, around);
   if (apply === undefined) return { do: 'fail', step: 'reload', reason: NO_PROOF };
   const isRead = apply === 'reload' ? around.loaded === plan.target : oldProcesses(facts).length === 0;
@@ -99,7 +103,7 @@ function withoutJournal(facts: NodeFacts, plan: NodePlan, around: Surroundings):
 const NO_TIMER =
   'it has neither systemd nor cron, so nothing would bring the manifest back after a reboot. Install cron';
 const NO_PROOF =
-  'its API server does not tell the hash of its authentication configuration: it is older than Kubernetes 1.34, or runs without --authentication-config, or the rotator may not read /metrics; reload.restartWithoutMetric restarts it instead';
+  'its API server does not report the hash of its authentication configuration: it is older than Kubernetes 1.34, or runs without --authentication-config, or tls-rotator may not read /metrics; reload.restartWithoutMetric restarts it instead';
 
 /** Decided once, while the API server is ready, and kept in the journal. */
 function applyOf({ reload }: NodePlan, { loaded }: Surroundings): Journal['apply'] {
@@ -127,7 +131,7 @@ function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action
   if (remaining > 0 && ageMs < plan.goneTimeoutMs)
     return { do: 'wait', phase: 'Stopping', reason: 'the old API server has not ended yet' };
   if (ageMs < plan.minWaitMs)
-    return { do: 'wait', phase: 'Stopping', reason: 'the manifest stays away a while' };
+    return { do: 'wait', phase: 'Stopping', reason: 'the manifest stays parked for a moment' };
   return { do: 'unpark' };
 }
 
@@ -159,7 +163,7 @@ function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: 
     return { do: 'wait', phase: 'Reloading', reason: 'its API server has not read the file yet' };
   const output =
     around.loaded === undefined
-      ? 'its API server does not tell what it runs with'
+      ? 'its API server does not report which configuration it uses'
       : 'its API server still runs with another file: it refused this one (its log says why), or does not see it (a file that is mounted alone never changes)';
   return giveUp(facts, journal, { step: 'reload', output });
 }

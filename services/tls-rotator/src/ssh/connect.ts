@@ -140,7 +140,7 @@ function forward(client: Client, port: number, where: string): Promise<ClientCha
   return new Promise((resolve, reject) => {
     client.forwardOut('127.0.0.1', 0, '127.0.0.1', port, (cause, channel) => {
       if (cause)
-        reject(new ColonnadeError('unavailable', `${where}: nobody listens on port ${port}`, { cause }));
+        reject(new ColonnadeError('unavailable', `${where}: nothing listens on port ${port}`, { cause }));
       else resolve(channel);
     });
   });

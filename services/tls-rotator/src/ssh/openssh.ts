@@ -132,7 +132,7 @@ async function entered(
 }
 
 function missing(host: string, cause: unknown): ColonnadeError {
-  const message = `of ${host} only the authority of its host certificate is pinned (@cert-authority), which OpenSSH has to check: there is no program ssh here. Install it, or pin the plain key of the node too`;
+  const message = `only the authority of the host certificate of ${host} is pinned (@cert-authority). That needs OpenSSH, but there is no program ssh here. Install it, or pin the plain key of the node too`;
   return new ColonnadeError('forbidden', message, { cause });
 }
 
@@ -140,7 +140,7 @@ function missing(host: string, cause: unknown): ColonnadeError {
 function refusal(said: string, where: string, user: string): ColonnadeError {
   // Its warnings come in frames.
   const lines = said.split(/\r?\n/u).filter((line) => line.trim() !== '' && !line.startsWith('@'));
-  const first = (lines[0] ?? 'it has not said why').slice(0, 300);
+  const first = (lines[0] ?? 'ssh gave no reason').slice(0, 300);
   if (/^Load key/mu.test(said)) return new ColonnadeError('unprocessable', 'the SSH key cannot be read');
   if (/Permission denied/u.test(said))
     return new ColonnadeError('unauthorized', `${where} does not accept the key for ${user}`);

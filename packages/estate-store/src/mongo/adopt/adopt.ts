@@ -58,11 +58,14 @@ export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport>
 
 function checkPlan(plan: AdoptionPlan, { confirm, leaveOut = false }: ConfirmedAdoption): void {
   if (plan.confirm !== confirm) {
-    throw new ColonnadeError('conflict', 'the collection is not as it was when it was confirmed: plan again');
+    throw new ColonnadeError(
+      'conflict',
+      'the collection has changed since the plan was confirmed: plan again',
+    );
   }
   if (plan.misfits.count === 0 || (leaveOut && !plan.inPlace)) return;
   // In place they would stay in the collection, and a scope that holds one could not be read.
-  const why = plan.inPlace ? 'mend or remove them first' : 'mend them, or leave them out';
+  const why = plan.inPlace ? 'correct or remove them first' : 'correct them, or leave them out';
   throw new ColonnadeError('conflict', `${plan.misfits.count} documents do not fit: ${why}`);
 }
 

@@ -46,7 +46,7 @@ export function openPlace(connection: Connection, options: AdoptOptions, atMs: n
     async check() {
       const source = connection.client.db(database);
       if (await source.listCollections({ name: collection }, { nameOnly: true }).hasNext()) return;
-      const why = 'there is no such collection to adopt: look at its name and at that of its database';
+      const why = 'there is no such collection to adopt: check its name and the name of its database';
       throw new ColonnadeError('misconfigured', why);
     },
     isAdopted: (document) => inPlace && document.tick instanceof Long && typeof document.pid === 'string',

@@ -50,7 +50,7 @@ export function readEventId(header: string | string[] | undefined): Clock | unde
   if (header === undefined || header === '') return undefined;
   const found = typeof header === 'string' ? /^([\w-]{1,64})\.(\d{1,15})$/u.exec(header) : null;
   if (found?.[1] === undefined) {
-    throw new ColonnadeError('bad_request', 'Last-Event-ID is none this API gave', {
+    throw new ColonnadeError('bad_request', 'Last-Event-ID is not an id of this stream', {
       field: 'Last-Event-ID',
     });
   }

@@ -64,7 +64,7 @@ async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], 
   if (faulty.size === rows.length) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms has rewrapped ${rows.length - faulty.size} values so that they do not open; they stay as they were. Look whether all its processes have the same keys`,
+    `crypto-kms rewrapped ${rows.length - faulty.size} values that it cannot decrypt again; they stay as they were. Check that all its processes have the same keys`,
   );
 }
 

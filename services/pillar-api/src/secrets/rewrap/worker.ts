@@ -96,7 +96,7 @@ export function startRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
   const status = async (name: string, call: Call): Promise<RewrapStatus> => {
     const key = findKey(await deps.kms.listKeys(call), name);
     if (!sealsValues(key))
-      throw new ColonnadeError('not_found', `the key ${name} signs: nothing is stored under it`);
+      throw new ColonnadeError('not_found', `the key ${name} only signs: there is nothing to rewrap`);
     const left = countLeft(key, await store.countKeyUse());
     return { key, kid: activeKid(key) ?? '', left, run: await store.readRewrap() };
   };

@@ -99,7 +99,7 @@ function checkKeywords(
   }
   const beside = Object.keys(schema).find((key) => !BESIDE_REF_IN_07.has(key));
   if (dialect === '07' && Object.hasOwn(schema, '$ref') && beside !== undefined) {
-    throw refuse(pointer(location, beside), 'draft-07 ignores what stands beside $ref: put both into allOf');
+    throw refuse(pointer(location, beside), 'draft-07 ignores keywords beside $ref: put both into allOf');
   }
   const anchor = own(schema, '$anchor');
   if (anchor === undefined) return;
@@ -117,7 +117,7 @@ function resolveRef(
 ): string {
   const fault = (why: string) => refuse(pointer(location, '$ref'), why);
   if (typeof ref !== 'string' || !ref.startsWith('#')) {
-    throw fault('must begin with "#": only what stands in the schema itself can be referred to');
+    throw fault('must begin with "#": a reference can only point into the schema itself');
   }
   const fragment = decodeFragment(ref.slice(1));
   if (fragment === undefined) throw fault('has a bad percent-encoding');

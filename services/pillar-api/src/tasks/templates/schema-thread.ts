@@ -67,11 +67,11 @@ function askOnce(worker: Worker, job: SchemaJob, limitMs: number, note: PatternN
     const { code, message, field } = reply;
     done.reject(new SchemaRefusal(code, message, field === undefined ? {} : { field }));
   };
-  const onEnd = () => fail('it takes more memory than a template may');
+  const onEnd = () => fail('it needs more memory than is allowed for a template');
   const onLate = () => {
     const pattern = readPatternNote(note);
     const what = pattern === undefined ? 'it' : `the pattern ${JSON.stringify(pattern)}`;
-    fail(`${what} takes longer to check than a template may, ${limitMs} ms`);
+    fail(`${what} takes longer to check than the limit of ${limitMs} ms`);
   };
   // An answer that is there already is read before: it may be this thread that was late.
   const timer = setTimeout(() => setImmediate(onLate), limitMs);

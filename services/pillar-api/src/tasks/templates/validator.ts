@@ -87,7 +87,7 @@ function checkMeta(dialect: Dialect, document: object | boolean): void {
   if (meta.validateSchema(document) === true) return;
   const [fault] = meta.errors ?? [];
   const where = fault?.instancePath ? ` at ${fault.instancePath.slice(0, 200)}` : '';
-  throw new ColonnadeError('unprocessable', `schema${where}: ${fault?.message ?? 'is no JSON Schema'}`, {
+  throw new ColonnadeError('unprocessable', `schema${where}: ${fault?.message ?? 'is not a JSON Schema'}`, {
     field: 'schema',
   });
 }
