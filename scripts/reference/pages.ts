@@ -1,6 +1,7 @@
 import { busPage } from './bus.ts';
 import { commandsPage } from './commands.ts';
 import { errorsPage } from './errors.ts';
+import { hooksPage } from './hooks.ts';
 import { httpPage } from './http.ts';
 import { limitsPage } from './limits.ts';
 import { metricsPage } from './metrics.ts';
@@ -15,4 +16,5 @@ export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
   'docs/reference/limits.md': limitsPage,
   'docs/reference/errors.md': errorsPage,
   'docs/reference/bus.md': busPage,
+  'docs/reference/hooks.md': hooksPage,
 };

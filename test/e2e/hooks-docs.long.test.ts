@@ -8,8 +8,7 @@ import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/sup
 import { HOOK_EVENT_NAMES } from '../../services/hook-runner/src/run/hook-events.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-
-type Example = { event: string; name: string; script: string; args: string[]; says: string };
+import { type Example, MORE_EXAMPLES } from './hook-examples.ts';
 
 /** Every section of the page that is named like an event: a script, a command, and what the script says. */
 function readExamples(): Example[] {
@@ -18,14 +17,14 @@ function readExamples(): Example[] {
     /^## ([a-z-]+)\n\n.*: `([^`]+)`\n\n```sh\n([\s\S]*?)\n```\n\n```console\n\$ colonnade (.*)\n([\s\S]*?)\n```$/gmu;
   return [...text.matchAll(section)].map(
     ([, event = '', name = '', script = '', command = '', says = '']) => {
-      return { event, name, script, args: command.split(' '), says };
+      return { event, name, script, command, says };
     },
   );
 }
 
 describe('the examples of docs/hooks.md', () => {
   const owned = new AsyncDisposableStack();
-  const examples = readExamples();
+  const examples = [...readExamples(), ...MORE_EXAMPLES];
   let world: TestStack;
   let cli: Cli;
   before(async () => {
@@ -69,12 +68,12 @@ describe('the examples of docs/hooks.md', () => {
     assert.deepEqual(examples.map(({ event }) => event).sort(), [...HOOK_EVENT_NAMES].sort());
   });
 
-  for (const { event, name, script, args, says } of examples) {
+  for (const { event, name, script, command, says } of examples) {
     test(event, async () => {
       if (event === 'policy-generation-finished') await updateLast();
       const file = path.join(world.stack.hooksDir, event, name);
       await writeFile(file, `${script}\n`, { mode: 0o755 });
-      const { code, stdout, stderr } = await cli.pipe([...args, '--json']);
+      const { code, stdout, stderr } = await cli.pipe([...command.split(' '), '--json']);
       assert.equal(code, 0, stdout + stderr);
       const { results } = JSON.parse(stdout) as { results: { hook: string; message: string }[] };
       assert.equal(results.find(({ hook }) => hook === name)?.message, says, stdout);

@@ -1,12 +1,14 @@
-import { cp, mkdir, mkdtemp, rename, rm, stat } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { HOOK_EVENT_NAMES } from './run/hook-events.ts';
+import { describeEvent } from './run/describe-event.ts';
+import { HOOK_EVENT_NAMES, type HookEventName } from './run/hook-events.ts';
 
-/** The folders this program brings along, each with a README and an example that is off. */
+/** The folders this program brings along, each with an example that is off. */
 const SHIPPED = path.join(import.meta.dirname, '..', 'hooks.d');
+const SEE_RULES = 'For exit codes and the other rules of hooks, see `docs/hooks.md` of Colonnade.';
 
 /**
- * Makes the folders of events that are not there, as they are shipped. A folder that is there stays as it is, empty or not.
+ * Makes the folders of events that are not there, as they are shipped and with a README. A folder that is there stays as it is, empty or not.
  * @returns the names of those it made
  * @throws Error of the file system
  */
@@ -17,7 +19,7 @@ export async function prepareFolders(hooksDir: string): Promise<string[]> {
     const folder = path.join(hooksDir, name);
     const there = await stat(folder).catch(() => undefined);
     if (there !== undefined) continue;
-    if (await copyWhole(path.join(SHIPPED, name), folder)) made.push(name);
+    if (await copyWhole(name, folder)) made.push(name);
   }
   return made;
 }
@@ -26,11 +28,13 @@ export async function prepareFolders(hooksDir: string): Promise<string[]> {
  * Beside its place first: a copy that is cut short would stay so, as a folder that is there, and may lack the hook that is shipped with it.
  * @returns false: another runner has made it meanwhile
  */
-async function copyWhole(from: string, to: string): Promise<boolean> {
+async function copyWhole(name: HookEventName, to: string): Promise<boolean> {
   const beside = await mkdtemp(`${to}.new-`);
   try {
     const whole = path.join(beside, path.basename(to));
-    await cp(from, whole, { recursive: true });
+    await cp(path.join(SHIPPED, name), whole, { recursive: true });
+    const readme = `# ${name}\n\n${describeEvent(name)}\n\n${SEE_RULES}\n`;
+    await writeFile(path.join(whole, 'README.md'), readme, { mode: 0o644 });
     return await rename(whole, to).then(
       () => true,
       (thrown: NodeJS.ErrnoException) => {

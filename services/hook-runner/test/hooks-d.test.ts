@@ -22,7 +22,8 @@ test('runners that start together make each folder once, whole, and leave nothin
   assert.deepEqual(made.flat().sort(), [...HOOK_EVENT_NAMES].sort());
   assert.deepEqual(readdirSync(hooksDir).sort(), [...HOOK_EVENT_NAMES].sort());
   for (const name of HOOK_EVENT_NAMES) {
-    assert.deepEqual(readdirSync(path.join(hooksDir, name)), readdirSync(path.join(root, name)));
+    const shipped = readdirSync(path.join(root, name));
+    assert.deepEqual(readdirSync(path.join(hooksDir, name)), [...shipped, 'README.md']);
   }
 });
 
@@ -63,13 +64,15 @@ for (const name of HOOK_EVENT_NAMES) {
   describe(name, () => {
     const { parameters, timeouts } = HOOK_EVENTS[name];
 
-    test('its README has its parameters and no others, and its timeouts', () => {
-      const readme = read(name, 'README.md');
+    test('its README has its parameters and no others, and its timeouts', async () => {
+      await using dir = await tempDir('hooks');
+      await prepareFolders(dir.path);
+      const readme = readFileSync(path.join(dir.path, name, 'README.md'), 'utf8');
       for (const [variable, meaning] of Object.entries(parameters)) {
         assert.ok(readme.includes(`| \`${variable}\` | ${meaning} |`), variable);
       }
       assert.equal(readme.match(/^\| `[A-Z_]+` \|/gmu)?.length, Object.keys(parameters).length);
-      const wanted = timeouts.killMs === 20_000 ? /2 seconds .* 20 seconds/u : /30 seconds .* 5 minutes/u;
+      const wanted = timeouts.killMs === 20_000 ? /after 2 s.* after 20 s/u : /after 30 s.* after 300 s/u;
       assert.match(readme, wanted);
     });
 
