@@ -64,7 +64,7 @@ export const LIMITS = {
   changeStreams: 256,
   /** Open streams of `GET /changes` of one caller. */
   changeStreamsPerCaller: 8,
-  /** What waits for a slow reader of `GET /changes`. Beyond it the stream ends. */
+  /** Data that waits for a slow reader of `GET /changes`. Beyond it the stream ends. */
   changeBacklogBytes: 1024 * 1024,
   /** The body of an HTTP request. */
   httpBodyBytes: 512 * 1024,
@@ -86,11 +86,11 @@ export const LIMITS = {
   auditSearchMs: 1000,
   /** Characters of each text in a result of that search. */
   auditSearchChars: 256,
-  /** Time before the end of a certificate or token from which health reports it. */
+  /** Time before a certificate or token expires at which `colonnade health` warns. */
   healthWarningMs: 14 * 86_400_000,
-  /** Messages waiting for one reader from which health reports them. */
+  /** Messages waiting for one reader before `colonnade health` warns. */
   healthBacklog: 10_000,
-  /** Latest runs of each event in which health looks for a failed hook. */
+  /** Latest runs of each event in which `colonnade health` looks for a failed hook. */
   healthHookRuns: 50,
   /** Differences shown between two values. */
   diffChanges: 1000,
@@ -106,7 +106,7 @@ export const LIMITS = {
   kmsBatchBytes: 3 * 1024 * 1024,
   /** Minions in one request to compile pillars. */
   compileMinions: 64,
-  /** Pillars in one answer to compile. A single larger pillar goes alone. */
+  /** Compiled pillars in one answer of a merger. A larger pillar is sent alone. */
   compileBytes: 1024 * 1024,
   /** The compiled pillar of one minion. */
   compilePillarBytes: 3584 * 1024,
@@ -114,7 +114,7 @@ export const LIMITS = {
   refreshMinions: 500,
   /** Entries kept in a master's refresh stream. */
   refreshEntries: 1000,
-  /** Minions listed for one generation, each of those updated and of those failed. */
+  /** Minions in the list of updated, or of failed, minions of one generation. */
   generationMinions: 5000,
   /** Size of each of these lists. */
   generationListBytes: 1536 * 1024,
@@ -150,7 +150,7 @@ export const LIMITS = {
   patternsPerSubscription: 64,
   /** The inbox of one subscriber. Further events wait in their streams. */
   inboxBytes: 64 * 1024 * 1024,
-  /** Events that a subscriber has got and not acknowledged. It gets no new ones beyond that. */
+  /** Events that a subscriber has received and not acknowledged. It gets no new ones beyond that. */
   unacknowledgedEvents: 1000,
   /** Requests to one webhook at a time. */
   webhookRequests: 16,

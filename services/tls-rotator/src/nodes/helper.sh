@@ -195,7 +195,7 @@ UNIT
   tries=0
   until is_armed; do
     tries=$((tries + 1))
-    [ $tries -lt 50 ] || fail 'the restorer does not start'
+    [ $tries -lt 50 ] || fail 'the timer that restores the manifest does not start'
     sleep 0.1
   done
 }
@@ -245,7 +245,7 @@ write-key) replace "$key" 0600 ;;
 arm) arm "$1" ;;
 note) replace "$journal" 0600 ;;
 park)
-  is_armed || fail 'no restorer is armed'
+  is_armed || fail 'no timer is set to restore the manifest'
   read -r _ _ pid <"$deadline"
   extend "$1" "$pid"
   replace "$journal" 0600
@@ -254,7 +254,7 @@ park)
   ;;
 unpark)
   if [ -e "$parked" ]; then
-    if [ -e "$manifest" ]; then fail 'somebody has made another manifest'; fi
+    if [ -e "$manifest" ]; then fail 'another manifest was created meanwhile'; fi
     mv "$parked" "$manifest"
   fi
   [ -e "$manifest" ] || fail 'the manifest is gone'
