@@ -97,7 +97,7 @@ export const HISTORY = [
     group: 'how much of the history is kept',
     summary: 'remove old versions now',
     examples: [['retention run --yes', 'without asking']],
-    asks: () => 'remove what of the history is not kept, for good',
+    asks: () => 'remove for good the versions that the retention does not keep',
     calls: 'POST /history/retention',
   }),
   apiCommand('retention show', {

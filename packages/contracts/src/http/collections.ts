@@ -139,7 +139,7 @@ export const COLLECTION_OPERATIONS = [
     status: 201,
     fields: {
       owner: 'Owner of a top collection. Another user than the caller needs `collection:assign-owner`.',
-      name: 'Name for people.',
+      name: 'Display name.',
     },
     example: { body: { id: 'web', name: 'Web servers' } },
     moreExamples: [{ body: { id: 'db', name: 'Databases' } }],
@@ -165,7 +165,7 @@ export const COLLECTION_OPERATIONS = [
     scope: 'target',
     body: zCollectionPatch,
     answer: zCollectionView,
-    fields: { name: 'Name for people. This or `parent_id` is required.' },
+    fields: { name: 'Display name. This or `parent_id` is required.' },
     example: { params: { id: 'web' }, ifMatch: '/collections/web', body: { name: 'Web' } },
   }),
   operation('DELETE /collections/:id', {

@@ -84,7 +84,7 @@ export const IDENTITY_OPERATIONS = [
       audience: 'Audience of the new token. Default: Colonnade.',
       algorithm: 'Signature algorithm for another audience. Default: `EdDSA`.',
       minion: 'The minion that gets the token. Only a master may set it.',
-      task: 'Of a master only: a task of `GET /identity/tasks`. Its `identity` block sets audience and algorithm.',
+      task: 'For masters only: a task of `GET /identity/tasks`. Its `identity` block sets audience and algorithm.',
     },
     answer: zIdentityToken,
     status: 201,
@@ -150,7 +150,8 @@ export const IDENTITY_OPERATIONS = [
     },
   }),
   operation('GET /identity/tasks', {
-    summary: 'Lists the living tasks whose tokens the calling master delivers, with its minions of each',
+    summary:
+      'Lists the active tasks whose tokens the calling master delivers, each with the minions of that master',
     permission: 'identity:minions',
     scope: 'none',
     query: zPageQuery,
