@@ -37,6 +37,7 @@ class FakeApi(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self):
         self.server.asked.append((self.path, self.headers["Authorization"]))
+        self.server.sent = self.rfile.read(int(self.headers["Content-Length"]))
         status, headers, body = self.server.answer(len(self.server.asked))
         self.send_response(status)
         for name, value in headers.items():
@@ -176,6 +177,14 @@ class Engine(unittest.TestCase):
         self.api.answer = lambda _: (401, {}, {"code": "unauthorized"})
         self.refuse("401 (unauthorized)")
         self.assertTrue(os.path.exists(self.once))
+
+    def test_it_enrols_without_a_secret_where_pillar_api_or_crypto_kms_is_too_old_for_one(self):
+        for refusal in ((422, {}, {"code": "unprocessable"}), (400, {}, {"code": "bad_request"})):
+            self.put(self.once, ONCE)
+            self.api.answer = lambda number, refusal=refusal: refusal if self.api.sent else identity(number)
+            self.assertEqual(self.engine.keep(self.options), "enrolled")
+            os.unlink(self.file)
+        self.assertEqual(len(self.api.asked), 4)
 
     def test_an_identity_that_has_expired_needs_a_new_one_time_token(self):
         self.engine.keep(self.options)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFile, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -11,12 +11,18 @@ import { plain, startWorld } from './support.ts';
 const run = promisify(execFile);
 const ENGINES = path.join(import.meta.dirname, '../../../infra/salt/colonnade_salt/engines');
 
-/** One look of the engine, as if so many seconds had passed. */
+/** One look of the engine, as if so many seconds had passed. With `lost`, pillar-api's answer does not arrive. */
 const KEEP = `
 import json, sys, time
 sys.path.insert(0, sys.argv[1])
 import colonnade_identity as engine
 options, late = json.loads(sys.argv[2]), float(sys.argv[3])
+if sys.argv[4:] == ["lost"]:
+    call_api = engine.call_api
+    def lose(*asked):
+        call_api(*asked)
+        raise engine.ApiError("the connection broke")
+    engine.call_api = lose
 try:
     def clock():
         now = engine.read_clock()
@@ -26,7 +32,7 @@ except engine.IdentityError as error:
     print("refused:", error)
 `;
 
-test('the engine enrols with a real pillar-api, keeps a file of its own, renews, and is told when it was taken back', async () => {
+test('the engine enrols with a real pillar-api also after a lost answer, keeps a file of its own, renews, and is told when it was taken back', async () => {
   await using world = await startWorld();
   const { command } = await findPython();
   await world.admin.call('POST', '/masters', { id: 'salt-east' });
@@ -35,14 +41,20 @@ test('the engine enrols with a real pillar-api, keeps a file of its own, renews,
   const onceFile = path.join(world.dir, 'salt-once');
   await writeFile(onceFile, `${enrolment.token}\n`, { mode: 0o600 });
   const options = { identity_file: identityFile, enrol_token_file: onceFile, api_url: world.api.url };
-  const keep = async (lateS = 0) =>
-    (await run(command, ['-c', KEEP, ENGINES, JSON.stringify(options), String(lateS)])).stdout.trim();
+  const keep = async (lateS = 0, ...lost: string[]) =>
+    (
+      await run(command, ['-c', KEEP, ENGINES, JSON.stringify(options), String(lateS), ...lost])
+    ).stdout.trim();
   const whoIs = async () => {
     const { token } = JSON.parse(await readFile(identityFile, 'utf8')) as { token: string };
     return plain(await createApiClient(world.api.url, token).send('GET', '/identity'));
   };
 
+  assert.equal(await keep(0, 'lost'), 'refused: the connection broke');
+  assert.equal((await stat(`${identityFile}.enrolling`)).mode & 0o777, 0o600);
   assert.equal(await keep(), 'enrolled');
+  const files = (await readdir(world.dir)).filter((name) => name.startsWith('salt-'));
+  assert.deepEqual(files.sort(), ['salt-identity', 'salt-identity.lock']);
   assert.equal((await stat(identityFile)).mode & 0o777, 0o600);
   const first = await whoIs();
   assert.deepEqual([first.sub, first.sid], ['master:salt-east', enrolment.id]);

@@ -16,6 +16,7 @@ import logging
 import os
 import pathlib
 import runpy
+import secrets
 import stat
 import tempfile
 import time
@@ -108,14 +109,35 @@ def _enrol(options, expired, now):
         raise IdentityError(f"the identity {what}, and there is no one-time token: an admin makes one for this master")
     token = _read_private(token_file, "enrol_token_file")
     # First the file: a one-time token is not used up for an identity that cannot be kept.
+    secret_file = f"{options['identity_file']}.enrolling"
     with _prepared(options["identity_file"]) as file:
-        file.commit(_ask(options, "/identity/enrol", token), now)
+        file.commit(_ask_to_enrol(options, token, _kept_secret(secret_file)), now)
     try:
+        # The secret would be a lasting key, and a master is to hold only tokens that expire.
+        os.unlink(secret_file)
         # It was used: left there, it would only be taken for one that is good.
         os.unlink(token_file)
     except OSError as error:
         raise IdentityError(f"enrolled, but the used token of enrol_token_file stays: {error.strerror}") from None
     return "enrolled"
+
+
+def _kept_secret(path):
+    """A random text that is on the disk before it is sent. With it, an enrolment whose answer was lost can be repeated."""
+    if not os.path.exists(path):
+        with _prepared(path) as file:
+            file.write(secrets.token_hex(32))
+    return _read_private(path, "identity_file (its .enrolling)")
+
+
+def _ask_to_enrol(options, token, secret):
+    try:
+        return call_api(options, token, "POST", "/identity/enrol", {"secret": secret})
+    except ApiError as error:
+        if error.code not in ("unprocessable", "bad_request"):
+            raise IdentityError(str(error)) from None
+    # Colonnade 0.1 refuses the field, and leaves the token unused.
+    return _ask(options, "/identity/enrol", token)
 
 
 # --- Files -------------------------------------------------------------------------------------------------------
@@ -179,8 +201,11 @@ class _prepared:
         """``now``: a moment before it was asked for, so that its age is never too small."""
         content = {**_read_answer(answer), "issued_at": now.wall, "received_boot": now.boot, "boot_id": now.boot_id}
         content["expires_at"] = now.wall + content["life"]
-        text = json.dumps(content).encode("ascii")
-        os.pwrite(self._fd, text, 0)
+        self.write(json.dumps(content))
+
+    def write(self, text):
+        """Give the file this ASCII text, and its name."""
+        os.pwrite(self._fd, text.encode("ascii"), 0)
         os.ftruncate(self._fd, len(text))
         os.fsync(self._fd)
         os.replace(self._temp, self._path)
