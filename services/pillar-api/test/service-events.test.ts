@@ -204,6 +204,9 @@ describe('services outside', () => {
     assert.equal(first?.subject, 'colonnade.events-external.v1.shop.flour');
     assert.equal(fourth?.detail, 'data.total: must be integer');
     assert.deepEqual(JSON.parse(textOf(fourth ?? assert.fail())), cases[3]?.[0]);
+    const { beginning, ...envelope } = JSON.parse(textOf(found.at(-1) ?? assert.fail()));
+    assert.deepEqual(envelope, { id: 'x', type: 'order.paid' }, 'a long event keeps its id');
+    assert.match(beginning, /^\{"data":"x{3000,}…$/u);
     for (const letter of found) assert.ok(textOf(letter).length <= LIMITS.serviceEventDeadBytes);
     // Again at once: no further letter.
     assertProblem(await publish(token, cases[0]?.[0] ?? {}), 403, 'forbidden');

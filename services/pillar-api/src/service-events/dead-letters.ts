@@ -19,6 +19,8 @@ import { marksSecrets } from './own-types.ts';
 /** Fields of an event that are kept where its data is not. */
 const PLAIN = ['id', 'type', 'subject', 'time'] as const;
 const DETAIL_CHARS = 512;
+/** An event that is too long loses so many characters at a time, until it fits. */
+const CUT_CHARS = 256;
 
 /**
  * Stores an event that was refused, for whoever looks after its service (`colonnade events dead`). The same one, refused again
@@ -33,14 +35,13 @@ export async function buryServiceEvent(
   { reason, error }: { reason: DeadLetterReason; error: ColonnadeError },
   call: Call,
 ): Promise<void> {
-  const whole = Buffer.from(canonicalText(marksSecrets(service) ? withoutData(body) : body));
-  const kept = whole.subarray(0, LIMITS.serviceEventDeadBytes);
+  const kept = marksSecrets(service) ? canonicalText(withoutData(body)) : shortened(body);
   const letter = {
     reason,
     detail: clipText(error.message, DETAIL_CHARS),
     seq: 0,
     subject: serviceEventSubject(service.id, typeIn(body)),
-    payload_b64: kept.toString('base64'),
+    payload_b64: Buffer.from(kept).subarray(0, LIMITS.serviceEventDeadBytes).toString('base64'),
     ...(call.auditID === undefined ? {} : { audit_id: call.auditID }),
   };
   const digest = createHash('sha256').update(`${service.id}\n${reason}\n`).update(canonicalText(body));
@@ -55,12 +56,22 @@ export async function buryServiceEvent(
   );
 }
 
+/** The event as JSON. If it is too long, its envelope and the `beginning` of its text, so that it still names its id. */
+function shortened(body: Value): string {
+  const whole = canonicalText(body);
+  const fits = (text: string) => Buffer.byteLength(text) <= LIMITS.serviceEventDeadBytes;
+  let text = whole;
+  for (let chars = LIMITS.serviceEventDeadBytes; !fits(text) && chars > 0; chars -= CUT_CHARS)
+    text = canonicalText({ ...withoutData(body), beginning: clipText(whole, chars) });
+  return text;
+}
+
 function fieldsOf(body: Value): Readonly<Record<string, Value>> {
   return typeof body === 'object' && body !== null && !Array.isArray(body) ? body : {};
 }
 
 /** A secret may be under any name in it: only what an envelope has is kept, and only as text. */
-function withoutData(body: Value): Value {
+function withoutData(body: Value): Record<string, string> {
   const fields = fieldsOf(body);
   return Object.fromEntries(
     PLAIN.flatMap((name) => {
