@@ -381,3 +381,51 @@ test('a scope includes a deleted collection, but not one with the same id elsewh
     ],
   );
 });
+
+test('a subscriber of pillars hears of imports, and of collections that enter or leave its scope', async () => {
+  const estate = writeEstate(world.api);
+  const move = async (id: string, parent_id: string) =>
+    assert.equal((await admin(`PATCH /collections/${id}`, { parent_id }, ANY)).status, 200);
+  const load = async (...records: object[]) => {
+    const lines = records.map((record) => JSON.stringify(record)).join('\n');
+    const answer = await admin('POST /import', lines, { 'content-type': 'application/x-ndjson' });
+    assert.equal(answer.status, 200, answer.text);
+  };
+  const of = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+  const pillar = (target: object) => ({ kind: 'pillar', ...target, name: 'loaded', value: 1 });
+  for (const id of ['ours', 'theirs']) await estate.collection(id);
+  for (const id of ['shelf', 'box']) await estate.collection(id, 'ours');
+  await estate.collection('bag', 'box');
+  const host = await echo('keeper', { events: ['keeper:*', 'pillar.*'], scope: { collections: ['ours'] } });
+  const everything = await register('unscoped', { subscription: { events: ['pillar.*'] } });
+  // With a full inbox, the events are selected only after the last move.
+  await host.call(
+    'POST /events',
+    Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
+  );
+  await eventually('a full inbox', async () => (await stateOf('keeper')).is_full);
+  await load(pillar({ tgt_type: 'root' }));
+  await load(pillar(of('bag')), pillar(of('theirs')));
+  await move('box', 'shelf');
+  await move('box', 'theirs');
+  await estate.pillar(of('bag'), 'while_away', 1n);
+  await load({ kind: 'collection', id: 'box', name: 'box', parent_id: 'ours' });
+  await estate.pillar(of('bag'), 'back', 1n);
+  await load({ kind: 'collection', id: 'box', name: 'box', parent_id: 'theirs' });
+  const seen = (await host.receive(25)).slice(20);
+  assert.deepEqual(
+    seen.map(({ type }) => type.split('.').slice(1, 3).join('.')),
+    ['estate.imported', 'collection.updated', 'collection.updated', 'pillar.created', 'collection.updated'],
+  );
+  const [imported, left, entered, created, leftAgain] = seen.map(({ data }) => data);
+  assert.deepEqual(Object.keys(imported ?? {}), ['import_id', 'scopes']);
+  assert.match(String(imported?.scopes), /^collection:bag;[^,]+$/u);
+  assert.deepEqual(left, { id: 'box', from: { parent_id: 'shelf' } });
+  assert.deepEqual([entered?.parent_id, created?.name], ['ours', 'back']);
+  assert.deepEqual(leftAgain, { id: 'box', from: { parent_id: 'ours' } });
+  assert.doesNotMatch(JSON.stringify(seen), /theirs|while_away/u);
+  assert.deepEqual(
+    (await everything.receive(4)).map(({ type }) => type.split('.')[1]),
+    ['estate', 'estate', 'pillar', 'pillar'],
+  );
+});

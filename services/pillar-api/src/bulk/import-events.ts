@@ -1,6 +1,6 @@
 import type { OutboxDraft } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import { collectionEvent, masterEvent, minionEvent } from '../estate/estate-events.ts';
+import { masterEvent, minionEvent } from '../estate/estate-events.ts';
 import type { Planned } from './planned.ts';
 
 /** Scopes told in one event: also with the longest names it fits a parameter of a hook. */
@@ -22,14 +22,6 @@ export function createImportEvents(importId: string): {
     add({ change, scope, event }) {
       if (event !== undefined) others.push(event);
       switch (change?.kind) {
-        case 'collection.put':
-          others.push(
-            collectionEvent(
-              `collection.${change.expect === 'absent' ? 'created' : 'updated'}`,
-              change.record,
-            ),
-          );
-          return;
         case 'master.put':
           others.push(
             masterEvent(`master.${change.expect === 'absent' ? 'registered' : 'updated'}`, change.record),

@@ -1,7 +1,7 @@
 import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
 import { namedCollections } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { inventoryEvent } from '../estate/estate-events.ts';
+import { collectionEvent, inventoryEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { serveField } from '../policies/serve.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
@@ -50,7 +50,8 @@ export async function planCollection(
   if (isRuled) may(principal, 'minion:write');
   if (found === undefined && owner !== principal.sub) may(principal, 'collection:assign-owner');
   const put = { kind: 'collection.put', expect: found?.tick ?? 'absent', record } as const;
-  return { ...planned, change: isRuled ? { ...put, rule } : put };
+  const event = collectionEvent(`collection.${found === undefined ? 'created' : 'updated'}`, record, found);
+  return { ...planned, change: isRuled ? { ...put, rule } : put, event };
 }
 
 type Collection = { name: string; parentId: string | undefined; owner: string };

@@ -38,7 +38,7 @@ export type Planned = {
   after?: Value;
   seal?: PillarContext;
   verify?: PillarContext;
-  /** What is told of it; of collections, masters, minions and pillars see `import-events.ts`. */
+  /** What is told of it; of masters, minions and pillars see `import-events.ts`. */
   event?: OutboxDraft;
 };
 

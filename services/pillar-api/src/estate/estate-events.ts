@@ -38,12 +38,15 @@ export function pillarMovedEvent(
   return { type, subject, data: { ...(data as { [key: string]: Value }), from: was } };
 }
 
+/** @param before if it had another parent, the event names that parent in `from` */
 export function collectionEvent(
   type: Of<'collection'>,
   collection: Omit<CollectionRecord, 'tick'>,
+  before: Pick<CollectionRecord, 'parentId'> = collection,
 ): OutboxDraft {
   const { id, name, parentId, owner } = collection;
-  const data = { id, name, parent_id: parentId ?? null, owner };
+  const moved = before.parentId === parentId ? {} : { from: { parent_id: before.parentId ?? null } };
+  const data = { id, name, parent_id: parentId ?? null, owner, ...moved };
   return { type, subject: `/collections/${encodeURIComponent(id)}`, data: fromPlain(data) };
 }
 

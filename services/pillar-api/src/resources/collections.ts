@@ -107,7 +107,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
         return {
           record,
           mutations: [{ kind: 'collection.put', expect, record }],
-          events: [collectionEvent('collection.updated', record)],
+          events: [collectionEvent('collection.updated', record, before)],
         };
       }),
     ),

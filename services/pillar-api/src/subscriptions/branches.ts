@@ -9,21 +9,26 @@ export type BranchParts = {
   store: Pick<EstateStore, 'listCollections' | 'readOutbox'>;
 };
 
+/** Where a collection was, up to and including the clock `until`. */
+type Place = { id: string; parentId: string | undefined; until: number };
+
+/** The events that can end a place. */
+const ENDING = ['collection.deleted', 'collection.updated'] as const;
+
 /**
- * The tree of collections for the events after `afterSeq`. A collection that was deleted since an event keeps its last
- * place, also if its id is in use again.
+ * The tree of collections as it was at each event after `afterSeq`. A collection that was moved or deleted since an
+ * event keeps its place of that time, also if its id is in use again.
  * @throws ColonnadeError `bus_unavailable`, `unavailable`; the result throws `unavailable` while a long outbox may hide a deletion
  */
 export async function readBranches({ bus, store }: BranchParts, afterSeq: number): Promise<BranchOf> {
-  // A deletion goes from the store through the outbox into the stream. Read in this order, none is missed.
+  // A change goes from the store through the outbox into the stream. Read in this order, none is missed.
   const present = await store.listCollections();
   const outbox = await store.readOutbox(LIMITS.pageRows);
+  const published = await Promise.all(ENDING.map((type) => Array.fromAsync(readEnded(bus, type, afterSeq))));
+  const ended = [...published.flat(), ...outbox.flatMap(({ type, data, tick }) => endedBy(type, data, tick))];
   const places = Map.groupBy(
     [
-      ...(await Array.fromAsync(readDeletions(bus, afterSeq))),
-      ...outbox
-        .filter(({ type }) => type === 'collection.deleted')
-        .map(({ data, tick }) => lastPlace(data, tick)),
+      ...ended.sort((a, b) => a.until - b.until),
       ...present.map(({ id, parentId }) => ({ id, parentId, until: Number.POSITIVE_INFINITY })),
     ],
     ({ id }) => id,
@@ -33,13 +38,13 @@ export async function readBranches({ bus, store }: BranchParts, afterSeq: number
     const place = places.get(id)?.find(({ until }) => until >= clock);
     if (place === undefined && outbox.length === LIMITS.pageRows)
       throw new ColonnadeError('unavailable', 'the deletion of a collection still waits in the outbox');
-    return branchOf(place?.parentId, place?.until ?? clock, [...below, id]);
+    return branchOf(place?.parentId, clock, [...below, id]);
   };
   return branchOf;
 }
 
-async function* readDeletions(bus: BranchParts['bus'], start: number) {
-  const range = { subject: eventSubject('collection.deleted'), limit: LIMITS.pageRows };
+async function* readEnded(bus: BranchParts['bus'], type: (typeof ENDING)[number], start: number) {
+  const range = { subject: eventSubject(type), limit: LIMITS.pageRows };
   let afterSeq: number | undefined = start;
   while (afterSeq !== undefined) {
     const page: readonly StoredMessage[] = await bus.readStream(EVENTS_STREAM, {
@@ -47,13 +52,17 @@ async function* readDeletions(bus: BranchParts['bus'], start: number) {
       from: { afterSeq },
     });
     for (const event of page.map(({ payload }) => readEvent(payload)))
-      if (event?.data) yield lastPlace(event.data, Number(event.clock));
+      if (event?.data) yield* endedBy(type, event.data, Number(event.clock));
     afterSeq = page.at(-1)?.seq;
   }
 }
 
-/** @param until the clock of the deletion */
-function lastPlace(data: Value, until: number) {
-  const { id, parent_id: parent } = data as ValueObject;
-  return { id: String(id), parentId: typeof parent === 'string' ? parent : undefined, until };
+/** The place that an event ends, if any. A deletion belongs to the last place, and a move to the new one. */
+function endedBy(type: string, data: Value, clock: number): Place[] {
+  const { id, from } = data as ValueObject;
+  const place = ({ parent_id: parent }: ValueObject, until: number) => [
+    { id: String(id), parentId: typeof parent === 'string' ? parent : undefined, until },
+  ];
+  if (type === 'collection.deleted') return place(data as ValueObject, clock);
+  return type === 'collection.updated' && from !== undefined ? place(from as ValueObject, clock - 1) : [];
 }

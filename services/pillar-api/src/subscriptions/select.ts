@@ -1,8 +1,11 @@
 import type { StoredMessage } from '@colonnade/bus';
 import {
+  type EventType,
   eventNameOf,
   matchesEvent,
+  parseEnv,
   parseMessage,
+  rootTarget,
   type Subscription,
   type TgtType,
 } from '@colonnade/contracts';
@@ -30,6 +33,16 @@ export function readEvent(payload: Uint8Array): ValueObject | undefined {
   }
 }
 
+/** Events that change many pillars at once, each without an event of its own. A subscriber of pillars gets these too. */
+const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
+  'estate.imported': ['pillar.created', 'pillar.updated'],
+  // Only if the collection enters or leaves the subscriber's scope.
+  'collection.updated': ['pillar.created', 'pillar.deleted', 'pillar.moved'],
+};
+
+/** Whether a target is in the scope after an event, or else just before it. */
+type MaySee = (target: Target, when?: 'before') => boolean;
+
 /** The events that a subscriber gets of these messages: those it has named, and that a viewer with its scope may see. */
 export function selectEvents(
   { events: patterns, scope }: Subscription,
@@ -37,36 +50,58 @@ export function selectEvents(
   branchOf: BranchOf,
 ): { message: StoredMessage; event: ValueObject }[] {
   return messages.flatMap((message) => {
-    const name = eventNameOf(message.subject);
-    const whole = patterns.some((pattern) => matchesEvent(pattern, name))
-      ? readEvent(message.payload)
-      : undefined;
-    const maySee = (target: Target) => {
-      const branch = target.tgtType === 'collection' ? branchOf(target.tgtId, Number(whole?.clock)) : [];
+    const { service, type } = eventNameOf(message.subject);
+    const names = (one: string) => patterns.some((pattern) => matchesEvent(pattern, { service, type: one }));
+    const isNamed = names(type);
+    const isImplied = service === undefined && STANDS_FOR[type]?.some(names);
+    const whole = isNamed || isImplied ? readEvent(message.payload) : undefined;
+    if (whole === undefined) return [];
+    if (service !== undefined) return [{ message, event: whole }];
+    const maySee: MaySee = (target, when) => {
+      const clock = Number(whole.clock) - (when === 'before' ? 1 : 0);
+      const branch = target.tgtType === 'collection' ? branchOf(target.tgtId, clock) : [];
       return isInScope({ role: 'viewer', ...scope }, 'estate:read', target, branch);
     };
-    const event =
-      whole && scope && name.service === undefined ? withinScope(name.type, whole, maySee) : whole;
-    return event === undefined ? [] : [{ message, event }];
+    const data = (whole.data ?? {}) as ValueObject;
+    if (!isNamed && type === 'collection.updated' && !crossesScope(data, maySee)) return [];
+    if (scope === undefined) return [{ message, event: whole }];
+    const visible = withinScope(type, data, maySee);
+    return visible === undefined ? [] : [{ message, event: { ...whole, data: visible } }];
   });
 }
 
-/** An event without a target, such as that of a key, is in no scope. */
-function withinScope(
-  type: string,
-  event: ValueObject,
-  maySee: (target: Target) => boolean,
-): ValueObject | undefined {
-  const [kind = ''] = type.split('.');
-  const { from, ...data } = (event.data ?? {}) as ValueObject;
-  if (kind !== 'pillar') {
-    const tgtType = TARGET_TYPES[kind];
-    return tgtType !== undefined && maySee({ tgtType, tgtId: String(data.id) }) ? event : undefined;
+function crossesScope({ id, from }: ValueObject, maySee: MaySee): boolean {
+  const target = { tgtType: 'collection', tgtId: String(id) } as const;
+  return from !== undefined && maySee(target) !== maySee(target, 'before');
+}
+
+/** The part of an event's data that is in the scope. An event without a target, such as that of a key, is in no scope. */
+function withinScope(type: string, { from, ...data }: ValueObject, maySee: MaySee): ValueObject | undefined {
+  if (type === 'estate.imported') {
+    const scopes = (data.scopes as readonly string[]).filter((env) => maySee(targetOf(env)));
+    // The numbers of parts and of pillars are about the whole estate.
+    return scopes.length === 0 ? undefined : { import_id: data.import_id ?? null, scopes };
   }
-  const isVisible = ({ tgt_type, tgt_id, name }: ValueObject) =>
-    maySee({ tgtType: tgt_type as TgtType, tgtId: String(tgt_id), name: String(name) });
-  // Of a pillar that enters or leaves the scope, only the place inside is shown.
-  const before = from !== undefined && isVisible(from as ValueObject) ? { from } : undefined;
-  if (isVisible(data)) return { ...event, data: { ...data, ...before } };
-  return before && { ...event, data: { pid: data.pid ?? null, ...before } };
+  const [kind = ''] = type.split('.');
+  const tgtType = TARGET_TYPES[kind];
+  if (kind !== 'pillar' && tgtType === undefined) return undefined;
+  const placeOf = ({ tgt_type, tgt_id, name }: ValueObject): Target =>
+    tgtType === undefined
+      ? { tgtType: tgt_type as TgtType, tgtId: String(tgt_id), name: String(name) }
+      : { tgtType, tgtId: String(data.id) };
+  // Of a pillar or collection that enters or leaves the scope, only the place inside is shown.
+  const before = from !== undefined && maySee(placeOf(from as ValueObject), 'before') ? { from } : undefined;
+  if (maySee(placeOf(data))) return { ...data, ...before };
+  const key = kind === 'pillar' ? 'pid' : 'id';
+  return before && { [key]: data[key] ?? null, ...before };
+}
+
+/** The target of the pillars that have this pillarenv. */
+function targetOf(pillarenv: string): Target {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'collection') return { tgtType: 'collection', tgtId: env.collectionId };
+  if (env.kind === 'minion') return { tgtType: 'minion', tgtId: env.minionId };
+  if (env.kind === 'task') return { tgtType: 'task', tgtId: env.taskId };
+  const [, template] = /^task_tpl:([^;]+)/u.exec(pillarenv) ?? [];
+  return template === undefined ? rootTarget : { tgtType: 'task_tpl', tgtId: template };
 }
