@@ -97,8 +97,9 @@ function generationEvents(logger: Logger, metrics: Metrics) {
     ) => general.info({ generation, ...totals, touched, causes }, 'Start policy generation'),
     generationPlanned: (generation: string, nodes: number) =>
       general.info({ generation, nodes }, 'Touched nodes will be compiled'),
-    generationWrites: (generation: string, nodes: number, nodesSoFar: number) =>
-      general.info({ generation, nodes, nodesSoFar }, 'Changed nodes will be written'),
+    /** `nodesSoFar` is the total of the generation when `uncompared` is 0. */
+    generationWrites: (generation: string, nodes: number, nodesSoFar: number, uncompared: number) =>
+      general.info({ generation, nodes, nodesSoFar, uncompared }, 'Changed nodes will be written'),
     generationUnpublished: (err: unknown) =>
       general.warn({ err }, 'The event of a generation waits for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {

@@ -53,6 +53,7 @@ export async function generate(
     watch,
     progress,
     telemetry,
+    signal: deps.stop.taking,
   });
   telemetry.generationBegan(id, pending.touched.length, causes, await findTotals(deps.bus));
   await step.runOwed();

@@ -1,4 +1,4 @@
-import { ColonnadeError, POLICIES_KEY, type TouchedMinion } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, POLICIES_KEY } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { nameOf } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -16,32 +16,26 @@ import {
 } from './put-policies.ts';
 import { STEPS } from './step-times.ts';
 
-/**
- * What a generation does for minions that were compiled together. Where one of the folders of their hooks has any, each
- * minion comes into force on its own, a few of the whole generation at once; where both are empty, all of them together.
- */
-export function createMinionStep(
-  rewrite: boolean,
-  config: Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>,
-  deps: Omit<Putting, 'stateDir' | 'hooksTime'> & {
-    progress: { done: number };
-    telemetry: Pick<Telemetry, 'generationWrites'>;
-  },
-) {
-  const { stateDir } = config;
-  const { store, hooks, watch } = deps;
+/** Characters of changed policies that wait in memory until all minions are compared. More are written in parts. */
+const WAITING_CHARS = 8 * 2 ** 20;
+const BATCHES_AT_ONCE = 4;
+
+type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>;
+type StepDeps = Omit<Putting, 'stateDir' | 'hooksTime'> & {
+  progress: { minions: number; done: number };
+  telemetry: Pick<Telemetry, 'generationWrites'>;
+  /** No further minion is begun after it. */
+  signal: AbortSignal;
+};
+
+/** What a generation does for its compiled minions: it compares them, logs how many have changed, and writes those. */
+export function createMinionStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
+  const { store, watch, progress } = deps;
   const failed: Failure[] = [];
-  let changedSoFar = 0;
-  // Answers of several mergers are worked on at once.
-  const forEach = createForEach(config.concurrency);
-  const putting = { ...deps, stateDir, hooksTime: { leftMs: config.generationHooksMs } };
-  const fail = (minion: TouchedMinion, error: ColonnadeError) => {
-    // Deleted meanwhile: an event tells of it.
-    if (isGone(error)) return;
-    // A fault of a merger is not the minion's, and another merger may not have it.
-    const retryable = error.retryable || error.code === 'internal';
-    failed.push({ minion, reason: `${error.code}: ${error.message}`, retryable });
-  };
+  const putting = { ...deps, stateDir: config.stateDir, hooksTime: { leftMs: config.generationHooksMs } };
+  const write = createWriter(config.concurrency, putting, failed);
+  const waiting: Next[] = [];
+  const counts = { compared: 0, changed: 0, waitingChars: 0 };
   return {
     failed,
     /** Runs the hooks that a generation which was broken off has left to run. */
@@ -49,23 +43,47 @@ export function createMinionStep(
       for (const { minion, generation } of store.owed()) await runFinished(generation, minion, putting);
     },
     async take(compiled: readonly Compiled[]): Promise<void> {
-      for (const { minion, result } of compiled) {
-        if (result instanceof ColonnadeError) fail(minion, result);
-      }
+      failed.push(...compiled.flatMap(failureOf));
       const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store));
-      deps.progress.done += compiled.length - changed.length;
-      if (changed.length === 0) return;
-      changedSoFar += changed.length;
-      deps.telemetry.generationWrites(deps.generation, changed.length, changedSoFar);
-      const has = await findNodeHooks(hooks);
-      const put = async (some: readonly Next[]) => {
-        failed.push(...(await putPolicies(some, has, putting)));
-        deps.progress.done += some.length;
-      };
-      if (!has.ready && !has.finished) await put(changed);
-      else await forEach(changed, (next) => put([next]));
+      progress.done += compiled.length - changed.length;
+      waiting.push(...changed);
+      counts.compared += compiled.length;
+      counts.changed += changed.length;
+      for (const { text } of changed) counts.waitingChars += text.length;
+      const uncompared = progress.minions - counts.compared;
+      if (uncompared > 0 && counts.waitingChars < WAITING_CHARS) return;
+      counts.waitingChars = 0;
+      deps.telemetry.generationWrites(deps.generation, waiting.length, counts.changed, uncompared);
+      if (waiting.length > 0) await write(waiting.splice(0));
     },
   };
+}
+
+/**
+ * Where one of the folders of minions' hooks has any, each minion comes into force on its own, `concurrency` of the
+ * whole generation at once. Where both are empty, they come into force in batches.
+ */
+function createWriter(concurrency: number, putting: Putting & StepDeps, failed: Failure[]) {
+  const [forEachMinion, forEachBatch] = [createForEach(concurrency), createForEach(BATCHES_AT_ONCE)];
+  return async (changed: Next[]): Promise<void> => {
+    const has = await findNodeHooks(putting.hooks);
+    const [forEach, size] =
+      has.ready || has.finished ? [forEachMinion, 1] : [forEachBatch, LIMITS.compileMinions];
+    const groups = Array.from({ length: Math.ceil(changed.length / size) }, () => changed.splice(0, size));
+    await forEach(groups, async (some) => {
+      if (putting.signal.aborted) return;
+      failed.push(...(await putPolicies(some, has, putting)));
+      putting.progress.done += some.length;
+    });
+  };
+}
+
+function failureOf({ minion, result }: Compiled): Failure[] {
+  // Of a minion that was deleted meanwhile, an event tells.
+  if (!(result instanceof ColonnadeError) || isGone(result)) return [];
+  // A fault of a merger is not the minion's, and another merger may not have it.
+  const retryable = result.retryable || result.code === 'internal';
+  return [{ minion, reason: `${result.code}: ${result.message}`, retryable }];
 }
 
 /** Those whose policies are not the ones in force, or whose in force nobody knows. */

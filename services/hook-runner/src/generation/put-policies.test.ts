@@ -28,6 +28,7 @@ async function startWorld() {
   const file = path.join(dir, 'hooks.sqlite');
   const open = () => owned.use(openRunStore(file)).generations;
   const ran: string[] = [];
+  const announced: number[][] = [];
   const hooks: GenerationHooks = {
     run: async () => undefined,
     end: async () => 'off',
@@ -39,14 +40,15 @@ async function startWorld() {
     store: GenerationStore,
     more: Partial<GenerationHooks> = {},
     generation = 'g',
-    { generationHooksMs = 60_000, concurrency = 1 } = {},
+    { generationHooksMs = 60_000, concurrency = 1, minions = IDS.length, stop = new AbortController() } = {},
   ) =>
     createMinionStep(
       false,
       { stateDir: dir, generationHooksMs, concurrency },
       {
-        progress: { done: 0 },
-        telemetry: { generationWrites() {} },
+        progress: { minions, done: 0 },
+        telemetry: { generationWrites: (_, ...counts) => void announced.push(counts) },
+        signal: stop.signal,
         generation,
         store,
         hooks: { ...hooks, ...more },
@@ -59,7 +61,7 @@ async function startWorld() {
     return (JSON.parse(text) as { v?: unknown } | null)?.v;
   };
   return {
-    ...{ ran, open, stepOf, foldersOf, read },
+    ...{ ran, announced, open, stepOf, foldersOf, read },
     readAll: () => Promise.all(IDS.map((id) => read(id))),
     /** What the next leader does before anything else. */
     repair: async () => {
@@ -87,6 +89,22 @@ describe('policies that come into force together', () => {
     await world.stepOf(store).take(compiled(1));
     assert.equal((await stat(world.foldersOf('a').current)).ino, before.ino);
     assert.deepEqual(world.ran, []);
+  });
+
+  test('the log says once how many will be written, before the first one; only large policies go in parts', async () => {
+    await using world = await startWorld();
+    const store = world.open();
+    const generate = async (first: unknown, second: unknown) => {
+      const step = world.stepOf(store, {}, 'g', { minions: 3 });
+      await step.take(compiled(first, [], ['a']));
+      const early = await world.read('a');
+      await step.take(compiled(second, [], ['b', 'c']));
+      return { isEarly: early === first, lines: world.announced.splice(0) };
+    };
+    assert.deepEqual(await generate(1, 1), { isEarly: false, lines: [[3, 3, 0]] });
+    assert.deepEqual((await generate(1, 1)).lines, [[0, 0, 0]]);
+    const { isEarly, lines } = await generate('x'.repeat(2 ** 23), 2);
+    assert.deepEqual([isEarly, ...lines], [true, [1, 1, 2], [2, 3, 0]]);
   });
 
   test('who does not lead any more swaps nothing, and notes nothing', async () => {
@@ -266,6 +284,15 @@ describe('policies with hooks for each minion', () => {
       [['c', 'the time for hooks is used up', true]],
     );
     assert.deepEqual(await world.readAll(), [1, 1, undefined]);
+  });
+
+  test('no minion is begun after the runner was told to stop', async () => {
+    await using world = await startWorld();
+    const stop = new AbortController();
+    await world
+      .stepOf(world.open(), { any, ready: async () => void stop.abort() }, 'g', { stop })
+      .take(compiled(1));
+    assert.deepEqual(await world.readAll(), [1, undefined, undefined]);
   });
 
   test('a fault of a merger is tried again', async () => {
