@@ -14,6 +14,12 @@ test('the order comes back, also after the value was sealed again', () => {
   assert.equal(orderedText(restoreOrder(opened, carryOrder(sealed('two'), stored))), TEXT);
 });
 
+test('the order is positions alone: other names in the same places give the same text', () => {
+  const orderOf = (text: string) => splitOrder(keepOrder(sealed('one'), parseValue(text))).order;
+  assert.equal(orderOf('{"root":{"pin":1,"key":2},"admin":3}'), 'one 1,0,1,0');
+  assert.equal(orderOf('{"z":{"b":"x","a":"y"},"c":null}'), 'one 1,0,1,0');
+});
+
 test('a sorted value has no order', () => {
   assert.deepEqual(keepOrder(sealed('one'), opened), sealed('one'));
 });
