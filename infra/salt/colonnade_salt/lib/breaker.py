@@ -25,6 +25,7 @@ class Breaker:
         self._dir = os.path.join(opts["cachedir"], "colonnade") if opts.get("cachedir") else None
         self._limit = conf["breaker"]["failures"]
         self._cooldown = conf["breaker"]["cooldown_ms"] / 1000
+        self._was_clean = False
 
     def allows(self):
         """Whether the bridge may be asked now. In a cool-down's end the first caller may, as a probe."""
@@ -32,11 +33,15 @@ class Breaker:
 
     def record(self, answered):
         """Tells whether the bridge answered at all; what it answered does not matter."""
-        self._change(self._succeed if answered else self._fail)
+        # Nearly always there is no count to reset, and the file need not be opened again.
+        if not (answered and self._was_clean):
+            self._was_clean = False
+            self._change(self._succeed if answered else self._fail)
 
     # Times are of CLOCK_MONOTONIC, one for all processes of a host; one from before a reboot lies in the future.
     def _admit(self, seen):
         now = time.monotonic()
+        self._was_clean = seen["failures"] == 0
         if seen["failures"] < self._limit:
             return True
         if 0 <= now - seen["at"] < self._cooldown:
@@ -59,14 +64,14 @@ class Breaker:
     def _change_file(self, step):
         if self._dir is None:
             raise OSError("no cachedir")
-        with os.fdopen(self._open(), "r+", encoding="ascii") as file:
+        with os.fdopen(self._open(), "r+b", buffering=0) as file:
             _lock(file)
             before = _parse_breaker(file.read(256))
             after = dict(before)
             result = step(after)
             if after != before:
                 file.seek(0)
-                file.write(json.dumps(after))
+                file.write(json.dumps(after).encode())
                 file.truncate()
             return result
 

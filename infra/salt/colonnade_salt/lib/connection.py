@@ -65,7 +65,7 @@ class _Connection:
     def call(self, command, deadline):
         try:
             self._socket.settimeout(_seconds_left(deadline))
-            self._socket.sendall(b"".join(self._owner.pack_command(*command)))
+            self._socket.sendall(_pack(command))
             return self._answer(deadline)
         except TimeoutError:
             raise _timeout() from None
@@ -102,6 +102,12 @@ class _Connection:
         if not data:
             raise ConnectionResetError
         self._received += data
+
+
+def _pack(command):
+    """A command in RESP. The package's own packer takes several times as long."""
+    words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
 
 
 def _timeout():

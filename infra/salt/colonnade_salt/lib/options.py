@@ -207,9 +207,9 @@ def read_secret(options, name, prefix=""):
     if name in options:
         raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} exclude each other")
     try:
-        with open(options[file_name], encoding="utf-8") as file:
+        with open(options[file_name], "rb", buffering=0) as file:
             mode = os.fstat(file.fileno()).st_mode
-            text = file.readline(16_384).strip()
+            text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
     except (OSError, UnicodeDecodeError):
         raise misconfigured(f"the file of option {prefix}{file_name} cannot be read") from None
     if stat.S_IMODE(mode) & 0o077:
