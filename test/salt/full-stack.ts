@@ -20,7 +20,6 @@ import {
   checkLook,
   checkPart,
   checkShowPillar,
-  checkSync,
   MINION,
   OTHER_MINION,
   OTHER_SECRET,
@@ -29,6 +28,7 @@ import {
   SECRET,
   startScene,
 } from './scenario.ts';
+import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
 const MASTER = 'm1';
 
@@ -60,6 +60,7 @@ export async function describeSalt(version: SaltVersion): Promise<void> {
     test('the runner previews an export, or says that single files cannot', () => checkExportPreview(scene));
     test('the module is still there after Salt has synced its modules and cleared its caches', () =>
       checkSync(scene, () => checkShowPillar(scene)));
+    test('so it is on a minion without a master', () => checkSyncWithoutMaster(scene));
     test('the runner explains where each key came from', () => checkExplain(scene));
     test('a foreign scope gives nothing and is on record', async () => {
       await checkForeignScope(scene, MASTER);

@@ -197,17 +197,6 @@ export async function checkGuard(scene: Scene): Promise<void> {
   await checkApply(scene, scene.saltCall);
 }
 
-/** What an administrator does every day takes no installed module away: Salt would go on with an empty pillar. */
-export async function checkSync(scene: Salt, checkPillar: () => Promise<void>): Promise<void> {
-  for (const args of [['saltutil.sync_all'], ['cache.clear_all', `tgt=${scene.minion}`]]) {
-    const { code, text } = await scene.saltRun(...args);
-    assert.equal(code, 0, text);
-  }
-  for (const call of ['saltutil.sync_all', 'saltutil.clear_cache']) await scene.salt(call);
-  await scene.restartMaster({ library: true });
-  await checkPillar();
-}
-
 /** A minion that asks for another's scope gets none of it. */
 export async function checkForeignScope(scene: Scene, master: string): Promise<void> {
   const scope = `minion_id:${OTHER_MINION};master:${master}`;

@@ -7,7 +7,7 @@ import { startSpanCollector } from '../support/span-collector.ts';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
-import { checkSync } from './scenario.ts';
+import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
 test("Salt's compile and its audit record are one trace", { skip: await reasonToSkip() }, async () => {
   using collector = await startSpanCollector();
@@ -38,6 +38,7 @@ test("Salt's compile and its audit record are one trace", { skip: await reasonTo
   await checkSync(salt, async () => {
     assert.match((await salt.saltCall('pillar.get', 'password', 'unmask=True')).text, /s3cret/u);
   });
+  await checkSyncWithoutMaster(salt);
 
   // Salt sends protobuf, which holds the id of a span as its bytes.
   const isOfSalt = (spanId?: string) =>

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import type { Salt } from '../support/salt.ts';
+
+/** What an administrator does every day takes no installed module away: Salt would go on with an empty pillar. */
+export async function checkSync(scene: Salt, checkPillar: () => Promise<void>): Promise<void> {
+  for (const args of [['saltutil.sync_all'], ['cache.clear_all', `tgt=${scene.minion}`]]) {
+    const { code, text } = await scene.saltRun(...args);
+    assert.equal(code, 0, text);
+  }
+  for (const call of ['saltutil.sync_all', 'saltutil.clear_cache']) await scene.salt(call);
+  await scene.restartMaster({ library: true });
+  await checkPillar();
+}
+
+/** The same for a minion without a master, on which the module is installed as on the scene's master. */
+export async function checkSyncWithoutMaster({ dir, minion, moduleFile, saltCall }: Salt): Promise<void> {
+  const { ext_pillar, file_roots, module_dirs } = JSON.parse(
+    await readFile(path.join(dir, 'etc', 'master'), 'utf8'),
+  );
+  const home = path.join(dir, 'alone');
+  const config = {
+    ...{
+      root_dir: home,
+      id: minion,
+      file_client: 'local',
+      enable_fqdns_grains: false,
+    },
+    ...{ ext_pillar, file_roots, module_dirs },
+    // As the README says for single files.
+    ...(moduleFile.includes('extmods') ? { extension_modules: path.join(home, 'extmods') } : {}),
+  };
+  await mkdir(home);
+  await writeFile(path.join(home, 'minion'), JSON.stringify(config));
+  for (const call of ['saltutil.sync_all', 'saltutil.clear_cache']) {
+    const { code, text } = await saltCall('-c', home, call);
+    assert.equal(code, 0, text);
+  }
+  const { value, text } = await saltCall('-c', home, 'pillar.keys', 'colonnade');
+  assert.deepEqual(value, { local: ['bridge', 'clock', 'master'] }, text);
+}
