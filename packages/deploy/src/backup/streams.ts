@@ -2,13 +2,16 @@
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { FIRST_CREATED, INBOX_PREFIX } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
-import { createInbox, type NatsConnection } from '@nats-io/transport-node';
+import { createInbox, type Msg, type NatsConnection, RequestError } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
 
 const SILENCE_MS = 60_000;
+/** How long the servers of a cluster may need to learn of a subscription. */
+const SPREAD_MS = 5000;
 /** The answer to the last chunk comes when the whole stream is unpacked. */
 const UNPACK_MS = 30 * 60_000;
 
@@ -32,8 +35,24 @@ export async function loadStreams(site: Installation, dir: string): Promise<void
     await withNats(site, userFor(name), (nats) => loadStream(nats, name, dir));
 }
 
+/** In a cluster, the subject for the chunks can be named before our server knows it. Nobody got such a request, so it can be repeated. */
+async function send(
+  nats: NatsConnection,
+  subject: string,
+  body: string | Uint8Array,
+  timeout: number,
+): Promise<Msg> {
+  for (const end = Date.now() + SPREAD_MS; ; await sleep(50)) {
+    try {
+      return await nats.request(subject, body, { timeout });
+    } catch (thrown) {
+      if (!(thrown instanceof RequestError && thrown.isNoResponders()) || Date.now() > end) throw thrown;
+    }
+  }
+}
+
 async function ask(nats: NatsConnection, subject: string, body: string | Uint8Array, timeout = SILENCE_MS) {
-  const text = (await nats.request(subject, body, { timeout })).string();
+  const text = (await send(nats, subject, body, timeout)).string();
   const answer = text.startsWith('-ERR') ? { error: { description: text } } : JSON.parse(text || '{}');
   if (answer.error)
     throw new ColonnadeError('unavailable', `NATS refuses ${subject}: ${answer.error.description}`);
