@@ -1,7 +1,8 @@
 import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
 import { natsUrl } from './config/nats.ts';
 import { install, runtimeOf, uninstall } from './hosts/install.ts';
-import { checkHosts, prepareHosts, requireHosts } from './hosts/prepare.ts';
+import { checkHosts, prepareHosts } from './hosts/prepare.ts';
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
 import { type Installation, type Instance, instancesOf } from './installation.ts';
@@ -21,7 +22,11 @@ import { messageOf, quote } from './text.ts';
  * @throws ColonnadeError `misconfigured`; `unavailable` at the first process that does not become ready
  */
 export async function apply(site: Installation): Promise<void> {
-  requireHosts(site, 'run "colonnade deploy files DIR", then "kubectl apply -k DIR"');
+  if (site.description.kubernetes)
+    throw new ColonnadeError(
+      'misconfigured',
+      'this command needs "hosts". With Kubernetes, run "colonnade deploy files DIR", then "kubectl apply -k DIR"',
+    );
   const release = await checkHosts(site);
   await checkMastersKept(site);
   await prepareHosts(site, release);
@@ -33,9 +38,14 @@ export async function apply(site: Installation): Promise<void> {
 
 /** Sets up running servers: the replica set, its users, and the streams. @throws ColonnadeError */
 export async function provision(site: Installation, mayRemove = false): Promise<void> {
+  await provisionReplicaSet(site);
+  await retry(site, 'the streams', () => provisionStreams(site, mayRemove));
+}
+
+/** Founds the replica set and its users, if the installation has MongoDB. @throws ColonnadeError `unavailable` */
+export async function provisionReplicaSet(site: Installation): Promise<void> {
   await retry(site, 'MongoDB', () => initiateReplicaSet(site));
   if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
-  await retry(site, 'the streams', () => provisionStreams(site, mayRemove));
 }
 
 /** The first half of `apply`: servers with their users, still without streams. */

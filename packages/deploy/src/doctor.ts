@@ -45,7 +45,8 @@ export async function examine(site: Installation): Promise<Finding[]> {
     ]),
     site.description.kubernetes
       ? look('certificates', () => checkCertificates(ownCertificates().join('\n')))
-      : look('backup', () => checkBackup(site)),
+      : [],
+    look('backup', () => checkBackup(site)),
   ]);
   return findings.flat();
 }

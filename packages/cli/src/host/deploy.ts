@@ -92,7 +92,7 @@ export const DEPLOY = [
     path: 'backup create',
     summary: 'back up the estate, keys, streams, audit log and hooks at one moment',
     details:
-      'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup does not have the root key: keep the folder "secrets" apart from it.',
+      'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup does not have the root key: keep the folder "secrets" apart from it. For Kubernetes, the command runs kubectl with its current context.',
     args: { dir: { help: 'a new folder' } },
     options: FILE,
     examples: [['backup create backups/monday', 'of the installation of colonnade.yaml']],
@@ -106,7 +106,7 @@ export const DEPLOY = [
     path: 'backup restore',
     summary: 'install colonnade.yaml with the data of a backup',
     details:
-      'You can restore to one host or several, also to new hosts. The command needs the root key in the folder "secrets". It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace.',
+      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The command needs the root key in the folder "secrets". It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
     args: { dir: { help: 'folder of "backup create"' } },
     options: {
       ...FILE,
@@ -119,7 +119,8 @@ export const DEPLOY = [
     ],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options.file, { createSecrets: true });
-      if (options.replace) await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
+      if (options.replace && site.hosts.length > 0)
+        await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
       const { created_at } = await deploy.restoreBackup(site, args.dir, options.replace);
       await report(session, { url: site.url, restored: created_at });
     },

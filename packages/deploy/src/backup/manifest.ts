@@ -12,6 +12,12 @@ export const ESTATE = 'estate.db';
 export const LAST_BACKUP = 'last-backup';
 /** Services whose state folder is in a backup. */
 export const FOLDERS = ['audit-sink', 'hook-runner'] as const;
+/** Services that stop for a backup. */
+export const PAUSED = ['pillar-api', ...FOLDERS] as const;
+/** Paused services start again when the command has given no sign of life for so many seconds. */
+export const SILENCE_S = 120;
+
+export type Folder = ReturnType<typeof foldersOf>[number];
 
 /**
  * The state folders of an installation, the file of each in a backup, and the scripts that pack and unpack it.

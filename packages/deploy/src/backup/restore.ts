@@ -3,22 +3,22 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServers, startServices } from '../apply.ts';
 import { runtimeOf, STARTED } from '../hosts/install.ts';
-import { checkHosts, prepareHosts, requireHosts } from '../hosts/prepare.ts';
+import { checkHosts, prepareHosts } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
 import { PARTS, STATE_ROOT } from '../parts.ts';
 import { digest } from '../text.ts';
 import { loadEstate } from './estate.ts';
+import { restoreInCluster } from './kubernetes.ts';
 import { foldersOf, type Manifest, verifyBackup } from './manifest.ts';
 import { isInbox, loadStreams } from './streams.ts';
 
 /**
  * Installs the description with the data of a backup, which may be of other hosts or of the other store.
- * @param replace whether hosts may have data; it is moved aside
+ * @param replace whether hosts may have data; it is moved aside. A namespace must be without volumes
  * @throws ColonnadeError `misconfigured` or `unprocessable` before anything is changed; `unavailable`
  */
 export async function restoreBackup(site: Installation, dir: string, replace: boolean): Promise<Manifest> {
-  requireHosts(site, 'restore snapshots of the volumes');
   const manifest = await verifyBackup(dir);
   const { secrets } = site;
   if (
@@ -36,7 +36,9 @@ export async function restoreBackup(site: Installation, dir: string, replace: bo
       'misconfigured',
       'the backup has inboxes of subscribers: add "exchange: true" to the description',
     );
-  await restoreOnHosts(site, dir, manifest, replace);
+  await (site.description.kubernetes
+    ? restoreInCluster(site, dir, manifest)
+    : restoreOnHosts(site, dir, manifest, replace));
   return manifest;
 }
 

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
+import { SILENCE_S } from '../backup/manifest.ts';
 import { type Installation, type Instance, instancesOf } from '../installation.ts';
 import { CONFIG_ROOT, type Part } from '../parts.ts';
 import { runtimeOf } from './install.ts';
 import { startOn } from './shell.ts';
 
 const BEAT_MS = 10_000;
-const SILENCE_S = 120;
 
 /**
  * Stops some parts until the result is disposed of. Each host starts them again by itself if this process dies or is cut off.

@@ -12,12 +12,6 @@ const MARK = `${CONFIG_ROOT}/installation`;
 const layoutOf = (site: Installation) =>
   `${site.description.image ? 'Compose' : 'systemd'} on ${hostsOf(site, 'nats').join(', ')}`;
 
-/** @throws ColonnadeError `misconfigured` for an installation in Kubernetes */
-export function requireHosts({ hosts }: Installation, instead: string): void {
-  if (hosts.length === 0)
-    throw new ColonnadeError('misconfigured', `this command needs "hosts". With Kubernetes, ${instead}`);
-}
-
 /**
  * Checks the description, the release and every host, and changes no host.
  * @param mayMove whether the hosts may have another layout now

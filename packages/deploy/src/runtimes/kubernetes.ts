@@ -1,10 +1,10 @@
-import { readdirSync } from 'node:fs';
+import { PAUSED } from '../backup/manifest.ts';
 import { authority } from '../certificates.ts';
 import { filesOf } from '../config/files.ts';
-import { hostsOf, type Installation, isStateless } from '../installation.ts';
+import { hostsOf, type Installation, type Instance, isStateless } from '../installation.ts';
 import { isNats, isService, PARTS, type Part, PORTS, SERVICES } from '../parts.ts';
 import { digest, type Files, toYaml } from '../text.ts';
-import { commandPod, NAME_LABEL, partPod, selectorOf } from './pods.ts';
+import { commandPod, NAME_LABEL, operatorSecrets, partPod, selectorOf } from './pods.ts';
 
 type Manifest = { apiVersion: string; kind: string; metadata: { name: string } };
 
@@ -25,40 +25,41 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
   sentinel: ['sentinel', 'pillar-merger'],
 };
 
-/** What `deploy provision` and `doctor` need: neither the root key nor the key of a CA. */
-const OPERATOR_SECRETS = [
-  'provisioner.nk',
-  'operator.nk',
-  'backup.nk',
-  'admin-token',
-  'redis-admin',
-  'sentinel',
-  'mongodb-members',
-  'mongodb-admin',
-  'mongodb-pillar-api',
-  'mongodb-pillar-merger',
-];
+/** The Deployment or StatefulSet of a part, as `KIND/NAME`. */
+export const workloadOf = (part: Part): string =>
+  `${isStateless(part) ? 'deployments' : 'statefulsets'}/${part}`;
 
-/** A kustomization. Only `secrets.yaml` holds secrets. */
-export function kubernetesFiles(site: Installation, namespace: string): Files {
+/** The claim of a pod's volume, by the name under which its StatefulSet looks for it. */
+export const claimOf = ({ part, host }: Instance): Manifest =>
+  manifest('v1', 'PersistentVolumeClaim', `state-${host.split('.')[0]}`, { spec: claimSpec(part) });
+
+/** All objects of an installation, in named groups. Creates missing secrets. */
+export function manifestsOf(site: Installation): [string, Manifest[]][] {
+  const name = String(site.description.kubernetes);
   const parts = PARTS.filter((part) => hostsOf(site, part).length > 0);
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-  const groups: [string, Manifest[]][] = [
-    ['namespace', [manifest('v1', 'Namespace', namespace, { metadata: { name: namespace, labels } })]],
-    ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
-    ['operator', operatorManifests(site)],
-  ];
   const rotator = secret('tls-rotator-nats', {
     'nkey-seed': site.secrets.nkey('tls-rotator').seed,
     'ca.crt': authority(site.secrets),
   });
+  return [
+    ['namespace', [manifest('v1', 'Namespace', name, { metadata: { name, labels } })]],
+    ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
+    ['backup', [secret('operator', operatorFiles(site)), ...backupAccount()]],
+    ['operator', [...jobs(site), rotator]],
+  ];
+}
+
+/** A kustomization. Only `secrets.yaml` holds secrets. */
+export function kubernetesFiles(site: Installation, namespace: string): Files {
+  const groups = manifestsOf(site);
   const isSecret = ({ kind }: Manifest) => kind === 'Secret';
   const text = (manifests: Manifest[]) => manifests.map(toYaml).join('---\n');
   const files = {
     ...Object.fromEntries(
       groups.map(([name, all]) => [`${name}.yaml`, text(all.filter((one) => !isSecret(one)))]),
     ),
-    'secrets.yaml': text([...groups.flatMap(([, all]) => all.filter(isSecret)), rotator]),
+    'secrets.yaml': text(groups.flatMap(([, all]) => all.filter(isSecret))),
   };
   const kustomization = { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', namespace };
   return { ...files, 'kustomization.yaml': toYaml({ ...kustomization, resources: Object.keys(files) }) };
@@ -94,16 +95,19 @@ function partManifests(site: Installation, part: Part): Manifest[] {
   ];
 }
 
-function statefulSet(site: Installation, part: Part, workload: object): Manifest {
+function claimSpec(part: Part): object {
   const storage = ['redis', 'sentinel', 'crypto-kms'].includes(part) ? '1Gi' : '20Gi';
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+  return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+}
+
+function statefulSet(site: Installation, part: Part, workload: object): Manifest {
   return manifest('apps/v1', 'StatefulSet', part, {
     spec: {
       serviceName: part,
       replicas: hostsOf(site, part).length,
       podManagementPolicy: 'Parallel',
       ...workload,
-      volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: claim }],
+      volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: claimSpec(part) }],
     },
   });
 }
@@ -146,29 +150,40 @@ function networkPolicy(part: Part): Manifest {
   });
 }
 
-function operatorManifests(site: Installation): Manifest[] {
-  const names = [
-    ...OPERATOR_SECRETS,
-    ...(site.description.exchange ? ['exchange-key'] : []),
-    ...readdirSync(site.secrets.path('')).filter((name) => name.endsWith('.crt')),
-  ];
-  const files = {
-    ...Object.fromEntries(names.map((name) => [name, site.secrets.get(name)])),
+function operatorFiles(site: Installation): Files {
+  return {
+    ...Object.fromEntries(operatorSecrets(site).map((name) => [name, site.secrets.get(name)])),
     'colonnade.yaml': toYaml(site.description),
   };
-  const items = Object.keys(files).map((key) => ({
-    key,
-    path: names.includes(key) ? `secrets/${key}` : key,
+}
+
+/** The account of the pod `backup`. It can only scale the services that a backup pauses. */
+function backupAccount(): Manifest[] {
+  const [apiGroup, name] = ['rbac.authorization.k8s.io', 'backup'];
+  const rules = PAUSED.map((part) => ({
+    apiGroups: ['apps'],
+    resources: [workloadOf(part).replace(part, 'scale')],
+    resourceNames: [part],
+    verbs: ['patch'],
   }));
-  const volumes = [{ name: 'site', secret: { secretName: 'operator', defaultMode: 0o440, items } }];
+  return [
+    manifest('v1', 'ServiceAccount', name, {}),
+    manifest(`${apiGroup}/v1`, 'Role', name, { rules }),
+    manifest(`${apiGroup}/v1`, 'RoleBinding', name, {
+      roleRef: { apiGroup, kind: 'Role', name },
+      subjects: [{ kind: 'ServiceAccount', name }],
+    }),
+  ];
+}
+
+function jobs(site: Installation): Manifest[] {
   const template = (...words: string[]) => ({
     metadata: { labels: selectorOf('operator').matchLabels },
-    spec: { ...commandPod(site, words), volumes },
+    spec: commandPod(site, words),
   });
   return [
-    secret('operator', files),
     // A Job cannot be changed, so each description has its own.
-    manifest('batch/v1', 'Job', `provision-${digest(files)}`, {
+    manifest('batch/v1', 'Job', `provision-${digest(operatorFiles(site))}`, {
       spec: { ttlSecondsAfterFinished: 86_400, template: template('deploy', 'provision') },
     }),
     manifest('batch/v1', 'CronJob', 'doctor', {

@@ -1,7 +1,33 @@
+import { readdirSync } from 'node:fs';
+import { LAST_BACKUP } from '../backup/manifest.ts';
 import { type Installation, imageOf, isStateless, stateDir } from '../installation.ts';
 import { configDir, isNats, isService, type Part, PORTS, STATE_ROOT } from '../parts.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
+
+/** Paths in the pods of commands and backups. */
+export const IN_POD = 'packages/deploy/src/backup/in-pod.ts';
+export const SITE_FILE = '/site/colonnade.yaml';
+export const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
+export const BEAT_FILE = '/tmp/beat';
+
+type Volume = { name: string; mountPath: string; [source: string]: unknown };
+
+const SCRATCH: Volume = { name: 'tmp', mountPath: '/tmp', emptyDir: {} };
+const OF_BACKUP = { restartPolicy: 'OnFailure', terminationGracePeriodSeconds: 1 };
+
+const OPERATOR_SECRETS = [
+  'provisioner.nk',
+  'operator.nk',
+  'backup.nk',
+  'admin-token',
+  'redis-admin',
+  'sentinel',
+  'mongodb-members',
+  'mongodb-admin',
+  'mongodb-pillar-api',
+  'mongodb-pillar-merger',
+];
 
 const USER = 10001;
 const POD = {
@@ -86,15 +112,61 @@ function probesOf(part: Part) {
   };
 }
 
-/** A pod that runs `colonnade` with the description and the Secret `operator`. */
+/** A pod that runs `colonnade` with the description and its secrets. */
 export function commandPod(site: Installation, words: readonly string[]) {
+  return toolPod(site, ['packages/cli/src/main.ts', ...words, '--file', SITE_FILE], [siteVolume(site)]);
+}
+
+/** The pod of a backup that reaches the servers. @param scales what it starts if the command dies, each as `KIND/NAME=REPLICAS` */
+export function serversPod(site: Installation, scales: readonly string[]) {
+  const env = [{ name: 'NODE_EXTRA_CA_CERTS', value: `${ACCOUNT_DIR}/ca.crt` }];
+  const pod = toolPod(site, [IN_POD, 'guard', ...scales], [siteVolume(site), SCRATCH], env);
+  return { ...pod, ...OF_BACKUP, serviceAccountName: 'backup', automountServiceAccountToken: true };
+}
+
+/** The pod of a backup that has the volume of a stopped part. */
+export function volumePod(site: Installation, claimName: string) {
+  const state = { name: 'state', mountPath: STATE_ROOT, persistentVolumeClaim: { claimName } };
+  return { ...toolPod(site, [IN_POD, 'guard'], [state, SCRATCH]), ...OF_BACKUP };
+}
+
+/** The names of the secrets that pods of commands get: neither the root key nor the key of a CA. */
+export function operatorSecrets({ description, secrets }: Installation): string[] {
+  // The folder may also have the certificates of an installation whose backup was restored here.
+  const isInUse = (name: string) =>
+    name.endsWith('ca.crt') || name.endsWith(`.${description.kubernetes}.svc.crt`);
+  return [
+    ...OPERATOR_SECRETS,
+    ...(description.exchange ? ['exchange-key'] : []),
+    ...readdirSync(secrets.path('')).filter(isInUse),
+  ];
+}
+
+function siteVolume(site: Installation): Volume {
+  const items = [
+    ...[...operatorSecrets(site), LAST_BACKUP].map((key) => ({ key, path: `secrets/${key}` })),
+    { key: 'colonnade.yaml', path: 'colonnade.yaml' },
+  ];
+  // The time of the last backup may be missing, and so may a secret that was not applied yet.
+  const secret = { secretName: 'operator', defaultMode: 0o440, optional: true, items };
+  return { name: 'site', mountPath: '/site', secret };
+}
+
+function toolPod(
+  site: Installation,
+  args: readonly string[],
+  volumes: readonly Volume[],
+  env: readonly object[] = [],
+) {
   const container = {
     name: 'colonnade',
     image: site.description.image,
-    command: ['node', 'packages/cli/src/main.ts', ...words, '--file', '/site/colonnade.yaml'],
+    command: ['node', ...args],
+    env,
     resources: { requests: { cpu: '100m', memory: '256Mi' } },
     securityContext,
-    volumeMounts: [{ name: 'site', mountPath: '/site', readOnly: true }],
+    volumeMounts: volumes.map(({ name, mountPath }) => ({ name, mountPath })),
   };
-  return { ...POD, restartPolicy: 'Never', containers: [container] };
+  const sources = volumes.map(({ mountPath: _, ...source }) => source);
+  return { ...POD, restartPolicy: 'Never', containers: [container], volumes: sources };
 }

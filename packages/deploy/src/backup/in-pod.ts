@@ -1,0 +1,73 @@
+// The program in the pods of a backup or restore. `kubernetes.ts` runs it.
+import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { provisionReplicaSet } from '../apply.ts';
+import { instancesOf, openInstallation } from '../installation.ts';
+import { retry } from '../retry.ts';
+import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/pods.ts';
+import { listAllStreams, provisionStreams } from '../servers/nats.ts';
+import { probe } from '../servers/probe.ts';
+import { messageOf } from '../text.ts';
+import { loadEstate, saveEstate } from './estate.ts';
+import { SILENCE_S } from './manifest.ts';
+import { loadStreams, saveStreams } from './streams.ts';
+
+const open = () =>
+  openInstallation(SITE_FILE, {
+    version: '',
+    signal: new AbortController().signal,
+    say: () => {},
+    createSecrets: false,
+  });
+
+/** Waits while the command gives signs of life. Then starts what it may have paused. @param scales each `KIND/NAME=REPLICAS` */
+async function guard(...scales: string[]): Promise<void> {
+  appendFileSync(BEAT_FILE, '');
+  while (Date.now() - statSync(BEAT_FILE).mtimeMs < SILENCE_S * 1000) await sleep(1000);
+  const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port } = process.env;
+  const read = (name: string) => readFileSync(`${ACCOUNT_DIR}/${name}`, 'utf8').trim();
+  for (const [workload, replicas] of scales.map((one) => one.split('='))) {
+    const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+    const answer = await fetch(`${server}/apis/apps/v1/namespaces/${read('namespace')}/${workload}/scale`, {
+      method: 'PATCH',
+      headers: { authorization: `Bearer ${read('token')}`, 'content-type': 'application/merge-patch+json' },
+      body: JSON.stringify({ spec: { replicas: Number(replicas) } }),
+    });
+    if (!answer.ok) throw new Error(`cannot start ${workload}: ${await answer.text()}`);
+  }
+}
+
+async function save(dir: string): Promise<void> {
+  const site = open();
+  mkdirSync(dir, { mode: 0o700 });
+  await saveEstate(site, dir);
+  await saveStreams(site, dir);
+}
+
+async function load(dir: string): Promise<void> {
+  const site = open();
+  await provisionReplicaSet(site);
+  for (const one of instancesOf(site, ['nats', 'exchange']))
+    await retry(site, one.host, () => probe(site, one));
+  await loadEstate(site, dir);
+  await loadStreams(site, dir);
+  await retry(site, 'the streams', () => provisionStreams(site, false));
+}
+
+const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
+  guard,
+  check: () => listAllStreams(open()),
+  save,
+  load,
+};
+
+const [step = '', ...args] = process.argv.slice(2);
+try {
+  const run = STEPS[step];
+  if (run === undefined) throw new Error(`no step "${step}": use the command of this image's version`);
+  await run(...args);
+} catch (thrown) {
+  console.error(messageOf(thrown));
+  process.exitCode = 1;
+}

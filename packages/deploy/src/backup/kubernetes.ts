@@ -1,0 +1,157 @@
+// Backup and restore in Kubernetes. kubectl takes the place of SSH, and `in-pod.ts` talks to the servers.
+import { createReadStream } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { hostsOf, type Installation } from '../installation.ts';
+import { type Part, SERVERS, SERVICES } from '../parts.ts';
+import { type Program, readOutput, saveOutput, startProgram } from '../program.ts';
+import { retry } from '../retry.ts';
+import { claimOf, manifestsOf, workloadOf } from '../runtimes/kubernetes.ts';
+import { IN_POD, serversPod, volumePod } from '../runtimes/pods.ts';
+import { messageOf } from '../text.ts';
+import { ESTATE, type Folder, foldersOf, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
+import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
+import type { Source } from './source.ts';
+
+/** Estate and streams pass through this folder of the pod. */
+const STAGE = '/tmp/backup';
+
+/** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
+export async function reachCluster(site: Installation): Promise<Source> {
+  await requireOwnCluster(site);
+  const replicas = new Map<Part, number>();
+  for (const part of PAUSED) replicas.set(part, (await replicasOf(site, part)) || hostsOf(site, part).length);
+  const scales = [...replicas].map(([part, count]) => `${workloadOf(part)}=${count}`);
+  const pod = await startPod(site, 'backup', serversPod(site, scales));
+  const paused = new Set<Part>();
+  const resume = async (part: Part) => {
+    const found = await replicasOf(withoutSignal(site), part);
+    if (found === 0) await scale(withoutSignal(site), part, replicas.get(part) ?? 1);
+    paused.delete(part);
+    if (found > 0)
+      throw new ColonnadeError('unavailable', `${part} was started during the backup: run the backup again`);
+  };
+  return {
+    check: () => readOutput(pod.start(`node ${IN_POD} check`)),
+    async pause(parts) {
+      await using stopped = new AsyncDisposableStack();
+      for (const part of parts) {
+        paused.add(part);
+        stopped.defer(() => resume(part));
+        await scale(site, part, 0);
+      }
+      for (const part of parts) await untilStopped(site, part);
+      return stopped.move();
+    },
+    saveServers: (dir) =>
+      pipe(
+        pod.start(`node ${IN_POD} save ${STAGE} >&2; tar -czf - -C ${STAGE} .`),
+        tar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
+      ),
+    async saveFolder(folder, file) {
+      await using volume = await reachVolume(site, folder);
+      await saveOutput(volume.start(folder.pack), file);
+      // `kubectl exec` can lose the end of a long output, and still succeed.
+      await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
+    },
+    remember: (moment) => remember(site, moment),
+    untilReady: (parts) => untilReady(site, parts),
+    [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.leave() : await pod[Symbol.asyncDispose]()),
+  };
+}
+
+/** Installs the description into a namespace without volumes, with the data of a backup. @throws ColonnadeError `misconfigured`, `unavailable` */
+export async function restoreInCluster(site: Installation, dir: string, manifest: Manifest): Promise<void> {
+  const groups = manifestsOf(site);
+  if ((await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])) !== '') {
+    throw new ColonnadeError(
+      'misconfigured',
+      `the namespace ${site.description.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
+    );
+  }
+  const apply = (items: readonly object[]) =>
+    kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  // The Job would create empty streams.
+  const isEarly = (group: string) => ['namespace', ...SERVERS, 'backup'].includes(group);
+  site.say('starting the servers');
+  await apply(groups.flatMap(([group, all]) => (isEarly(group) ? all : [])));
+  site.say(`restoring the backup of ${manifest.created_at}`);
+  await loadServers(site, dir, manifest);
+  for (const folder of foldersOf(site, manifest)) {
+    await apply([claimOf(folder)]);
+    await using volume = await reachVolume(site, folder);
+    await readOutput(volume.start(folder.unpack), createReadStream(path.join(dir, folder.file)));
+  }
+  await remember(site, manifest.created_at);
+  site.say('starting the services');
+  await apply(groups.flatMap(([group, all]) => (isEarly(group) ? [] : all)));
+  await untilReady(site, SERVICES);
+}
+
+async function loadServers(site: Installation, dir: string, { streams }: Manifest): Promise<void> {
+  await using pod = await startPod(site, 'backup', serversPod(site, []));
+  const files = [ESTATE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
+  await pipe(
+    tar(site, '-czf', '-', '-C', dir, ...files),
+    pod.start(`mkdir ${STAGE}; tar -xzf - -C ${STAGE}; node ${IN_POD} load ${STAGE}`),
+  );
+}
+
+/** kubectl may point at another cluster, whose backup these secrets would not open. */
+async function requireOwnCluster(site: Installation): Promise<void> {
+  const { data } = JSON.parse(await kubectl(site, ['get', 'secret', 'crypto-kms', '--output=json']));
+  if (Buffer.from(data['0.kms-root-key'] ?? '', 'base64').toString() === site.secrets.rootKey()) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `the namespace ${site.description.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
+  );
+}
+
+function reachVolume(site: Installation, folder: Folder) {
+  const { name } = claimOf(folder).metadata;
+  return startPod(site, `backup-${name}`, volumePod(site, name));
+}
+
+const tar = ({ signal }: Installation, ...args: string[]) => startProgram('tar', args, { signal });
+
+/** Feeds one program with the output of another. @throws ColonnadeError `unavailable` with the faults of both */
+async function pipe(from: Program, to: Program): Promise<void> {
+  from.input.end();
+  const fed = readOutput(to, from.output).finally(() => from.output.destroy());
+  const faults = (await Promise.allSettled([from.ended, fed])).filter((one) => one.status === 'rejected');
+  if (faults.length > 0)
+    throw new ColonnadeError('unavailable', faults.map(({ reason }) => messageOf(reason)).join('; '));
+}
+
+/** The CronJob `doctor` reads this key of its Secret. `kubectl apply` keeps a key that it did not write. */
+const remember = (site: Installation, moment: string) =>
+  kubectl(site, [
+    'patch',
+    'secret',
+    'operator',
+    `--patch=${JSON.stringify({ stringData: { [LAST_BACKUP]: moment } })}`,
+  ]);
+
+const replicasOf = async (site: Installation, part: Part) =>
+  Number(await kubectl(site, ['get', workloadOf(part), '--output=jsonpath={.spec.replicas}']));
+
+/** An autoscaler leaves a workload of no pods alone. */
+const scale = (site: Installation, part: Part, count: number) =>
+  kubectl(site, ['scale', workloadOf(part), `--replicas=${count}`]);
+
+const untilStopped = (site: Installation, part: Part) =>
+  retry(site, `${part} to stop`, async () => {
+    const pods = await kubectl(site, ['get', 'pods', ...livePodsOf(part), '--output=name']);
+    if (pods !== '') throw new Error(`still there: ${pods.replaceAll('\n', ', ')}`);
+  });
+
+async function untilReady(site: Installation, parts: readonly Part[]): Promise<void> {
+  for (const part of parts) {
+    await retry(site, part, async () => {
+      const { status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
+      const [ready, wanted] = [status.readyReplicas ?? 0, hostsOf(site, part).length];
+      if (ready < wanted)
+        throw new Error(`${ready} of ${wanted} pods are ready: see "kubectl logs ${workloadOf(part)}"`);
+    });
+  }
+}

@@ -1,0 +1,67 @@
+// The pods through which a backup reaches the servers and volumes in Kubernetes.
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Installation } from '../installation.ts';
+import { type Program, readOutput, startProgram } from '../program.ts';
+import { retry } from '../retry.ts';
+import { BEAT_FILE, NAME_LABEL, selectorOf } from '../runtimes/pods.ts';
+import { messageOf } from '../text.ts';
+
+const LABEL = 'colonnade/backup';
+const BEAT_MS = 20_000;
+
+export type Pod = AsyncDisposable & {
+  /** Starts a shell script in the pod. */
+  start(script: string): Program;
+  /** Stops the signs of life, so that the pod does its last work and ends by itself. The disposal deletes it. */
+  leave(): void;
+};
+
+const startKubectl = ({ description, signal }: Installation, args: readonly string[], who = 'kubectl') =>
+  startProgram(
+    'kubectl',
+    ['--namespace', String(description.kubernetes), ...args],
+    { signal },
+    (why) => `${who}: ${why}`,
+  );
+
+/** Runs kubectl in the namespace of the installation, and returns its output. @throws ColonnadeError `unavailable` */
+export const kubectl = (site: Installation, args: readonly string[], input?: string): Promise<string> =>
+  readOutput(startKubectl(site, args), input);
+
+/** For cleaning up, which has to go on after Ctrl-C. */
+export const withoutSignal = (site: Installation): Installation => ({
+  ...site,
+  signal: new AbortController().signal,
+});
+
+/** The arguments of kubectl that select the pods of a part, except those that have ended. */
+export const livePodsOf = (part: string): string[] => [
+  `--selector=${NAME_LABEL}=${part}`,
+  '--field-selector=status.phase!=Succeeded,status.phase!=Failed',
+];
+
+/** Creates a pod, and waits until it runs. @throws ColonnadeError `unavailable`, also if another backup has that pod */
+export async function startPod(site: Installation, name: string, spec: object): Promise<Pod> {
+  // A command that died has left these behind.
+  const ended = '--field-selector=status.phase!=Pending,status.phase!=Running';
+  await kubectl(site, ['delete', 'pods', `--selector=${LABEL}`, ended]);
+  const metadata = { name, labels: { ...selectorOf('operator').matchLabels, [LABEL]: 'true' } };
+  const manifest = JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata, spec });
+  await kubectl(site, ['create', '--filename=-'], manifest).catch((thrown) => {
+    if (!messageOf(thrown).includes('AlreadyExists')) throw thrown;
+    throw new ColonnadeError('unavailable', `another backup or restore is running: it has the pod ${name}`);
+  });
+  const start = (script: string) =>
+    startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', script], `pod ${name}`);
+  const beat = () => readOutput(start(`touch ${BEAT_FILE}`));
+  const beats = setInterval(() => beat().catch(() => {}), BEAT_MS);
+  const remove = async () => {
+    clearInterval(beats);
+    await kubectl(withoutSignal(site), ['delete', 'pod', name, '--ignore-not-found', '--timeout=60s']);
+  };
+  await retry(site, `the pod ${name} (see "kubectl describe pod ${name}")`, beat).catch(async (thrown) => {
+    await remove();
+    throw thrown;
+  });
+  return { start, leave: () => clearInterval(beats), [Symbol.asyncDispose]: remove };
+}
