@@ -6,8 +6,10 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parse } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
+import { FOLDERS } from '../src/backup/manifest.ts';
 import { filesOf } from '../src/config/files.ts';
 import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
+import { PARTS, SERVICES, STATE_ROOT } from '../src/parts.ts';
 
 const ONE = 'hosts: [a.example]\nrelease: r.tar.gz\n';
 const THREE = 'hosts: [a.example, b.example, c.example]\nrelease: r.tar.gz\n';
@@ -82,6 +84,25 @@ test('secrets are created once, and a certificate again before it ends', async (
     () => filesOf(site, { part: 'redis', host }),
     /bring .*redis-a\.example\.crt.*DNS:a\.example,DNS:colonnade-bridge/u,
   );
+});
+
+test('a backup has the state of every part', async (t) => {
+  const inOtherForm = { estate: ['mongodb'], streams: ['nats', 'exchange'] };
+  const keepsNothing = ['redis', 'sentinel', 'proxy'];
+  assert.deepEqual(
+    [...Object.values(inOtherForm).flat(), ...keepsNothing, ...SERVICES].sort(),
+    PARTS.toSorted(),
+  );
+  // A service can write only below STATE_ROOT, and only a setting leads it there.
+  const site = await siteOf(t, ONE);
+  const outsideFolders = SERVICES.filter((part) => !FOLDERS.some((one) => one === part)).flatMap((part) =>
+    String(filesOf(site, { part, host }).start)
+      .split('\n')
+      .filter((line) => line.includes(STATE_ROOT) || line.includes('KMS_STATE=')),
+  );
+  const estate = `export STORE_URL='sqlite://${STATE_ROOT}/pillar-api/estate.db'`;
+  const copyOfStream = ["export KMS_STATE='stream'", `export KMS_STATE_DIR='${STATE_ROOT}/crypto-kms'`];
+  assert.deepEqual(outsideFolders, [...copyOfStream, estate, estate]);
 });
 
 test('Redis has the settings of infra/redis', async (t) => {
