@@ -29,6 +29,13 @@ export type Hosts = AsyncDisposable & {
   gateway: string;
 };
 
+/** Waits for every host, also if one fails. */
+async function onAll(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<void> {
+  const steps = hosts.map((host) => host[step]());
+  await Promise.allSettled(steps);
+  await Promise.all(steps);
+}
+
 /** Three empty hosts as Linux namespaces, each with systemd, sshd, and the programs that docs/install.md asks for. */
 export async function startHosts(): Promise<Hosts> {
   await using started = new AsyncDisposableStack();
@@ -81,11 +88,11 @@ export async function startHosts(): Promise<Hosts> {
       await run('sh', ['-c', REMOVE_CGROUP, name]);
       await rm(root, { recursive: true, force: true, maxRetries: 5 });
     };
-    started.defer(destroy);
     return { address, sh, boot, destroy };
   };
   const all = [create(1), create(2), create(3)] as const;
-  for (const host of all) await host.boot();
+  started.defer(() => onAll(all, 'destroy'));
+  await onAll(all, 'boot');
   const kept = started.move();
   return { all, ssh, gateway: network.gateway, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }

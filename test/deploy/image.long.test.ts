@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdir, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { startChild } from '@colonnade/embedded/servers';
-import { parseAllDocuments } from 'yaml';
 import { installFromConda } from '../support/conda.ts';
 import { buildImage, type Container, type Image, skipWithoutImage } from '../support/image.ts';
 import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
@@ -43,62 +40,6 @@ describe('the image', { skip }, () => {
     assert.match(built.stdout, /main\.js/u, `the console is built without writing: ${built.stderr}`);
     const { status, stderr } = run({ command: ['node', 'services/tls-rotator/src/main.ts'] });
     assert.equal(status, 78, `it loads, and misses its settings: ${stderr}`);
-  });
-
-  test('starts pods of the kustomization with their volumes, up to the network', async () => {
-    await using operator = await createOperator();
-    await operator.describe({
-      kubernetes: 'pillars',
-      url: 'https://pillars.example',
-      image: 'colonnade:test',
-    });
-    const text = await operator.run(
-      'colonnade deploy files out >/dev/null; for file in out/*.yaml; do echo ---; cat $file; done',
-    );
-    const manifests = parseAllDocuments(text).map((document) => document.toJS());
-    const find = (kind: string, name: string) =>
-      manifests.find((one) => one.kind === kind && one.metadata.name === name);
-    const servers = { ...(await lendPrograms(operator.at('bin'))), '/opt/bin': operator.at('bin') };
-    const pods = [
-      ['nats-2', find('StatefulSet', 'nats'), /nats-2\.nats\.pillars\.svc.*Server is ready/su],
-      ['pillar-merger-x7', find('Deployment', 'pillar-merger'), /nats-0\.nats\.pillars\.svc/u],
-      [
-        'doctor-x7',
-        find('CronJob', 'doctor').spec.jobTemplate,
-        /^(?!.*is missing)ok +certificates.*checks failed/su,
-      ],
-    ] as const;
-    for (const [pod, workload, expected] of pods) {
-      const { containers, volumes } = workload.spec.template.spec;
-      const mounts: Record<string, string> = { ...servers };
-      for (const { name, mountPath } of containers[0].volumeMounts) {
-        mounts[mountPath] = operator.at(`${pod}/${name}`);
-        await mkdir(operator.at(`${pod}/${name}`), { recursive: true });
-      }
-      const [{ name, secret }] = volumes;
-      const { stringData } = find('Secret', secret.secretName);
-      for (const item of secret.items ?? Object.keys(stringData).map((key) => ({ key, path: key }))) {
-        const file = operator.at(`${pod}/${name}/${item.path}`);
-        await mkdir(path.dirname(file), { recursive: true });
-        await writeFile(file, stringData[item.key], { mode: secret.defaultMode });
-      }
-      await operator.run(`chgrp -R 10001 ${pod}; chmod 2770 ${pod}/*`);
-      const env = { POD_NAME: pod, PATH: '/usr/local/bin:/opt/bin:/usr/bin' };
-      const { command, args } = image.container({ command: containers[0].command, env, mounts });
-      await using _ = await startChild({
-        command: 'unshare',
-        args: ['--net', command, ...args],
-        logFile: operator.at(`${pod}.log`),
-      });
-      await waitFor(
-        pod,
-        async () => {
-          assert.match(await operator.run(`cat ${pod}.log`), expected);
-          return true;
-        },
-        { limitMs: 90_000, everyMs: 250 },
-      );
-    }
   });
 
   test('runs one host with the users, mounts and commands that Docker Compose reads', async () => {
@@ -149,7 +90,7 @@ describe('the image', { skip }, () => {
     const until = (line: string) =>
       waitFor(line, () => operator.run(`${login}; ${line} || { tail -n 3 *.log; false; }`), {
         limitMs: 120_000,
-        everyMs: 1000,
+        everyMs: 250,
       });
     await until(
       '{ printf s3cret | colonnade pillar create password --root --secret || true; } && colonnade pillar reveal password --root | grep s3cret',

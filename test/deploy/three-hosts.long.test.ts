@@ -16,9 +16,14 @@ import { checkout, compileInSalt, createOperator, type Operator } from './operat
 import { skipWithoutProxy } from './programs.ts';
 
 const skip = skipWithoutNodes() || skipWithoutSystemd() || skipWithoutProxy() || (await skipWithoutMongod());
-const PATIENTLY = { limitMs: 150_000, everyMs: 1000 };
+const PATIENTLY = { limitMs: 150_000, everyMs: 250 };
 const AUDIT = '/var/lib/colonnade/audit-sink';
 const HOOK_LOG = '/var/lib/colonnade/hook-runner/ran';
+/** In this release, the process of each service is called "second SERVICE". The last copy of a file in an archive wins. */
+const SECOND_RELEASE = `file=colonnade/packages/service-kit/src/run-service.ts
+gzip -dc first.tar.gz >second.tar; tar -xpf second.tar $file
+echo "process.title = 'second ' + process.argv[1].split('/').at(-3);" >>$file
+tar -rf second.tar $file; gzip -1 second.tar`;
 
 describe('an installation on three hosts', { skip, timeout: 1_200_000 }, () => {
   const started = new AsyncDisposableStack();
@@ -74,15 +79,14 @@ colonnade audit verify --log log/audit.log`);
   }
 
   before(async () => {
+    operator = started.use(await createOperator());
+    const release = [`${checkout}/scripts/release.ts`, '--archive', operator.at('first.tar.gz')];
+    const built = promisify(execFile)(process.execPath, release).then(() => operator.run(SECOND_RELEASE));
+    built.catch(() => {});
     hosts = started.use(await startHosts());
     [a, b, c] = hosts.all;
-    operator = started.use(await createOperator());
     collector = started.use(await startSpanCollector(hosts.gateway));
-    await promisify(execFile)(process.execPath, [
-      `${checkout}/scripts/release.ts`,
-      '--archive',
-      operator.at('first.tar.gz'),
-    ]);
+    await built;
     await operator.run(`mkdir -p hooks.d/pillar-changed; cd hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
   });
@@ -180,7 +184,6 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
   });
 
   test('an upgrade replaces every service, and the API answers meanwhile', async () => {
-    await operator.run('gzip -dc first.tar.gz | gzip -1 >second.tar.gz');
     await describeAs({ release: 'second.tar.gz' });
     const [ca, token] = await Promise.all(
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
@@ -197,12 +200,17 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
     // A request that meets a stopping process is told to try again.
     assert.match(`${statuses.join(' ')} `, /^((503 )?200 )+$/u);
     assert.doesNotMatch(await upgrade, /restarted (nats|mongodb|redis)/u);
-    const build = (await operator.run('sha256sum second.tar.gz')).slice(0, 12);
-    for (const host of hosts.all) {
-      const folders = await host.sh(
-        "for pid in $(pgrep -f '[s]rc/main.ts'); do readlink /proc/$pid/cwd; done | sort -u",
+    const everywhere = ['crypto-kms', 'pillar-api', 'pillar-merger'];
+    for (const [host, more] of [
+      [a, ['audit-sink', 'hook-runner']],
+      [b, ['audit-sink']],
+      [c, []],
+    ] as const) {
+      const running = await host.sh("pgrep -af '^second |[s]rc/main.ts' | cut -d ' ' -f 2,3");
+      assert.deepEqual(
+        running.trim().split('\n').sort(),
+        [...everywhere, ...more].map((name) => `second ${name}`).sort(),
       );
-      assert.match(folders, new RegExp(`^/opt/colonnade/[^\n]+-${build}\n$`, 'u'));
     }
   });
 
