@@ -194,6 +194,8 @@ export const LIMITS = {
   importRecordBytes: 512 * 1024,
   /** Records of an import. */
   importRecords: 100_000,
+  /** What each change of an import counts towards `MONGODB_IMPORT_MAX_MIB`, besides its value. */
+  importChangeBytes: 2 * 1024,
   /** Changes of an import that are staged at a time. */
   importStageRows: 200,
 } as const;

@@ -37,6 +37,10 @@ export const settings = {
     default: 'false',
     help: 'Set it for one start after you restored an older store, so that nothing uses cached data',
   }),
+  mongodbImportMaxMib: setting('MONGODB_IMPORT_MAX_MIB', wholeNumber({ min: 1 }), {
+    default: '128',
+    help: "Size of the changes of one import on MongoDB, MiB. Set it to 1/32 of MongoDB's cache",
+  }),
   ...busSettings('pillar-api'),
   bootstrapTokenFile: optionalSetting('BOOTSTRAP_TOKEN_FILE', filePath, {
     help: 'File (0600) with the first admin token',

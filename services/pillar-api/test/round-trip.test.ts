@@ -263,18 +263,37 @@ describe('an estate that is exported and imported', () => {
     });
   }
 
-  test('from SQLite to MongoDB and back', { skip }, async () => {
+  test('from SQLite to MongoDB and back; what MongoDB would not take is refused while it is read', {
+    skip,
+  }, async () => {
     await using mongo = await mongoForTests();
     const [hosts, options = ''] = mongo.url.split('/?');
     const env = {
+      MONGODB_IMPORT_MAX_MIB: '1',
       STORE_URL: `${hosts?.replace(/\/$/u, '')}/${mongo.freshDatabase()}?${options}`,
       ...(mongo.user === undefined ? {} : { STORE_USER: mongo.user }),
       ...(mongo.password === undefined ? {} : { STORE_PASSWORD: mongo.password }),
     };
     await using to = await startWorld({ kmsEnv, env });
+    const pillars = (count: number, value: string) =>
+      Array.from({ length: count }, (_, n) =>
+        JSON.stringify({ kind: 'pillar', tgt_type: 'root', name: `p${n}`, value: [value] }),
+      ).join('\n');
+    const many = pillars(520, '');
+    for (const [path, body, line] of [
+      ['/import?dry_run=true', many, 512],
+      ['/import', many, 512],
+      ['/import', pillars(21, 'x'.repeat(50_000)), 21],
+    ] as const) {
+      const headers = { authorization: `Bearer ${to.adminToken}`, 'content-type': FORMATS.json };
+      const response = await fetch(new URL(path, to.api.url), { method: 'POST', headers, body });
+      assert.match(await response.text(), new RegExp(`1 MiB in line ${line}\\..*IMPORT_MAX_MIB`, 'u'));
+      assert.equal(response.status, 413);
+    }
     await checkSame(from, to, 'yaml');
-    await using back = await startWorld({ kmsEnv });
+    await using back = await startWorld({ kmsEnv, env: { MONGODB_IMPORT_MAX_MIB: '1' } });
     await checkSame(to, back, 'json');
+    assert.equal((await imported(back, many, 'json')).pillars?.created, 520);
   });
 
   test('leaves a service that is there its enrolments, and takes the types of the file', async () => {

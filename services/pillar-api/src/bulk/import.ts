@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Changed } from '@colonnade/audit';
 import { type BulkFormat, type Call, ColonnadeError, type ImportReport, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
+import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { noteChange } from '../estate/audit-changes.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
@@ -17,8 +18,9 @@ import { createWholeness, readRecords } from './read-records.ts';
 import { auditedChange, checkConfirmed, createReporting } from './report.ts';
 import { sealPlanned } from './seal-batch.ts';
 
-/** Canonical bytes of values that are held before they are staged. */
-const STAGE_BYTES = 2 * 1024 * 1024;
+const MIB = 1024 * 1024;
+/** Bytes of changes that are held before they are staged. */
+const STAGE_BYTES = 2 * MIB;
 
 export type ImportAsk = {
   stream: AsyncIterable<Uint8Array>;
@@ -37,6 +39,8 @@ type Parts = {
   schemas: Pick<Schemas, 'check' | 'faultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   newCall: () => Call;
+  /** What one transaction of the store takes, MiB. Undefined: any size. */
+  maxMib: number | undefined;
 };
 type EstateStorePart = Pick<
   EstateStore,
@@ -50,10 +54,10 @@ const NOTHING = { since: undefined, scopes: [], collections: false, masters: [],
  * Reads, compares, seals and stages the file piece by piece, and switches to it in one transaction: all of it, or
  * nothing. A dry run only compares, and goes on after what is refused.
  * @throws ColonnadeError for the first record that is refused, naming its line; `precondition_failed` when somebody else
- *   wrote what the file changes
+ *   wrote what the file changes; `too_large` at the first record beyond `maxMib`, in a dry run too
  */
 export async function importEstate(
-  { store, kms, schemas, subscriptions, newCall }: Parts,
+  { store, kms, schemas, subscriptions, newCall, maxMib }: Parts,
   ask: ImportAsk,
 ): Promise<ImportReport> {
   const { principal, dryRun } = ask;
@@ -76,6 +80,7 @@ export async function importEstate(
   try {
     await forEachBatch(
       plan(store, { schemas, subscriptions }, ask, (line, error) => reporting.refuse(line, error)),
+      maxMib,
       async (steps) => {
         for (const { line, planned } of steps) reporting.add(line, planned);
         await stage(steps);
@@ -143,13 +148,18 @@ async function* plan(
 
 async function forEachBatch(
   steps: AsyncIterable<Step>,
+  maxMib: number | undefined,
   take: (steps: Step[]) => Promise<void>,
 ): Promise<void> {
   let batch: Step[] = [];
   let bytes = 0;
+  let total = 0;
   for await (const step of steps) {
+    const size = sizeOf(step.planned);
+    total += size;
+    if (maxMib !== undefined && total > maxMib * MIB) throw tooLarge(step.line, maxMib);
     batch.push(step);
-    bytes += sizeOf(step.planned);
+    bytes += size;
     if (batch.length < LIMITS.importStageRows && bytes < STAGE_BYTES) continue;
     await take(batch);
     batch = [];
@@ -158,11 +168,23 @@ async function forEachBatch(
   if (batch.length > 0) await take(batch);
 }
 
-/** A rough one: what is held are strings. */
+/** Bytes that a record adds to the transaction. */
 function sizeOf({ change }: Planned): number {
-  if (change?.kind !== 'pillar.create' && change?.kind !== 'pillar.update') return 0;
-  const value = change.kind === 'pillar.create' ? change.record.value : change.value;
-  return typeof value === 'string' ? value.length : LIMITS.valueBytes / 16;
+  if (change === undefined) return 0;
+  return LIMITS.importChangeBytes + canonicalBytes(contentOf(change)).length;
+}
+
+/** The part of a change that can be large. */
+function contentOf(change: ImportChange): Value {
+  if (change.kind === 'pillar.create') return change.record.value;
+  if (change.kind === 'pillar.update') return change.value;
+  return change.kind === 'inventory.put' ? change.record.facts : null;
+}
+
+function tooLarge(line: number, maxMib: number): ColonnadeError {
+  const why = `the import is too large for one transaction of MongoDB: its changes pass ${maxMib} MiB in line ${line}`;
+  const fix = "split the file before that line, or raise MongoDB's cache and MONGODB_IMPORT_MAX_MIB";
+  return new ColonnadeError('too_large', `${why}. Nothing was imported: ${fix}`);
 }
 
 /** An import to which nothing was added for so long has no process any more. Milliseconds. */

@@ -36,6 +36,7 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
           {
             ...{ store: estate.store, kms, schemas: { ...schemas, check: checkStored }, subscriptions },
             newCall: () => restartCall(config.requestBudgetMs, call),
+            maxMib: config.store.kind === 'mongodb' ? config.mongodbImportMaxMib : undefined,
           },
           {
             // Not destroyed when the rest is not read: the answer goes over the same connection.
