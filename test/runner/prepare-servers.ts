@@ -12,7 +12,7 @@ const finders = {
 export async function prepareServers(report: Report): Promise<void> {
   for (const [variable, find] of Object.entries(finders)) {
     try {
-      process.env[variable] = (await find({ report, fromSource: true })).path;
+      process.env[variable] = (await find({ report })).path;
     } catch (error) {
       report((error as Error).message);
     }

@@ -18,7 +18,7 @@ export type ServerName = keyof typeof finders;
 
 /** The program of a server; a missing one is installed, which is told on standard error. */
 export async function findForTests(name: ServerName): Promise<FoundServer> {
-  return await finders[name]({ report: (text) => console.error(text), fromSource: true });
+  return await finders[name]({ report: (text) => console.error(text) });
 }
 
 /**

@@ -31,8 +31,8 @@ export const PORTS = {
 
 /** What runs a part: a program on a host, or an image that has it and a shell. */
 export const PROGRAMS = {
-  nats: { program: 'nats-server', least: '2.11', image: 'nats:2.12-alpine' },
-  exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.12-alpine' },
+  nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15-alpine' },
+  exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15-alpine' },
   mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0' },
   redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
   sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
