@@ -60,4 +60,6 @@ test('what the README says of a terminal runs as written, beside npm start', {
     started.kill('SIGTERM');
     await ended;
   }
+  const log = await readFile(path.join(dir.path, '.colonnade/data/nats/nats.log'), 'utf8');
+  assert.doesNotMatch(log, /Trapped/u, 'nats-server was killed: a graceful stop can lose a record');
 });

@@ -176,15 +176,18 @@ function watchEnd(server: RunningServer): () => boolean {
 }
 
 async function launchNats(options: StackOptions, secrets: InstallationSecrets): Promise<NatsServer> {
-  const { path: binary } = await findNatsServer({ report: options.report });
+  const { report, syncAlways = true } = options;
+  const { path: binary } = await findNatsServer({ report });
   const configText = renderNatsConfig({
     host: '127.0.0.1',
     port: -1,
     publicKeys: publicKeysOf(secrets.busNkeys),
-    syncAlways: options.syncAlways ?? true,
+    syncAlways,
     maxFileBytes: 4096 * MIB,
   });
-  return startNats({ binary, dir: path.join(options.dir, 'nats'), configText, report: options.report });
+  // While nats-server shuts down, it can acknowledge an audit record and drop it. A kill loses nothing that is synced.
+  const stopSignal = syncAlways ? 'SIGKILL' : 'SIGTERM';
+  return startNats({ binary, dir: path.join(options.dir, 'nats'), configText, report, stopSignal });
 }
 
 async function launchRedis(options: StackOptions, secrets: InstallationSecrets): Promise<RedisServer> {

@@ -40,6 +40,8 @@ describe('child processes end with their parent', { skip, concurrency: 4 }, () =
       for (const pid of pids) {
         await waitFor(`process ${pid} to end`, async () => !(await isAlive(pid)), { limitMs: 15_000 });
       }
+      const log = await readFile(path.join(dir.path, 'nats.log'), 'utf8');
+      assert.doesNotMatch(log, /Trapped/u, 'nats-server got its own stop signal');
     });
   }
 });

@@ -12,9 +12,10 @@ import { ColonnadeError } from '@colonnade/contracts';
  */
 const launchScript = `
 ulimit -c 0
+signal=$1; shift
 ( (
   IFS= read -r word <&3 && exit 0
-  kill -TERM $$
+  kill -$signal $$
   tries=0
   while [ $tries -lt 50 ] && kill -0 $$; do sleep 0.1; tries=$((tries + 1)); done
   kill -KILL $$
@@ -29,7 +30,11 @@ export type ChildOptions = {
   logFile: string;
   env?: NodeJS.ProcessEnv;
   cwd?: string;
+  /** What asks it to end, also when we are gone. Default: SIGTERM. */
+  stopSignal?: StopSignal | undefined;
 };
+
+export type StopSignal = 'SIGTERM' | 'SIGKILL';
 
 export type Exit = { code: number | null; signal: NodeJS.Signals | null };
 
@@ -41,7 +46,7 @@ export type Child = AsyncDisposable & {
   readonly exit: Exit | undefined;
   /** Sends a signal and does not wait. */
   signal: (signal: NodeJS.Signals) => void;
-  /** SIGTERM, and SIGKILL for a process that is still there after `graceMs`. */
+  /** Its stop signal, and SIGKILL for a process that is still there after `graceMs`. */
   stop: (graceMs?: number) => Promise<Exit>;
 };
 
@@ -50,11 +55,12 @@ export type Child = AsyncDisposable & {
  * group, so a terminal's Ctrl-C reaches it only through us.
  * @throws ColonnadeError `unavailable` when it cannot be started
  */
-export async function startChild({ command, args, logFile, env, cwd }: ChildOptions): Promise<Child> {
+export async function startChild(options: ChildOptions): Promise<Child> {
+  const { command, args, logFile, env, cwd, stopSignal = 'SIGTERM' } = options;
   const log = openSync(logFile, 'a', 0o600);
   let child: ChildProcess;
   try {
-    child = spawn('/bin/sh', ['-c', launchScript, 'sh', command, ...args], {
+    child = spawn('/bin/sh', ['-c', launchScript, 'sh', stopSignal.slice('SIG'.length), command, ...args], {
       stdio: ['ignore', log, log, 'pipe'],
       detached: true,
       env: env ?? process.env,
@@ -66,10 +72,10 @@ export async function startChild({ command, args, logFile, env, cwd }: ChildOpti
   } finally {
     closeSync(log);
   }
-  return watchChild(child);
+  return watchChild(child, stopSignal);
 }
 
-function watchChild(child: ChildProcess): Child {
+function watchChild(child: ChildProcess, stopSignal: StopSignal): Child {
   const lifeline = child.stdio[3] as Writable;
   let exit: Exit | undefined;
   // The watcher may be gone before we say goodbye.
@@ -82,7 +88,7 @@ function watchChild(child: ChildProcess): Child {
   const signal = (name: NodeJS.Signals) => void child.kill(name);
   const stop = async (graceMs = 5_000): Promise<Exit> => {
     if (exit) return exit;
-    signal('SIGTERM');
+    signal(stopSignal);
     // A stopped process would sit on the SIGTERM.
     signal('SIGCONT');
     const over = new AbortController();

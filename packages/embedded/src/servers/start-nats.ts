@@ -1,6 +1,6 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { startChild } from './child.ts';
+import { type StopSignal, startChild } from './child.ts';
 import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
 import type { Report } from './tools.ts';
 
@@ -17,6 +17,8 @@ export type NatsOptions = {
   port?: number;
   /** Told while the server takes long to start. */
   report?: Report;
+  /** Default: SIGTERM. */
+  stopSignal?: StopSignal;
 };
 
 export type NatsServer = RunningServer & { readonly url: string; readonly port: number };
@@ -40,7 +42,7 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
   }) as NatsServer;
 }
 
-async function launch({ binary, dir, report }: NatsOptions, storeDir: string, wanted: number) {
+async function launch({ binary, dir, report, stopSignal }: NatsOptions, storeDir: string, wanted: number) {
   const logFile = path.join(dir, 'nats.log');
   const address = ['--addr', '127.0.0.1', '--port', String(wanted), '--ports_file_dir', dir];
   const store = ['--jetstream', '--store_dir', storeDir];
@@ -48,6 +50,7 @@ async function launch({ binary, dir, report }: NatsOptions, storeDir: string, wa
     command: binary,
     args: ['--config', path.join(dir, 'nats.conf'), ...address, ...store],
     logFile,
+    stopSignal,
   });
   const portsFile = path.join(dir, `${path.basename(binary)}_${child.pid}.ports`);
   const port = await waitReady('nats-server', child, logFile, () => readPort(portsFile), { report });
