@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import * as contracts from '@colonnade/contracts';
+import { BEAT_FILE } from '../../packages/deploy/src/runtimes/pods.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { buildImage, skipWithoutImage } from '../support/image.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
@@ -113,7 +114,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await waitFor('the pause', async () => (await replicas()) === '0 0 0', { ...PATIENTLY, everyMs: 100 });
     await operator.run('kill -KILL $(cat pid)');
     await operator.refused('colonnade backup create second', /another backup or restore is running/u);
-    await operator.run('kubectl -n pillars exec -i backup -- touch -d -3min /tmp/beat');
+    await operator.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${BEAT_FILE}`);
     await waitFor('the services', async () => (await replicas()) === '1 2 1', PATIENTLY);
     await operator.refused('colonnade backup verify broken', /not a complete backup/u);
   });

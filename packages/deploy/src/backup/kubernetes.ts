@@ -7,14 +7,14 @@ import { type Part, SERVERS, SERVICES } from '../parts.ts';
 import { type Program, readOutput, saveOutput, startProgram } from '../program.ts';
 import { retry } from '../retry.ts';
 import { claimOf, manifestsOf, workloadOf } from '../runtimes/kubernetes.ts';
-import { IN_POD, serversPod, volumePod } from '../runtimes/pods.ts';
+import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/pods.ts';
 import { messageOf } from '../text.ts';
 import { ESTATE, type Folder, foldersOf, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
 import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
 import type { Source } from './source.ts';
 
 /** Estate and streams pass through this folder of the pod. */
-const STAGE = '/tmp/backup';
+const STAGE = `${SCRATCH_DIR}/backup`;
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function reachCluster(site: Installation): Promise<Source> {

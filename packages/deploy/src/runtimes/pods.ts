@@ -9,11 +9,12 @@ export const NAME_LABEL = 'app.kubernetes.io/name';
 export const IN_POD = 'packages/deploy/src/backup/in-pod.ts';
 export const SITE_FILE = '/site/colonnade.yaml';
 export const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
-export const BEAT_FILE = '/tmp/beat';
+export const SCRATCH_DIR = '/tmp';
+export const BEAT_FILE = `${SCRATCH_DIR}/beat`;
 
 type Volume = { name: string; mountPath: string; [source: string]: unknown };
 
-const SCRATCH: Volume = { name: 'tmp', mountPath: '/tmp', emptyDir: {} };
+const SCRATCH: Volume = { name: 'tmp', mountPath: SCRATCH_DIR, emptyDir: {} };
 const OF_BACKUP = { restartPolicy: 'OnFailure', terminationGracePeriodSeconds: 1 };
 
 const OPERATOR_SECRETS = [
