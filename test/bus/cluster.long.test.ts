@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { test } from 'node:test';
 import { connectInspector } from '@colonnade/bus';
 import {
@@ -12,8 +15,10 @@ import {
 import { jetstreamManager } from '@nats-io/jetstream';
 import { startRealBus } from '../support/real-bus.ts';
 import { skipWithout } from '../support/servers.ts';
+import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
+const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
 const WAIT = { limitMs: 60_000 };
 
 test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and takes more', {
@@ -47,6 +52,14 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   const namesIt = async () =>
     (await inspector.streams()).every(({ copies, behind }) => copies === 3 && behind.includes(leader));
   await waitFor('the operator to see which server is gone', namesIt, WAIT);
+  await using home = await tempDir('status');
+  const nkeyFile = path.join(home.path, 'operator.nk');
+  await writeFile(nkeyFile, bus.nkeySeedOf('operator'), { mode: 0o600 });
+  const env = { HOME: home.path, COLONNADE_NATS_URL: bus.cluster?.urls, COLONNADE_NATS_NKEY_FILE: nkeyFile };
+  const { stdout, stderr } = spawnSync(process.execPath, [CLI, 'status'], { env, encoding: 'utf8' });
+  assert.match(stderr, new RegExp(`the NATS server ${leader} is unreachable`, 'u'));
+  assert.match(stderr, /pillar-api does not answer/u, 'also where no service runs at all');
+  assert.match(stdout, /^AUDIT .* 2\/3$/mu);
 });
 
 test('three copies become one and three again, with those of the consumers, and no record is lost', {

@@ -21,7 +21,7 @@ import { type BusOptions, openConnection } from './connect.ts';
 import { isNotFound } from './not-found.ts';
 import { request } from './request.ts';
 import { createAnswerKeys } from './sealed-answer.ts';
-import { fromNatsError } from './wire-error.ts';
+import { fromNatsError, isNoResponders } from './wire-error.ts';
 
 /** One process of a NATS micro service, as PING, INFO and STATS tell it. */
 export type ServiceInstance = {
@@ -132,6 +132,7 @@ async function listServices(connection: NatsConnection): Promise<ServiceInstance
     collect(client.info()),
     collect(client.stats()),
   ]).catch((thrown: unknown) => {
+    if (isNoResponders(thrown)) return [undefined, [], []] as const;
     throw fromNatsError(thrown, 'services');
   });
   const infoOf = new Map(infos.map((info) => [info.id, info]));
