@@ -43,6 +43,8 @@ export type Parts = {
     | 'exchangeUrl'
     | 'inboxEvents'
     | 'requestBudgetMs'
+    | 'store'
+    | 'mongodbImportMaxMib'
   >;
   schemas: Schemas;
   lifecycle: Lifecycle;
