@@ -38,7 +38,7 @@ export const settings = {
     help: 'Set it for one start after you restored an older store, so that nothing uses cached data',
   }),
   mongodbImportMaxMib: setting('MONGODB_IMPORT_MAX_MIB', wholeNumber({ min: 1 }), {
-    default: '128',
+    default: '256',
     help: "Size of the changes of one import on MongoDB, MiB. Set it to 1/32 of MongoDB's cache",
   }),
   ...busSettings('pillar-api'),
