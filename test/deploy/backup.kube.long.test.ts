@@ -137,7 +137,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await operator.run('kubectl -n drill create job look --from=cronjob/doctor');
     const report = await until('grep -q "checks failed" pods/drill/look-*.log && cat pods/drill/look-*.log');
     assert.match(report, /^ok +stream INBOX_billing +3 of 3 copies/mu);
-    assert.match(report, /^ok +backup +the last one is of/mu);
+    assert.match(report, /^ok +backup +the last one is from/mu);
     assert.doesNotMatch(report, /FAULT (stream|certificates|tokens|mongodb)/u);
   });
 });

@@ -128,7 +128,7 @@ function checkTokens(
   }
   if (ending.length > 0)
     throw new Error(`replace the tokens that expire within ${WARN_DAYS} days: ${ending.join(', ')}`);
-  return `none ends within ${WARN_DAYS} days`;
+  return `none expires within ${WARN_DAYS} days`;
 }
 
 function checkCertificates(pems: string): string {
@@ -144,7 +144,7 @@ function checkCertificates(pems: string): string {
 function checkBackup({ secrets }: Installation): string {
   const last = secrets.has(LAST_BACKUP) ? secrets.get(LAST_BACKUP) : undefined;
   const since = new Date(last ?? statSync(secrets.path('admin-token')).mtime);
-  const text = last === undefined ? 'none yet' : `the last one is of ${last}`;
+  const text = last === undefined ? 'none yet' : `the last one is from ${last}`;
   if (daysUntil(since) < -MAX_BACKUP_DAYS) throw new Error(`${text}: run "colonnade backup create"`);
   return text;
 }

@@ -126,7 +126,7 @@ function buildPillar(
   const plainOf = (record: PillarRecord) => {
     const value = record.isSecret ? opened.get(record) : record.value;
     // Cannot be: every secret was opened. A pillar without it would be a partial one.
-    if (value === undefined) throw new ColonnadeError('internal', 'a secret was not opened');
+    if (value === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
     return value;
   };
   for (const { name, strategy, layers } of keys) pillar[name] = mergeValues(layers.map(plainOf), strategy);

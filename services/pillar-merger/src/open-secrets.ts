@@ -75,7 +75,7 @@ async function openBatch(
     throw kmsError(toColonnadeError(thrown));
   });
   if (answer.items.length !== items.length) {
-    throw new ColonnadeError('kms_refused', 'the KMS answered another number of items than it was asked for');
+    throw new ColonnadeError('kms_refused', 'crypto-kms answered with the wrong number of items');
   }
   return answer.items.map((item) => {
     if (item.ok) return item.result;

@@ -34,7 +34,7 @@ function requestTelemetry(logger: Logger, metrics: Metrics) {
   ]);
   const backlog = metrics.gauge('merger_backlog_seconds', 'Longest recent wait of a request in Redis.', []);
   const claimed = metrics.counter('merger_claimed_total', 'Requests taken over from another merger.', []);
-  const refusals = metrics.counter('merger_refusals_total', 'Refusals to be put on record.', ['code']);
+  const refusals = metrics.counter('merger_refusals_total', 'Refused merges that are to be recorded.', ['code']);
   const busRequests = metrics.counter('merger_bus_requests_total', 'Requests on the bus.', [
     'endpoint',
     'code',
@@ -63,7 +63,7 @@ function requestTelemetry(logger: Logger, metrics: Metrics) {
     },
     waited: (longestMs: number) => backlog.set(longestMs / 1000),
     mergeRefused: (code: string) => refusals.inc({ code }),
-    recordFailed: (error: unknown) => logger.error({ err: error }, 'refusals could not be put on record'),
+    recordFailed: (error: unknown) => logger.error({ err: error }, 'refusals could not be recorded'),
     handled({ endpoint, code }: { endpoint: string; code: string }) {
       busRequests.inc({ endpoint, code });
     },
@@ -76,7 +76,7 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
   const faults = metrics.counter('merger_redis_faults_total', 'Faults of the connection to Redis.', []);
   const streamFaults = metrics.counter(
     'merger_stream_faults_total',
-    'Request streams that had to be put right.',
+    'Request streams that had to be repaired.',
     ['kind'],
   );
   const dropped = metrics.counter('merger_dropped_total', 'Entries dropped from such streams.', ['kind']);
@@ -84,7 +84,7 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
     streamFault({ master, kind, dropped: entries }: StreamFault) {
       streamFaults.inc({ kind });
       dropped.inc({ kind }, entries);
-      logger.warn({ master, kind, dropped: entries }, 'request stream put right');
+      logger.warn({ master, kind, dropped: entries }, 'request stream repaired');
     },
     prepared() {
       usable.set(1);

@@ -77,7 +77,7 @@ export function createSession(options: SessionOptions): Session {
       return verdict.fault();
     },
     invalidate() {
-      fail('functions or groups are gone', events.lost);
+      fail("Redis lost the bridge's functions or consumer groups", events.lost);
       heart.now();
     },
     refreshMasters: () => updateStreams(options),
