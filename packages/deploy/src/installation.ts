@@ -86,7 +86,7 @@ export const imageOf = ({ description }: Installation, part: Part): string | und
   isService(part) ? description.image : (description.images[part] ?? PROGRAMS[part].image);
 
 /**
- * Whether a part is stopped by SIGKILL. While nats-server 2.15.2 shuts down, it can acknowledge an audit record and
+ * Whether a part is stopped by SIGKILL. While nats-server 2.15 shuts down, it can acknowledge an audit record and
  * drop it. A kill loses none, because each is synced first. Members of a cluster shut down, to hand over their streams.
  */
 export const stopsByKill = ({ isCluster }: Installation, part: Part): boolean =>
