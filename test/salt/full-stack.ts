@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { isLongTest } from '../support/generated-cases.ts';
 import { findPython } from '../support/python.ts';
-import type { SaltVersion } from '../support/salt.ts';
+import type { SaltOptions } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -33,9 +33,9 @@ import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 const MASTER = 'm1';
 
 /** A real Salt of one version, on a whole Colonnade. */
-export async function describeSalt(version: SaltVersion): Promise<void> {
+export async function describeSalt(salt: Pick<SaltOptions, 'version' | 'install'>): Promise<void> {
   const skip = await reasonToSkip();
-  describe(`Salt ${version} on Colonnade`, { skip }, () => {
+  describe(`Salt ${salt.version} on Colonnade, installed as ${salt.install}`, { skip }, () => {
     let stack: TestStack;
     let scene: Scene;
     let bridge: BridgeDescription;
@@ -43,7 +43,7 @@ export async function describeSalt(version: SaltVersion): Promise<void> {
       stack = await stackForTests();
       bridge = await fillEstate(stack);
       const api = { url: stack.stack.api.url, token: stack.stack.secrets.adminToken };
-      scene = await startScene(version, bridge, api);
+      scene = await startScene(salt, bridge, api);
     });
     after(async () => {
       await scene?.stop();

@@ -1,3 +1,3 @@
 import { describeSalt } from './full-stack.ts';
 
-await describeSalt('3006');
+await describeSalt({ version: '3006', install: 'files' });

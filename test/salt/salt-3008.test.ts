@@ -1,3 +1,3 @@
 import { describeSalt } from './full-stack.ts';
 
-await describeSalt('3008');
+await describeSalt({ version: '3008', install: 'package' });

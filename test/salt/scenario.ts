@@ -8,7 +8,7 @@ import {
   readSaltLogs,
   type Salt,
   type SaltResult,
-  type SaltVersion,
+  type SaltOptions,
   startSalt,
 } from '../support/salt.ts';
 import { findTraces } from '../support/search-traces.ts';
@@ -40,15 +40,15 @@ export type Scene = Salt & {
   target: string;
 };
 
-/** Starts Salt against a bridge. 3006 gets single files, 3008 the pip package. trace.long.test.ts has `module_dirs`. */
+/** Starts Salt against a bridge. trace.long.test.ts has the third way to install, `module_dirs`. */
 export async function startScene(
-  version: SaltVersion,
+  { version, install }: Pick<SaltOptions, 'version' | 'install'>,
   bridge: BridgeDescription,
   api: ApiDescription,
 ): Promise<Scene> {
   const salt = await startSalt({
     version,
-    install: version === '3006' ? 'files' : 'package',
+    install,
     minion: MINION,
     secrets: { password: bridge.password, token: bridge.token, 'api-token': api.token },
     colonnade: (file) => ({
