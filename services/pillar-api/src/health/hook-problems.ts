@@ -35,7 +35,9 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return problems;
   const behind = last.failed_count === 1 ? 'One minion keeps its' : `${last.failed_count} minions keep their`;
   const title = last.status === 'failed' ? 'The last generation failed' : `${behind} old policies`;
-  const detail = clipText(last.reason ?? `"colonnade generation get ${last.id}" says why.`, DETAIL_CHARS);
+  const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
+  const said = [last.status === 'failed' && outcome, `"colonnade generation get ${last.id}" says why.`];
+  const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
   return [...problems, { kind: 'generation', urgency: 'now', title, detail }];
 }
 
@@ -51,9 +53,8 @@ function judgeRuns(runs: readonly Run[]): HealthProblem[] {
   const { event, subject, results, fault } = failed;
   const result = results.find(({ status }) => status !== 'ok' && status !== 'warning');
   const title = result === undefined ? `The hooks of ${event} did not run` : `The hook ${result.hook} failed`;
-  const said = [`${event} for ${subject}`, result?.reason ?? fault, result?.message]
-    .filter(Boolean)
-    .join(': ');
+  const about = subject.replace(/^\/masters\/([^/]+)\/minions\/([^/]+)$/u, '$2 on $1');
+  const said = [`${event} for ${about}`, result?.reason ?? fault, result?.message].filter(Boolean).join(': ');
   return [
     { kind: 'hook', urgency: 'now', title, detail: clipText(said, DETAIL_CHARS), run: { event, subject } },
   ];
