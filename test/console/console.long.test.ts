@@ -13,6 +13,7 @@ import { DESKTOP, launchBrowser, openTab, PHONE, settle, type Tab, withoutBrowse
 import {
   addUser,
   BIG,
+  DESK,
   fillFleet,
   fillStory,
   GATE,
@@ -33,6 +34,8 @@ const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then((
   .map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
 const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
   .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
+const NUMBERS_FROM_TOP = `[...document.querySelectorAll('.pad > *')]
+  .sort((a, b) => a.offsetTop - b.offsetTop).map((row) => Number(/value_(\\d+)/.exec(row.textContent)[1]))`;
 
 describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, () => {
   const owned = new AsyncDisposableStack();
@@ -271,11 +274,36 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.page.waitForURL(/collections$/u);
   });
 
+  test('rules, directives and techniques stand apart from the keys, and lead to their history', async () => {
+    const { page } = tab;
+    const names = (label: string) =>
+      page.getByRole('listbox', { name: label }).locator('b').allTextContents();
+    await tab.go('collections/offices');
+    await tab.row('Welcome text: uses banner/1.0, priority 2').waitFor();
+    assert.deepEqual(await names('Keys'), ['rule/of_thumb']);
+    assert.deepEqual(await names('Policy definitions'), [
+      'directive legal',
+      'directive welcome',
+      'rule login',
+      'rule print',
+      'technique banner/1.0',
+    ]);
+    await tab.go(`${DESK}?q=ne`);
+    await tab.row('runs one directive').waitFor();
+    assert.match((await page.textContent('.list')) ?? '', /timezone.*Policy definitions1technique banner/u);
+    await tab.go(`${DESK}?show=policies`);
+    await tab.sees(/Does not run.*cups/u);
+    assert.equal(await page.getByRole('link', { name: 'cups' }).count(), 0);
+    await page.getByRole('link', { name: 'Welcome text' }).click();
+    await tab.sees('History in offices');
+  });
+
   test('a failed hook is named, and its button runs it again for the same minion', async () => {
     await tab.go('health');
     await writeHook(world, 'echo "no route" >&2; exit 1');
     await write.minion(MASTER, 'db-1.example', ['databases']);
     await tab.sees('The hook 20-notify-balancer failed');
+    await tab.sees(`for db-1.example on ${MASTER}`);
     await writeHook(world, 'test "$RUDDER_NODE_ID" = db-1.example');
     await tab.button('Run the hooks again').click();
     await tab.button('Run').click();
@@ -289,6 +317,8 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.button('Waiting 1').click();
     assert.deepEqual(await tab.page.locator('.list .name > *').allTextContents(), ['motd', 'waits']);
     assert.doesNotMatch((await tab.page.textContent('.strata')) ?? '', /in force/u);
+    await tab.page.getByRole('link', { name: 'generation', exact: true }).click();
+    await tab.sees('hook-runner failed to generate policies');
   });
 
   test('axe finds nothing serious in dark and light, and nothing scrolls sideways at 390 px', async () => {
@@ -354,13 +384,16 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('set payment_host in shops');
     const scoped = await addUser(world, {
       sub: 'scoped',
-      scoped_roles: [{ role: 'editor', collections: ['shops'] }],
+      scoped_roles: [
+        { role: 'editor', collections: ['shops'] },
+        { role: 'viewer', tgt_types: ['root'] },
+      ],
     });
     await tab.signIn(scoped.token, SHOP);
     for (const text of [
       'You may not see this minion',
       'estate:read',
-      'editor for shops',
+      'editor for shops; viewer for base',
       /Request [0-9a-f-]{36}/u,
     ])
       await tab.sees(text);
@@ -386,6 +419,15 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await fillFleet(world);
     await tab.signIn(world.stack.secrets.adminToken, BIG);
     await settle(tab.page);
+    const elements = await tab.page.locator('.pad > *').elementHandles();
+    await tab.page.evaluate("document.querySelector('.list').scrollTop = 50_000");
+    await tab.row('value_1460').waitFor();
+    const numbers = await tab.page.evaluate<number[]>(NUMBERS_FROM_TOP);
+    assert.deepEqual(
+      numbers,
+      elements.map((_, index) => (numbers[0] ?? 0) + index),
+    );
+    assert.ok(await elements[0]?.isVisible(), 'scrolling keeps the elements of the rows');
     await press('j');
     await press('End');
     await tab.row('"port": 2999').waitFor();

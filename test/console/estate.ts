@@ -11,6 +11,7 @@ import { waitFor } from '../support/wait-for.ts';
 export const MASTER = 'salt-east';
 export const SHOP = `minions/${MASTER}/shop-1.example`;
 export const BIG = `minions/${MASTER}/big.example`;
+export const DESK = `minions/${MASTER}/desk-1.example`;
 export const VAULT = 'minions/salt-west/vault-1.example';
 export const GATE = 'policy-generation-node-ready/10-check';
 export const SECRET = 'sample-db-password';
@@ -95,7 +96,8 @@ const STORY: [number, string, string, Record<string, unknown>][] = [
       'technique/banner/1.0': TECHNIQUE,
       'directive/welcome': { name: 'Welcome text', technique: 'banner/1.0', priority: 2 },
       'directive/legal': { name: 'Legal notice', technique: 'banner/1.0' },
-      'rule/base': { name: '05. Base', directives: ['welcome', 'legal'] },
+      'rule/login': { name: '05. Login', directives: ['welcome', 'legal'] },
+      'rule/of_thumb': 'measure twice',
       'rule/print': { name: '50. Printing', directives: ['cups'] },
     },
   ],
@@ -143,18 +145,20 @@ export async function fillStory(world: TestStack): Promise<Map<string, string>> 
   return pids;
 }
 
-/** Adds 50,000 minions to the collection `fleet`, and one minion with 3,000 keys. */
+/** Adds 50,000 minions to the collection `fleet`, and a minion with six scopes and 3,000 keys. Every third key overrides another. */
 export async function fillFleet({ stack }: TestStack): Promise<void> {
   await using store = await openSqliteStore({ path: stack.storePath });
-  await writeAll(store, 50_000, (n) => putMinion(`node-${n}.example`, ['fleet']));
-  await writeAll(store, 1, () => putMinion('big.example', []));
-  await writeAll(store, 3000, (n) => {
+  const create = (scope: string, n: number): Mutation => {
     const [name, value] = [`value_${String(n).padStart(4, '0')}`, fromPlain({ port: n, host: 'a.example' })];
     return {
       kind: 'pillar.create',
-      record: { pid: randomUUID(), ...targetOf('big.example'), name, value, isSecret: false },
+      record: { pid: randomUUID(), ...targetOf(scope), name, value, isSecret: false },
     };
-  });
+  };
+  await writeAll(store, 50_000, (n) => putMinion(`node-${n}.example`, ['fleet']));
+  await writeAll(store, 1, () => putMinion('big.example', ['canary', 'databases', 'shops']));
+  await writeAll(store, 3000, (n) => create('big.example', n));
+  await writeAll(store, 1000, (n) => create('databases', 3 * n));
 }
 
 /** Adds a minion whose master serves generations, and a value of `motd` that the hook GATE refuses. */

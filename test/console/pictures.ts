@@ -1,8 +1,8 @@
 // `node test/console/pictures.ts DIR [SCENE…]`: the console in dark, in light and on a phone. The README shows minion-dark.png.
 import path from 'node:path';
 import { stackForTests, writeEstate } from '../support/stack.ts';
-import { DESKTOP, launchBrowser, openTab, PHONE } from './browser.ts';
-import { addUser, fillStory, holdBackValue, MASTER, writeHook } from './estate.ts';
+import { DESKTOP, launchBrowser, openTab, PHONE, settle } from './browser.ts';
+import { addUser, fillStory, holdBackValue, MASTER, SHOP, writeHook } from './estate.ts';
 import { scenesOf } from './scenes.ts';
 
 const [dir = path.join('.colonnade', 'pictures'), ...wanted] = process.argv.slice(2);
@@ -10,6 +10,10 @@ const [dir = path.join('.colonnade', 'pictures'), ...wanted] = process.argv.slic
 await using world = await stackForTests({ exchangePort: 0 });
 const pids = await fillStory(world);
 await holdBackValue(world);
+const scoped = await addUser(world, {
+  sub: 'web-team',
+  scoped_roles: [{ role: 'editor', tgt_types: ['root'], name_prefixes: ['web_'] }],
+});
 const { api } = await addUser(world, {
   sub: 'on-call',
   roles: ['editor', 'secret-reader'],
@@ -31,7 +35,41 @@ await using browser = await launchBrowser();
 const tab = await openTab(browser, world.stack.api.url);
 const { page } = tab;
 await tab.signIn(world.stack.secrets.adminToken);
-for (const [name, show] of Object.entries(scenesOf(tab, pids))) {
+const open = (screen: string, text: string | RegExp) => async () => {
+  await tab.go(screen);
+  await tab.sees(text);
+  await settle(page);
+};
+const scenes = {
+  pillar: open(`pillars/${pids.get('shops/payment_host')}`, 'Get this value'),
+  shops: open('collections/shops', 'payment_host'),
+  generations: open('activity?show=generations', 'failed'),
+  empty: open('collections/fleet', 'No keys here'),
+  async preview() {
+    await tab.go(`${SHOP}?key=motd`);
+    await tab.button('Change').click();
+    await page.getByLabel('Value', { exact: true }).fill('Closed on Monday');
+    await tab.button('Preview').click();
+    await tab.sees('Would change');
+  },
+  ...scenesOf(tab, pids),
+  async denied() {
+    await tab.signIn(scoped.token, SHOP);
+    await tab.sees('You may not see');
+  },
+  async loading() {
+    await page.route(/\/explain/u, () => {});
+    await tab.signIn(world.stack.secrets.adminToken, SHOP);
+    await page.getByLabel('Loading this minion').waitFor();
+  },
+  async cut() {
+    await world.stack.api.kill('SIGKILL');
+    await tab.go('minions');
+    await tab.sees('does not answer');
+    await tab.sees('Not live since');
+  },
+};
+for (const [name, show] of Object.entries(scenes)) {
   if (wanted.length > 0 && !wanted.includes(name)) continue;
   await show();
   await page.mouse.move(0, 0);

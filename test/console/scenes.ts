@@ -1,5 +1,5 @@
 import { settle, type Tab } from './browser.ts';
-import { MASTER, SHOP, VAULT } from './estate.ts';
+import { DESK, SHOP, VAULT } from './estate.ts';
 
 /** Every screen of the story's estate after `holdBackValue`, for pictures and for checks of accessibility. */
 export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, string>) {
@@ -23,10 +23,11 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
       await field.fill((await field.inputValue()).replace('16', '32'));
       await sees('Get this value');
     },
-    policies: () => open(`minions/${MASTER}/desk-1.example?show=policies`, /Legal notice.*Discarded/u),
+    policies: () => open(`${DESK}?show=policies`, /Legal notice.*Discarded/u),
+    definitions: () => open(`${DESK}?q=l&key=directive/legal`, 'Policy definitions'),
     waiting: () => open(VAULT, 'not accepted yet'),
     minions: () => open('minions', 'on 2 masters'),
-    collections: () => open('collections/shops', '24 minions'),
+    collections: () => open('collections/offices', 'Policy definitions'),
     activity: () => open('activity', 'created'),
     health: () => open('health', 'Last version').then(() => sees('minion.*')),
     async search() {

@@ -1,6 +1,7 @@
 import { call } from '../api/client.ts';
 import { PAGE_ROWS, readPages } from '../api/load.ts';
 import { linkTo } from '../lib/address.ts';
+import { definitionOf } from '../lib/policies.ts';
 import { describeScope, hostOf } from '../lib/scopes.ts';
 import { showBriefly } from '../lib/values.ts';
 import type { IconName } from '../parts/icon.tsx';
@@ -70,11 +71,14 @@ async function findPillars(
   );
   return pillars
     .sort((a, b) => a.name.localeCompare(b.name))
-    .map((pillar) => ({
-      icon: pillar.is_secret ? 'lock' : 'key',
-      kind: `key of ${describeScope(pillar.pillarenv).short}`,
-      name: pillar.name,
-      note: showBriefly(pillar),
-      link: linkTo(['pillars', pillar.pid]),
-    }));
+    .map((pillar) => {
+      const definition = definitionOf(pillar.name, pillar);
+      return {
+        icon: definition ? 'run' : pillar.is_secret ? 'lock' : 'key',
+        kind: `${definition?.kind ?? 'key'} in ${describeScope(pillar.pillarenv).short}`,
+        name: pillar.name,
+        note: definition?.summary ?? showBriefly(pillar),
+        link: linkTo(['pillars', pillar.pid]),
+      };
+    });
 }

@@ -1,5 +1,15 @@
+import type { TgtType } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { linkTo } from './address.ts';
+
+/** What people call each kind of target. The API's `root` is the scope `base`. */
+export const TARGET_WORDS: Record<TgtType, string> = {
+  root: 'base',
+  collection: 'collections',
+  minion: 'minions',
+  task: 'tasks',
+  task_tpl: 'task templates',
+};
 
 /** What people call a scope, and its screen if it has one. */
 export function describeScope(pillarenv: string): { name: string; short: string; link?: string } {

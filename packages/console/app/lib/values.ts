@@ -74,6 +74,7 @@ export function isSame(a: Value | undefined, b: Value | undefined): boolean {
   return a !== undefined && b !== undefined && valuesIdentical(a, b);
 }
 
-function isMapping(value: Value | undefined): value is ValueObject {
+/** Whether a value has keys. */
+export function isMapping(value: Value | undefined): value is ValueObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { address, linkTo, setQuery } from '../lib/address.ts';
 import { formatExact, formatNumber, formatWhen } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
+import type { Definition } from '../lib/policies.ts';
 import { describeScope } from '../lib/scopes.ts';
 
 type ButtonProps = {
@@ -51,11 +52,26 @@ export function Chip({ id, label, count }: { id?: string; label: string; count?:
   );
 }
 
+/** Formatting is slow, so a time gets its tooltip only under the pointer. */
+function showExact({ currentTarget }: { currentTarget: HTMLTimeElement }): void {
+  currentTarget.title = formatExact(currentTarget.dateTime);
+}
+
 export function Time({ at, format = formatWhen }: { at: string; format?: (time: string) => string }) {
   return (
-    <time dateTime={at} title={formatExact(at)}>
+    <time dateTime={at} onPointerMove={showExact}>
       {format(at)}
     </time>
+  );
+}
+
+/** The name of a key. A rule, directive or technique has its kind as a label. */
+export function KeyName({ name, definition }: { name: string; definition: Definition | undefined }) {
+  if (definition === undefined) return name;
+  return (
+    <>
+      <small class="kind">{definition.kind}</small> {definition.id}
+    </>
   );
 }
 

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals';
-import type { ComponentChildren } from 'preact';
-import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { Component, type ComponentChildren } from 'preact';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 const SPARE_ROWS = 6;
 const ROW_PX = { desktop: 34, oneLine: 40, twoLines: 60 };
@@ -39,25 +39,17 @@ type ListProps<T> = {
 };
 
 /** A list of any length. Only the rows in sight exist. */
-export function List<T>({
-  label,
-  rows,
-  children,
-  onOpen,
-  isPrimary,
-  onPhone = 'twoLines',
-  isHeading,
-  selection,
-  more,
-}: ListProps<T>) {
+export function List<T>(props: ListProps<T>) {
+  const { label, rows, onOpen, isPrimary, onPhone = 'twoLines', isHeading, selection, more } = props;
   const id = useId();
   const [own, setOwn] = useState(0);
   const selected = selection?.index ?? Math.min(own, rows.length - 1);
   const rowPx = ROW_PX[isPhone.value ? onPhone : 'desktop'];
-  const { ref, from, to, measure } = useWindow(selected, rowPx);
+  const { ref, from, count, onScroll } = useWindow(selected, rowPx);
+  const to = from + count;
   useEffect(() => {
     if (to >= rows.length) more?.();
-  }, [to, rows]);
+  }, [to >= rows.length, rows]);
   const onKeyDown = (event: KeyboardEvent) => {
     const step = event.key === 'Enter' ? 0 : STEPS[event.key];
     if (step === undefined || event.ctrlKey || event.metaKey || rows.length === 0) return;
@@ -68,16 +60,8 @@ export function List<T>({
     if (step === 0) onOpen(rows[next] as T, true);
     else selection?.set(rows[next] as T);
   };
-  const propsOf = (row: T, index: number) => {
-    if (isHeading?.(row)) return { 'aria-hidden': true };
-    const place = {
-      'aria-posinset': index + 1,
-      'aria-setsize': more ? -1 : rows.length,
-      'aria-selected': index === selected,
-    };
-    return { ...place, id: `${id}-${index}`, role: 'option' as const, onClick: () => onOpen(row, false) };
-  };
-  const px = (count: number) => `${count * rowPx}px`;
+  // A row that leaves hands its elements to the row that comes: new text costs far less than new elements.
+  const indexes = Array.from({ length: count }, (_, slot) => to - 1 - ((to - 1 - slot) % count));
   return (
     <div
       ref={ref}
@@ -86,23 +70,50 @@ export function List<T>({
       tabIndex={0}
       aria-label={label}
       aria-activedescendant={selected >= from && selected < to ? `${id}-${selected}` : undefined}
-      onScroll={measure}
+      onScroll={onScroll}
+      onPointerMove={({ currentTarget }) => currentTarget.toggleAttribute('data-pointed', true)}
       onKeyDown={onKeyDown}
     >
-      <div class="pad" style={{ height: px(rows.length) }}>
-        {rows.slice(from, to).map((row, i) => (
-          <div key={from + i} style={{ top: px(from + i), height: px(1) }} {...propsOf(row, from + i)}>
-            <Row row={row} draw={children} />
-          </div>
-        ))}
+      <div class="pad" style={{ height: `${rows.length * rowPx}px` }}>
+        {indexes.map(
+          (index) =>
+            index < rows.length && (
+              <Slot list={props} listId={id} index={index} rowPx={rowPx} isSelected={index === selected} />
+            ),
+        )}
       </div>
     </div>
   );
 }
 
-/** Scrolling draws only the rows that come into sight. */
-function Row<T>({ row, draw }: { row: T; draw: ListProps<T>['children'] }) {
-  return useMemo(() => draw(row), [row, draw]);
+type SlotProps<T> = { list: ListProps<T>; listId: string; index: number; rowPx: number; isSelected: boolean };
+
+/** The place of one row. Scrolling draws it again only when it gets another row. */
+class Slot<T> extends Component<SlotProps<T>> {
+  override shouldComponentUpdate(next: SlotProps<T>): boolean {
+    const { list, index, rowPx, isSelected } = this.props;
+    return (
+      next.list !== list || next.index !== index || next.rowPx !== rowPx || next.isSelected !== isSelected
+    );
+  }
+
+  override render({ list, listId, index, rowPx, isSelected }: SlotProps<T>) {
+    const row = list.rows[index] as T;
+    const style = { top: `${index * rowPx}px`, height: `${rowPx}px` };
+    const option = {
+      id: `${listId}-${index}`,
+      role: 'option' as const,
+      'aria-posinset': index + 1,
+      'aria-setsize': list.more ? -1 : list.rows.length,
+      'aria-selected': isSelected,
+      onClick: () => list.onOpen(row, false),
+    };
+    return (
+      <div style={style} {...(list.isHeading?.(row) ? { 'aria-hidden': true } : option)}>
+        {list.children(row)}
+      </div>
+    );
+  }
 }
 
 /** Which rows are in sight. It scrolls to the selected row when that changes. */
@@ -110,10 +121,14 @@ function useWindow(selected: number, rowPx: number) {
   const ref = useRef<HTMLDivElement>(null);
   const [from, setFrom] = useState(0);
   const [count, setCount] = useState(0);
+  const onScroll = () => {
+    setFrom(Math.max(0, Math.floor((ref.current?.scrollTop ?? 0) / rowPx) - SPARE_ROWS));
+    // Rows that pass under a resting pointer do not light up.
+    ref.current?.removeAttribute('data-pointed');
+  };
   const measure = () => {
-    const { scrollTop = 0, clientHeight = 0 } = ref.current ?? {};
-    setFrom(Math.max(0, Math.floor(scrollTop / rowPx) - SPARE_ROWS));
-    setCount(Math.ceil(clientHeight / rowPx) + 2 * SPARE_ROWS);
+    onScroll();
+    setCount(Math.ceil((ref.current?.clientHeight ?? 0) / rowPx) + 2 * SPARE_ROWS);
   };
   useLayoutEffect(() => {
     const observer = new ResizeObserver(measure);
@@ -127,5 +142,5 @@ function useWindow(selected: number, rowPx: number) {
     else list.scrollTop = Math.max(list.scrollTop, top + rowPx - list.clientHeight);
     measure();
   }, [selected, rowPx]);
-  return { ref, from, to: from + count, measure };
+  return { ref, from, count, onScroll };
 }

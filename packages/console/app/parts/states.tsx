@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { ApiError, hasStatus, user } from '../api/client.ts';
 import { isPassing, type Loaded, RETRY_S } from '../api/load.ts';
+import { TARGET_WORDS } from '../lib/scopes.ts';
 import { Button } from './controls.tsx';
 
 const SKELETON_WIDTHS = [62, 48, 71, 40, 55, 66, 44, 58];
@@ -92,10 +93,15 @@ function RequestId({ error }: { error: Error }) {
   ) : null;
 }
 
-/** `You are viewer; editor for web` */
+/** `You are viewer; editor for web, limited to keys that begin with app_` */
 export function describeRoles(): string {
-  const scoped = user.value?.scoped_roles.map(
-    ({ role, ...scope }) => `${role} for ${Object.values(scope).flat().join(', ')}`,
-  );
+  const scoped = user.value?.scoped_roles.map(({ role, tgt_types, collections, name_prefixes }) => {
+    const limits = [
+      tgt_types?.map((type) => TARGET_WORDS[type]).join(', '),
+      collections?.join(', '),
+      name_prefixes && `keys that begin with ${name_prefixes.join(' or ')}`,
+    ];
+    return `${role} for ${limits.filter(Boolean).join(', limited to ')}`;
+  });
   return `You are ${[...(user.value?.roles ?? []), ...(scoped ?? [])].join('; ')}`;
 }

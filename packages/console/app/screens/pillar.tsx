@@ -4,6 +4,7 @@ import { PAGE_ROWS, usePages } from '../api/load.ts';
 import { readVersions, useImpact, type Version } from '../api/pillars.ts';
 import { address, go, linkTo, setQuery } from '../lib/address.ts';
 import { formatAgo, formatCount, formatExact, formatNumber } from '../lib/format.ts';
+import { definitionOf } from '../lib/policies.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { showFully, showVersion } from '../lib/values.ts';
 import { Button, ScopeLink, Time } from '../parts/controls.tsx';
@@ -44,7 +45,7 @@ export function Pillar({ pid }: { pid: string }) {
             <span>
               {now.op === 'delete' ? 'deleted from' : 'set for'} <ScopeLink pillarenv={now.pillarenv} />
             </span>
-            <span>{now.is_secret ? 'a secret' : 'a plain value'}</span>
+            <span>a {definitionOf(now.name, now)?.kind ?? (now.is_secret ? 'secret' : 'plain value')}</span>
             <a href={linkTo(['activity'], { name: now.name })}>its activity</a>
           </p>
         )}

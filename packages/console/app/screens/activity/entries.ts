@@ -3,7 +3,7 @@ import { call, type Item, may } from '../../api/client.ts';
 import { readPages } from '../../api/load.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount } from '../../lib/format.ts';
-import { describeScope } from '../../lib/scopes.ts';
+import { describeScope, TARGET_WORDS } from '../../lib/scopes.ts';
 
 const PAGE = '50';
 const MAX_PILLARS = 500;
@@ -127,10 +127,7 @@ function fromAudit(record: AuditEntry): Entry {
     deed: [deed, part && !isDeed && `${part} of`, noun].filter(Boolean).join(' '),
     object: name || resource || uri,
     link: linkOf(resource, record),
-    place: namespace
-      .replace(/^root$/u, 'base')
-      .replace(/^minion$/u, 'one minion')
-      .replace(/^collection:/u, ''),
+    place: resource === 'pillars' ? placeOfPillar(namespace) : namespace,
     pid: resource === 'pillars' && kind === 'change' ? uid : undefined,
     details: {
       Request: `${verb} ${uri}`,
@@ -139,6 +136,13 @@ function fromAudit(record: AuditEntry): Entry {
       'Audit-ID': id,
     },
   };
+}
+
+/** A record names a collection, but only the kind of any other target. */
+function placeOfPillar(namespace: string): string {
+  if (namespace === 'root') return TARGET_WORDS.root;
+  const words = Object.entries(TARGET_WORDS).find(([type]) => type === namespace)?.[1];
+  return words ? `one of the ${words}` : describeScope(namespace).name;
 }
 
 function linkOf(resource: string, { uid, name, namespace }: AuditEntry): string | undefined {
@@ -184,7 +188,7 @@ function fromGeneration({
   const kind = status === 'failed' || failed_count > 0 ? 'failed' : 'run';
   const deed =
     status === 'failed'
-      ? 'failed to generate policies'
+      ? `failed to generate policies${failed_count > 0 ? ` for ${formatCount(failed_count, 'minion')}` : ''}`
       : `generated policies for ${formatCount(updated_count, 'minion')}`;
   const details = { Generation: id, 'Left behind': formatCount(failed_count, 'minion'), Reason: reason };
   return { id, at: id, kind, user: 'hook-runner', deed, object: '', details };

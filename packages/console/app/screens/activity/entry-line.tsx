@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { useLoad } from '../../api/load.ts';
 import { readVersions } from '../../api/pillars.ts';
 import { formatClock, formatExact } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
 import { contrast, showBriefly } from '../../lib/values.ts';
 import { Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
@@ -12,8 +13,11 @@ const SAME_REQUEST_MS = 5000;
 
 /** One entry, which opens to its details. */
 export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boolean }) {
-  const { at, kind, user, deed, object, link, place, pid, details } = entry;
+  const { at, kind, user, deed, object, link, details } = entry;
   const [isOpen, setOpen] = useState(false);
+  const { version, before } = useVersion(entry, hasValues || isOpen);
+  // A record does not say which minion or environment a pillar belongs to. Its version does.
+  const place = version ? describeScope(version.pillarenv).name : entry.place;
   const rows = Object.entries({ Time: formatExact(at), ...details }).filter(([, text]) => text !== '');
   return (
     <li class={`event ${kind}`}>
@@ -30,7 +34,14 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
         )}
         {place && <span class="faint"> in {place}</span>}
       </p>
-      <span class="value mono">{pid && (hasValues || isOpen) && <Values pid={pid} entry={entry} />}</span>
+      <span class="value mono">
+        {version && version.op !== 'move' && (
+          <>
+            <span>{showBriefly(version)}</span>
+            {before && <small class="was">{contrast(version, 'was', before)}</small>}
+          </>
+        )}
+      </span>
       <button
         type="button"
         class="bare"
@@ -54,18 +65,16 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
   );
 }
 
-function Values({ pid, entry }: { pid: string; entry: Entry }) {
-  const versions = useLoad((signal) => readVersions(pid, undefined, signal), [pid]).data?.items ?? [];
-  const index = versions.findIndex(({ by, at }) => {
-    const earlierMs = Date.parse(entry.at) - Date.parse(at);
-    return by === entry.user && earlierMs >= 0 && earlierMs < SAME_REQUEST_MS;
-  });
-  const [version, before] = [versions[index], versions[index + 1]];
-  if (version === undefined || version.op === 'move') return null;
-  return (
-    <>
-      <span>{showBriefly(version)}</span>
-      {before && <small class="was">{contrast(version, 'was', before)}</small>}
-    </>
+/** The version of a pillar that an entry wrote, and the version before. */
+function useVersion({ pid, at: recorded, user }: Entry, isWanted: boolean) {
+  const loaded = useLoad(
+    (signal) => (pid && isWanted ? readVersions(pid, undefined, signal) : undefined),
+    [pid, isWanted],
   );
+  const versions = loaded.data?.items ?? [];
+  const index = versions.findIndex(({ by, at }) => {
+    const earlierMs = Date.parse(recorded) - Date.parse(at);
+    return by === user && earlierMs >= 0 && earlierMs < SAME_REQUEST_MS;
+  });
+  return { version: versions[index], before: versions[index + 1] };
 }

@@ -1,10 +1,11 @@
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { call, type Item, may } from '../../api/client.ts';
 import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
 import { go, linkTo } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
+import { definitionOf } from '../../lib/policies.ts';
 import { showBriefly, writeJson } from '../../lib/values.ts';
-import { Button, Filter } from '../../parts/controls.tsx';
+import { Button, Filter, KeyName } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await, Instead } from '../../parts/states.tsx';
 import { MinionList, useCounts } from '../minions.tsx';
@@ -119,7 +120,7 @@ function Detail({ collection, count }: { collection?: Collection; count?: number
         {isRestoring && <ScopeRestore pillarenv={pillarenv} onClose={() => setRestoring(false)} />}
       </div>
       <div class="duo">
-        <Keys id={id} pillarenv={pillarenv} />
+        <Pillars id={id} pillarenv={pillarenv} />
         <section>
           <header>
             <h3>{id ? 'Direct members' : 'Minions'}</h3>
@@ -132,7 +133,7 @@ function Detail({ collection, count }: { collection?: Collection; count?: number
   );
 }
 
-function Keys({ id, pillarenv }: { id?: string; pillarenv: string }) {
+function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
   const target = { tgt_type: id ? 'collection' : 'root', tgt_id: id ?? 'root', pillarenv } as const;
   // The API lists by pid. Sorting by name needs all pages.
   const loaded = useLoad(
@@ -144,31 +145,57 @@ function Keys({ id, pillarenv }: { id?: string; pillarenv: string }) {
     },
     [pillarenv],
   );
+  const { keys = [], policies } = useMemo(
+    () => Object.groupBy(loaded.data ?? [], (one) => (definitionOf(one.name, one) ? 'policies' : 'keys')),
+    [loaded.data],
+  );
   return (
     <section>
+      {policies && (
+        <>
+          <header>
+            <h3>
+              Policy definitions <em class="faint">{formatNumber(policies.length)}</em>
+            </h3>
+          </header>
+          <PillarList label="Policy definitions" pillars={policies} />
+        </>
+      )}
       <header>
         <h3>
-          Keys <em class="faint">{loaded.data && formatNumber(loaded.data.length)}</em>
+          Keys <em class="faint">{loaded.data && formatNumber(keys.length)}</em>
         </h3>
       </header>
       <Await loaded={loaded} what="the keys">
-        {(pillars) =>
-          pillars.length === 0 ? (
+        {() =>
+          keys.length === 0 ? (
             <p class="none">
-              No keys here. Add one with <code>colonnade pillar create</code>.
+              No keys here. Add one with{' '}
+              <code>colonnade pillar create KEY {id ? `--collection ${id}` : '--root'}</code>.
             </p>
           ) : (
-            <List label="Keys" rows={pillars} onOpen={({ pid }) => go(linkTo(['pillars', pid]))}>
-              {(pillar) => (
-                <div class="pair mono">
-                  <b>{pillar.name}</b>
-                  <span>{showBriefly(pillar)}</span>
-                </div>
-              )}
-            </List>
+            <PillarList label="Keys" pillars={keys} />
           )
         }
       </Await>
     </section>
+  );
+}
+
+function PillarList({ label, pillars }: { label: string; pillars: Item<'GET /pillars/for-target'>[] }) {
+  return (
+    <List label={label} rows={pillars} onOpen={({ pid }) => go(linkTo(['pillars', pid]))}>
+      {(pillar) => {
+        const definition = definitionOf(pillar.name, pillar);
+        return (
+          <div class="pair">
+            <b class="mono">
+              <KeyName name={pillar.name} definition={definition} />
+            </b>
+            <span class={definition ? undefined : 'mono'}>{definition?.summary ?? showBriefly(pillar)}</span>
+          </div>
+        );
+      }}
+    </List>
   );
 }

@@ -65,7 +65,7 @@ function Report({ report }: { report: HealthReport }) {
         />
         {keys && (
           <Sheet
-            title="Keys"
+            title="Encryption keys"
             rows={keys}
             columns={{
               Key: (one) => one.name,

@@ -19,7 +19,7 @@ export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'G
     ?.items;
   const runs = useLoad((signal) => call('GET /hooks/runs', { signal }), question, EVERY_MS).data?.items;
   const endsOf = (kind: string) =>
-    report.ends.filter((end) => end.kind === kind).map(({ at, name }) => ({ at, text: name }));
+    report.ends.filter((end) => end.kind === kind).map(({ at, name }) => ({ at, text: `${kind} ${name}` }));
   const hourMs = new Date().setMinutes(0, 0, 0);
   return (
     <div class="time" style={{ '--now': `${NOW}%` }}>
@@ -54,7 +54,12 @@ export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'G
         link={linkTo(['activity'], { show: 'generations' })}
         marks={generations?.map((one) => ({
           at: one.id,
-          text: `${formatCount(one.updated_count, 'minion')} updated`,
+          text:
+            one.failed_count > 0
+              ? `failed for ${formatCount(one.failed_count, 'minion')}`
+              : one.status === 'failed'
+                ? 'failed'
+                : `${formatCount(one.updated_count, 'minion')} updated`,
           hasFailed: one.status === 'failed' || one.failed_count > 0,
         }))}
       />
@@ -67,12 +72,12 @@ export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'G
           .map((one) => ({ at: one.begun_at, text: one.event, hasFailed: one.status === 'error' }))}
       />
       <Lane
-        title="Keys"
+        title="Encryption keys"
         noun="version"
         marks={keys?.map((one) => ({ at: one.active_from, text: `${one.name}, version ${one.version}` }))}
       />
-      <Lane title="Certificates" noun="end" marks={endsOf('certificate')} />
-      <Lane title="API tokens" noun="end" marks={endsOf('token')} />
+      <Lane title="Certificates" noun="expiry" marks={endsOf('certificate')} />
+      <Lane title="API tokens" noun="expiry" marks={endsOf('token')} />
     </div>
   );
 }

@@ -44,7 +44,8 @@ export function GenerationLine({ generation }: { generation: NonNullable<Generat
       <b>
         {waiting.length > 0 ? `${formatCount(waiting.length, 'key')} not accepted yet.` : 'No key waits.'}
       </b>{' '}
-      The minion gets {id === null ? 'no pillar before its first ' : 'the '}
+      The minion {waiting.length > 0 && id !== null && 'still '}gets{' '}
+      {id === null ? 'no pillar before its first ' : 'the '}
       <a href={linkTo(['activity'], { show: 'generations' })}>generation</a>
       {id !== null && ` of ${formatExact(id)}`}. {reason && `The cause: ${reason}`}
     </p>

@@ -36,7 +36,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
     <div class="page">
       <Title master={master} id={id} now={now} rows={rows.data} policies={policies?.order.length} />
       {generation && <GenerationLine generation={generation} />}
-      <Rail changes={changes} span={span} />
+      <Rail changes={changes} span={span} isPreview={drafts.all.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
         {address.value.query.show === 'policies' && policies ? (
           <Policies {...policies} />

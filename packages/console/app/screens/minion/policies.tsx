@@ -18,7 +18,7 @@ export function Policies({ order, ignored }: ExplainedPolicies) {
             </h3>
             {error && <p class="alarm">Does not run: {error}</p>}
             {directives.map((use) => (
-              <Directive key={use.directive} {...use} />
+              <Directive key={use.directive} {...use} runs={!error} />
             ))}
             {discarded.map((use) => (
               <Directive key={`${use.rule} ${use.directive}`} {...use} />
@@ -42,11 +42,17 @@ function Directive({
   rule_name,
   priority,
   reason,
-}: Use & { reason?: string }) {
+  runs,
+}: Use & { reason?: string; runs?: boolean }) {
   return (
-    <p class={reason ? 'use faint' : 'use won'}>
-      <KeyLink name={`directive/${directive}`} text={directive_name} /> by the rule{' '}
-      <KeyLink name={`rule/${rule}`} text={rule_name} />
+    <p class={runs ? 'use won' : 'use faint'}>
+      {/* Only a directive that the minion lacks has no priority. */}
+      {priority === undefined ? (
+        directive_name
+      ) : (
+        <KeyLink name={`directive/${directive}`} text={directive_name} />
+      )}{' '}
+      by the rule <KeyLink name={`rule/${rule}`} text={rule_name} />
       {priority !== undefined && `, priority ${priority}`}
       {reason && `. Discarded: ${reason}`}
     </p>

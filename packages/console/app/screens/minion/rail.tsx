@@ -9,9 +9,12 @@ import { SPANS } from './use-minion.ts';
 
 const SLIDER_STEPS = 720;
 
+type RailProps = { changes: readonly Change[]; span: (typeof SPANS)[number]; isPreview: boolean };
+
 /** The time line of a minion: a mark for each change, and a handle to move into the past. */
-export function Rail({ changes, span }: { changes: readonly Change[]; span: (typeof SPANS)[number] }) {
+export function Rail({ changes, span, isPreview }: RailProps) {
   const { at } = address.value.query;
+  const present = isPreview ? 'As it would be' : 'As it is now';
   const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at);
   /** The last moment before each change, the newest first. */
   const stops = changes.map((change) => Date.parse(change.at) - 1);
@@ -41,7 +44,7 @@ export function Rail({ changes, span }: { changes: readonly Change[]; span: (typ
       </Button>
       <div class="told">
         <p role="status">
-          {at === undefined ? 'As it is now' : `As it was ${formatExact(at)}`}
+          {at === undefined ? present : `As it was ${formatExact(at)}`}
           {at !== undefined && <small>Memberships are those of now</small>}
         </p>
         {at !== undefined && <Button onClick={showTime}>Back to now</Button>}

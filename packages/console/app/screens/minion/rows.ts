@@ -1,5 +1,6 @@
 import type { Explained } from '@colonnade/contracts';
 import type { Item } from '../../api/client.ts';
+import { definitionOf } from '../../lib/policies.ts';
 import { contrast, type Holder, isSame } from '../../lib/values.ts';
 
 type Key = Explained['keys'][number];
@@ -74,19 +75,22 @@ function describeChange({ shown, layers, isMerged }: KeyRow, change: Change): st
   return before === undefined ? 'new' : contrast(shown ?? {}, 'was', before);
 }
 
+/** Rules, directives and techniques come last. */
 function rowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
-  return new Map(
-    keys.map(({ name, value, is_secret, purged, winner, overrode, merge, paths }) => [
-      name,
-      {
-        name,
-        shown: { value: hasValues ? value : undefined, is_secret, purged },
-        layers: [winner, ...overrode],
-        isMerged: merge !== undefined,
-        paths,
-      },
-    ]),
-  );
+  const rows = keys.map(({ name, value, is_secret, purged, winner, overrode, merge, paths }) => ({
+    name,
+    shown: { value: hasValues ? value : undefined, is_secret, purged },
+    layers: [winner, ...overrode],
+    isMerged: merge !== undefined,
+    paths,
+  }));
+  const ordered = [...rows.filter((row) => !isDefinition(row)), ...rows.filter(isDefinition)];
+  return new Map(ordered.map((row) => [row.name, row]));
+}
+
+/** Whether a row is a rule, directive or technique. */
+export function isDefinition({ name, shown }: KeyRow): boolean {
+  return definitionOf(name, shown) !== undefined;
 }
 
 function missingRow(name: string): KeyRow {

@@ -3,13 +3,14 @@ import type { Loaded } from '../../api/load.ts';
 import { setQuery } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
+import { definitionOf } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { showBriefly } from '../../lib/values.ts';
-import { Time } from '../../parts/controls.tsx';
+import { KeyName, Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await, Instead } from '../../parts/states.tsx';
-import { type KeyRow, roleOf } from './rows.ts';
+import { isDefinition, type KeyRow, roleOf } from './rows.ts';
 
 type Heading = { heading: string; count: number };
 type TableProps = {
@@ -22,6 +23,8 @@ type TableProps = {
   notice: string | null | undefined;
   onOpen: () => void;
 };
+
+const DEFINITIONS = 'Policy definitions';
 
 const isHeading = (row: KeyRow | Heading): row is Heading => 'heading' in row;
 
@@ -79,17 +82,18 @@ function NoKeys() {
   );
 }
 
+/** Groups the rows: what differs, the other keys, then rules, directives and techniques. */
 function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
-  const tone = rows[0]?.tone;
-  if (tone === undefined) return rows;
-  const [first, second] = (
+  const [marked, others] = (
     {
+      none: ['', 'Keys'],
       fresh: [`Changed in ${span}`, 'As before'],
       past: ['Differs from now', 'Same as now'],
       draft: ['Would change', 'Would stay'],
     } as const
-  )[tone];
-  const groups = Map.groupBy(rows, (row) => (row.tone ? first : second));
+  )[rows[0]?.tone ?? 'none'];
+  const groups = Map.groupBy(rows, (row) => (row.tone ? marked : isDefinition(row) ? DEFINITIONS : others));
+  if (groups.size === 1 && groups.has('Keys')) return rows;
   return [...groups].flatMap(([heading, group]) => [{ heading, count: group.length }, ...group]);
 }
 
@@ -101,9 +105,7 @@ function HeadingLine({ heading, count, scopes }: Heading & { scopes: string[] })
         <em>{formatNumber(count)}</em>
       </span>
       <span class="layers">
-        {scopes.map((scope) => (
-          <i key={scope} />
-        ))}
+        <Marks roles={scopes.map(() => 'unset').join()} />
       </span>
     </div>
   );
@@ -112,29 +114,51 @@ function HeadingLine({ heading, count, scopes }: Heading & { scopes: string[] })
 function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
   const { name, shown, layers, tone = '', note, change } = row;
   const { by, at } = change ?? layers[0] ?? {};
-  const places = layers.map(({ pillarenv }) => scopes.indexOf(pillarenv));
-  const isOnLine = (index: number) => index > Math.min(...places) && index <= Math.max(...places);
+  const definition = definitionOf(name, shown);
   const origin = layers.map(({ pillarenv }) => describeScope(pillarenv).name).join(' over ');
   return (
     <div class={`key ${tone}`}>
-      <span class="name mono">
-        <span title={name}>{name}</span>
+      <span class={`name mono ${shown?.is_secret || row.isWaiting ? '' : 'alone'}`}>
+        <span title={name}>
+          <KeyName name={name} definition={definition} />
+        </span>
         {shown?.is_secret && <Icon name="lock" />}
         {row.isWaiting && <small>waits</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>
-        {scopes.map((scope, index) => (
-          <i key={scope} class={`${roleOf(row, scope)} ${isOnLine(index) ? 'run' : ''}`} />
-        ))}
+        <Marks roles={scopes.map((scope) => roleOf(row, scope)).join()} />
       </span>
-      <span class="value mono">
-        {shown ? <span>{showBriefly(shown)}</span> : <span class="unset">not set</span>}
+      <span class={`value ${definition ? '' : 'mono'} ${note ? '' : 'alone'}`}>
+        {shown ? (
+          <span>{definition?.summary ?? showBriefly(shown)}</span>
+        ) : (
+          <span class="unset">not set</span>
+        )}
         {note && <small class={tone === 'fresh' ? 'was' : 'is'}>{note}</small>}
       </span>
-      <span class="last">
-        <span>{by}</span>
-        {at && <Time at={at} />}
-      </span>
+      <span class="last">{by}</span>
+      {at && <Time at={at} />}
     </div>
   );
+}
+
+/** A shaft for each scope, a line from the first layer to the last, and a block for each. `roles` is text, so equal rows are not drawn again. */
+function Marks({ roles }: { roles: string }) {
+  return useMemo(() => {
+    const all = roles.split(',');
+    const isLayer = (role: string) => role !== 'unset' && role !== 'gone';
+    const first = all.findIndex(isLayer);
+    const spanned = all.findLastIndex(isLayer) - first + 1;
+    return (
+      <>
+        {all.map((_, index) => (
+          <u style={{ gridColumn: `${index + 1}` }} />
+        ))}
+        {spanned > 1 && <s style={{ gridColumn: `${first + 1} / span ${spanned}`, '--spanned': spanned }} />}
+        {all.map(
+          (role, index) => role !== 'unset' && <i class={role} style={{ gridColumn: `${index + 1}` }} />,
+        )}
+      </>
+    );
+  }, [roles]);
 }
