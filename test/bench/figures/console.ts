@@ -4,17 +4,22 @@ import { stackForTests, type TestStack, writeEstate } from '../../support/stack.
 import type { Figure, Row } from '../figure.ts';
 import { spreadOf } from '../measure.ts';
 
-type Trial = { what: string; goalMs: number; run: (round: number) => Promise<number> };
+/** `isEveryRound`: the goal holds for the worst round, not for the median. */
+type Trial = { what: string; goalMs: number; isEveryRound?: true; run: (round: number) => Promise<number> };
 
+/** Scrolls from the first key to the last, 200 px a frame. The browser blurs times by 0.1 ms, so it rounds them. */
 const LONGEST_FRAME = `(async () => {
   const frame = () => new Promise(requestAnimationFrame);
+  const list = document.querySelector('.list');
+  const end = list.scrollHeight;
   let longest = 0;
-  for (let count = 0, last = await frame(); count < 120; count += 1) {
-    document.querySelector('.list').scrollTop += 200;
+  for (let top = 200, last = await frame(); top < end; top += 200) {
+    list.scrollTop = top;
     const now = await frame();
     [longest, last] = [Math.max(longest, now - last), now];
   }
-  return longest;
+  if (!list.textContent.includes('"port": 2999')) throw new Error('the list did not scroll to its last key');
+  return Math.round(longest);
 })()`;
 
 /** How long a person waits for the console. */
@@ -30,7 +35,7 @@ export const webConsole: Figure = {
     await tab.signIn(world.stack.secrets.adminToken);
     await tab.sees(/50,0\d\d/u);
     const rows: Row[] = [];
-    for (const { what, goalMs, run } of [...readingTrials(tab), ...liveTrials(tab, world)]) {
+    for (const { what, goalMs, isEveryRound, run } of [...readingTrials(tab), ...liveTrials(tab, world)]) {
       report(what);
       const ours = spreadOf(await Array.fromAsync({ length: repeats }, (_, round) => run(round)));
       rows.push({
@@ -38,7 +43,10 @@ export const webConsole: Figure = {
         unit: 'ms',
         better: 'lower',
         ours,
-        goal: { text: `≤ ${goalMs} ms`, met: ours.median <= goalMs },
+        goal: {
+          text: `≤ ${goalMs} ms${isEveryRound ? ' in every round' : ''}`,
+          met: (isEveryRound ? ours.max : ours.median) <= goalMs,
+        },
       });
     }
     return rows;
@@ -56,7 +64,7 @@ function readingTrials(tab: Tab): Trial[] {
   };
   const open = async () => {
     await tab.go('nowhere');
-    const ms = await timeUntil(tab, 'value_0000', () => tab.page.evaluate(`location.hash = '#/${BIG}'`));
+    const ms = await timeUntil(tab, 'backup_window', () => tab.page.evaluate(`location.hash = '#/${BIG}'`));
     await settle(tab.page);
     return ms;
   };
@@ -65,6 +73,7 @@ function readingTrials(tab: Tab): Trial[] {
     {
       what: 'longest frame while scrolling',
       goalMs: 50,
+      isEveryRound: true,
       run: () => open().then(() => tab.page.evaluate<number>(LONGEST_FRAME)),
     },
     { what: 'filter of 50,000 minions', goalMs: 300, run: filter('minions') },
