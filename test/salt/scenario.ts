@@ -7,8 +7,8 @@ import {
   breakFile,
   readSaltLogs,
   type Salt,
-  type SaltResult,
   type SaltOptions,
+  type SaltResult,
   startSalt,
 } from '../support/salt.ts';
 import { findTraces } from '../support/search-traces.ts';

@@ -34,7 +34,9 @@ function requestTelemetry(logger: Logger, metrics: Metrics) {
   ]);
   const backlog = metrics.gauge('merger_backlog_seconds', 'Longest recent wait of a request in Redis.', []);
   const claimed = metrics.counter('merger_claimed_total', 'Requests taken over from another merger.', []);
-  const refusals = metrics.counter('merger_refusals_total', 'Refused merges that are to be recorded.', ['code']);
+  const refusals = metrics.counter('merger_refusals_total', 'Refused merges that are to be recorded.', [
+    'code',
+  ]);
   const busRequests = metrics.counter('merger_bus_requests_total', 'Requests on the bus.', [
     'endpoint',
     'code',
