@@ -36,7 +36,7 @@ describe('what does not fit is refused with its place', () => {
     ['another kind than an object', '{"n":1,"v":1,"i":7}', /^i: must be an object$/u],
     ['a missing field of an inner object', '{"n":1,"v":1,"i":{}}', /^i\.b: is missing$/u],
     ['null is not missing', '{"n":1,"v":1,"i":{"b":null}}', /^i\.b: must be true or false$/u],
-    ['a duplicate key', '{"n":1,"n":2,"v":1}', /there already \(line 1, column 8\)/u],
+    ['a duplicate key', '{"n":1,"n":2,"v":1}', /duplicate key \(line 1, column 8\)/u],
     ['not an object', '[]', /^must be an object$/u],
   ];
   for (const [name, text, message] of table) {
