@@ -13,7 +13,10 @@ const { masters: MASTERS, workers: WORKERS, minions: MINIONS } = STORM;
 const BATCH = 500;
 const REPLY_BYTES = 2500;
 const SETTLE_MS = 3000;
-const REASON = 'all processes share two cores. A second merger needs a core of its own';
+/** More than the masters have workers. */
+const ROOM_FOR_ALL = '256';
+const REASON =
+  'a merger takes only 64 of the 250 waiting requests, which bounds its memory but makes groups small. A second merger needs a core of its own';
 
 type Master = { id: string; bridges: readonly BridgeClient[]; minions: readonly string[] };
 
@@ -22,12 +25,26 @@ export const storm: Figure = {
   name: 'storm',
   about: 'a highstate storm: 50 masters × 5 workers, 10,000 minions, with one merger and with two',
   async measure(options) {
-    return [...(await storms(1, options)), ...(await storms(2, options))];
+    return [
+      ...(await storms(1, options)),
+      ...(await storms(1, options, ROOM_FOR_ALL)),
+      ...(await storms(2, options)),
+    ];
   },
 };
 
-async function storms(mergers: number, { repeats, report }: BenchOptions): Promise<Row[]> {
-  await using bench = await startBenchStack('sqlite', mergers);
+/** @param concurrency `MERGER_CONCURRENCY`, instead of its default */
+async function storms(
+  mergers: number,
+  { repeats, report }: BenchOptions,
+  concurrency?: string,
+): Promise<Row[]> {
+  const isDefault = concurrency === undefined;
+  await using bench = await startBenchStack(
+    'sqlite',
+    mergers,
+    isDefault ? {} : { MERGER_CONCURRENCY: concurrency },
+  );
   const masters: Master[] = [];
   for (let m = 0; m < MASTERS; m++) {
     const id = `m${m}`;
@@ -45,7 +62,9 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
   const costs: Row[] = [];
   for (let round = 0; round <= repeats; round++) {
     const finish =
-      mergers === 1 && round < 2 ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm') : undefined;
+      mergers === 1 && isDefault && round < 2
+        ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm')
+        : undefined;
     const tookS = await askAll(masters);
     if (finish) costs.push(...(await finish(tookS)));
     const floorS = await floorStorm(floor);
@@ -62,7 +81,8 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
   const counted = memory?.slice(1) ?? [];
   const [first = 0] = counted;
   const after = spreadOf(counted);
-  const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}`;
+  const setting = isDefault ? '' : `, MERGER_CONCURRENCY=${concurrency}`;
+  const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}${setting}`;
   return [
     against(
       {
