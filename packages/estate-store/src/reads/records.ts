@@ -32,14 +32,13 @@ export function createRecordReads(read: Read) {
     listMinions: ({ search, ...filter }: MinionFilter, ask: PageAsk) =>
       page('minions', { ...filter, id: { like: search } }, ask),
     countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
-    /** Pillars that a generation can hold, whose names begin with the prefix. */
+    /**
+     * Pillars of all minions and of collections whose names begin with the prefix. Those of single minions are left out:
+     * they are most of the store, and SQLite would read them all.
+     */
     countPillarsNamed: (prefix: string) =>
       read((rows) =>
-        rows.count(
-          'pillars',
-          { tgtType: ['root', 'collection', 'minion'], name: { begins: prefix } },
-          COUNT_MAX,
-        ),
+        rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } }, COUNT_MAX),
       ),
     getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', key(master, id))),
     listInventories: (filter: InventoryFilter, ask: PageAsk) => page('inventories', filter, ask),

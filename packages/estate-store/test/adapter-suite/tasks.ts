@@ -32,6 +32,8 @@ export function testTasks(create: h.CreateHarness): void {
     withFleet(create, async (store) => {
       const names = ['rule/a', 'rule/b', 'a/rule/c'];
       await h.writeTick(store, ...names.map((name, i) => h.createPillar(`p${i}`, { name })));
+      const ofMinion = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
+      await h.writeTick(store, h.createPillar('own', { ...ofMinion, name: 'rule/a' }));
       assert.deepEqual([await store.countMinions(), await store.countPillarsNamed('rule/')], [2, 2]);
     }));
 
