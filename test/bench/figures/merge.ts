@@ -14,7 +14,7 @@ const WARM_UP_MERGES = 20_000;
 const ONE_REASON =
   'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
 const MANY_REASON =
-  'all processes share two cores, and the baseline has no records, no checks and no store. See “Where the time of a merge goes”';
+  'each group of merges waits for a linearizable read, which three MongoDB members on the same two cores must confirm';
 
 /** The merge over the bridge: 20 pillars in 5 scopes, 5 secrets, a reply of 3 KB. */
 export const merge: Figure = {
