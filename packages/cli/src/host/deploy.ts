@@ -32,14 +32,17 @@ export const DEPLOY = [
   defineCommand({
     path: 'deploy files',
     summary: 'write the Kubernetes manifests, or the files of each host, and install nothing',
-    details: 'The files hold secrets. Delete them after use.',
+    details:
+      'The files hold secrets: delete them after use. Keep the folder "secrets", which a restore needs.',
     args: { dir: { help: 'a new folder, or one that this command wrote' } },
     options: FILE,
     examples: [['deploy files out', 'then: kubectl apply -k out']],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options.file, { createSecrets: true });
       await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir) });
-      session.out.note('The files hold secrets, the root key too. Delete them after use.');
+      session.out.note(
+        `Delete ${args.dir} after use: it holds secrets. Keep the folder "secrets", which a restore needs.`,
+      );
     },
   }),
   defineCommand({
