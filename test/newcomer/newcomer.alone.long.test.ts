@@ -25,6 +25,12 @@ function newcomersPath(): string {
   return dirs.filter((dir) => dir !== ours || existsSync(path.join(dir, 'npm'))).join(path.delimiter);
 }
 
+/** Go's own caches, if there is a Go. Without them, both first starts would compile nats-server for minutes. */
+async function goCaches(): Promise<NodeJS.ProcessEnv> {
+  const asked = promisify(execFile)('go', ['env', '-json', 'GOCACHE', 'GOMODCACHE']);
+  return await asked.then(({ stdout }) => JSON.parse(stdout)).catch(() => ({}));
+}
+
 type Ended = { code: number | null; stdout: string; stderr: string };
 
 async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
@@ -47,7 +53,12 @@ describe("the newcomer's path", () => {
     const kept = Object.entries(process.env).filter(([name]) =>
       /^(LANG|LC_|TZ|TMPDIR|.*PROXY|.*proxy|PIP_|SSL_|NODE_EXTRA_CA)/.test(name),
     );
-    const env = { ...Object.fromEntries(kept), PATH: newcomersPath(), HOME: at('home') };
+    const env = {
+      ...Object.fromEntries(kept),
+      ...(await goCaches()),
+      PATH: newcomersPath(),
+      HOME: at('home'),
+    };
 
     const first = await Promise.all([npmStart(at('checkout'), env), npmStart(at('checkout'), env)]);
     for (const { code, stdout, stderr } of first) {
