@@ -15,8 +15,11 @@ export type UserNkey = {
 /** What stands before the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410). */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
 
-/** The library of nkeys computes Ed25519 in JavaScript, which takes a hundred times as long as in OpenSSL. */
-function openSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
+/**
+ * The keys of an nkey seed, computed by OpenSSL: the library of nkeys does it in JavaScript, far more slowly.
+ * @throws Error for a text that is not an nkey seed
+ */
+export function openSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
   const { prefix, buf } = Codec.decodeSeed(Buffer.from(seed));
   if (buf.length !== 32) throw new RangeError('a seed has 32 bytes');
   const privateKey = createPrivateKey({

@@ -1,13 +1,13 @@
-import { createHmac, createPrivateKey, randomUUID, sign } from 'node:crypto';
+import { createHmac, randomUUID, sign } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
 import { fromSeed, Prefix } from '@nats-io/nkeys';
 import { Codec } from '@nats-io/nkeys/lib/codec.js';
+import { openSeed } from '../nkey.ts';
 
 /** The accounts in which pillar-api has a user: for inboxes, for logins, and for ending connections. */
 export type OwnAccount = 'EXCHANGE' | 'AUTH' | 'SYS';
 
 const MIN_KEY_CHARACTERS = 32;
-const ED25519_PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** 32 bytes for one purpose, so that operators keep a single secret. @throws ColonnadeError `misconfigured` */
 export function deriveExchangeSecret(key: string, purpose: string): Buffer {
@@ -23,15 +23,10 @@ export function userOf(key: string, account: OwnAccount) {
   return fromSeed(Codec.encodeSeed(Prefix.User, deriveExchangeSecret(key, account)));
 }
 
-/** Signs the JWTs that admit a client. Node.js signs them, because the nkeys package takes many milliseconds. */
+/** Signs the JWTs that admit a client. */
 export function issuerOf(key: string) {
-  const raw = deriveExchangeSecret(key, 'issuer');
-  const publicKey = fromSeed(Codec.encodeSeed(Prefix.Account, raw)).getPublicKey();
-  const privateKey = createPrivateKey({
-    key: Buffer.concat([ED25519_PKCS8_PREFIX, raw]),
-    format: 'der',
-    type: 'pkcs8',
-  });
+  const seed = Codec.encodeSeed(Prefix.Account, deriveExchangeSecret(key, 'issuer'));
+  const { privateKey, publicKey } = openSeed(Buffer.from(seed).toString());
   return {
     publicKey,
     signJwt(claims: object): string {
