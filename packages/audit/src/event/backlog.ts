@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
+import { pause } from '@colonnade/service-kit/scheduling';
 import { type Batch, type BatchPublisher, createBatcher } from './batcher.ts';
 import type { AuditWatch } from './watch.ts';
 
@@ -76,8 +77,7 @@ export async function sendUntilStored(
     } catch (thrown) {
       if (stop?.aborted || (thrown instanceof ColonnadeError && !thrown.retryable)) throw thrown;
       const delayMs = Math.min(RETRY_MIN_MS * 2 ** tries, RETRY_MAX_MS);
-      const options = { ref: stop !== undefined, ...(stop === undefined ? {} : { signal: stop }) };
-      await sleep(delayMs, undefined, options).catch(() => undefined);
+      await pause(delayMs, stop, { ref: stop !== undefined });
     }
   }
 }
