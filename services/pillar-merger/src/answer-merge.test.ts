@@ -5,7 +5,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { answerMerge, type MergeDeps } from './answer-merge.ts';
 import { createCollectionTree, type EstateView } from './estate-view.ts';
 
-const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto' };
+const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
 const by = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
 const secret: PillarRecord = {
   ...{ pid: 'p', tgtType: 'minion', tgtId: 'web-1', pillarenv: minionEnv('web-1', 'm1') },

@@ -27,6 +27,8 @@ export type MergeRequest = {
   pillarenv: string;
   /** `false`: a minion that the estate does not have is answered for like a new one, and not registered. */
   register?: boolean | undefined;
+  /** When this merger took the request, for its audit record: milliseconds since 1970. */
+  receivedAtMs: number;
 };
 export type MergeAnswer = { clock: number; pillar: { readonly [name: string]: Value } };
 

@@ -44,7 +44,7 @@ test('a merge whose cached secrets stand under a key that is gone is made again 
   });
   const merge = async () => {
     asked.length = 0;
-    const request = { token: 'x', master: 'm1', minionId: 'web-1', pillarenv: 'auto' };
+    const request = { token: 'x', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
     const deps = { estate, askKms, policy: 'members' as never, registerMinion: async () => {} };
     const verifyToken = async () => ({ tokenId: 't' });
     const beginRecord = () => ({ store: async () => {} });

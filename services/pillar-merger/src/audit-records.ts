@@ -8,6 +8,8 @@ export type Refusal = {
   master: string;
   minionId: string | undefined;
   pillarenv: string | undefined;
+  /** When this merger took the request: milliseconds since 1970. Absent if no request was read. */
+  receivedAtMs?: number;
 };
 
 /** What somebody may not have asked for: on record before it is answered. */

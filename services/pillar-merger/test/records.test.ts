@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { AuditEvent } from '@colonnade/contracts';
+import { setTimeout as delay } from 'node:timers/promises';
+import { route } from '@colonnade/bus';
+import { type AuditEvent, ColonnadeError, estateRegisterMinion } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { minionTarget, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
 
@@ -9,7 +11,7 @@ let master: TestMaster;
 
 before(async () => {
   world = await startWorld();
-  master = await world.addMaster('salt-1');
+  master = await world.addMaster('salt-1', { onUnknownMinion: 'register' });
   await world.addMinion('salt-1', 'plain-1');
   await world.addMinion('salt-1', 'secret-1');
   await world.addPillar(rootTarget, 'role', 'none');
@@ -61,6 +63,31 @@ test('a wave of merges with secrets has one record for each, in fewer messages',
   assert.ok(replies.every((reply) => reply.ok));
   assert.ok((await messages()) - messagesBefore < 80);
   assert.equal(await all(), before + 100);
+});
+
+test('the record of a slow merge or refusal says when its request was received', async () => {
+  const reachedMs = new Map<string, number>();
+  const registerSlowly = route(estateRegisterMinion, async ({ minion_id }) => {
+    await delay(100);
+    reachedMs.set(minion_id, Date.now());
+    await delay(100);
+    if (minion_id === 'refused-1') throw new ColonnadeError('forbidden', 'not this one');
+    return { collections: [] };
+  });
+  const api = await world.bus.as('pillar-api');
+  const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
+  await using _served = await api.serve(service, [registerSlowly]);
+  const codes = { 'new-1': 200, 'refused-1': 403 };
+  for (const [minion, code] of Object.entries(codes)) {
+    const askedMs = Date.now();
+    await ask(minion);
+    const [record] = await recordsOf(minion);
+    assert.equal(record?.responseStatus?.code, code);
+    const receivedMs = Date.parse(record.requestReceivedTimestamp);
+    // The clocks of two processes differ a little.
+    assert.ok(receivedMs > askedMs - 100, `${minion} was received before it asked`);
+    assert.ok(receivedMs < (reachedMs.get(minion) ?? 0), `${minion} was received after the merge had begun`);
+  }
 });
 
 test('a merge that fails is on record too, with its code', async () => {

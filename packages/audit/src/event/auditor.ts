@@ -145,7 +145,7 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways):
   // Server-made: a client that repeats its Audit-ID must not make the stream drop a record as a duplicate.
   const recordId = randomUUID();
   const auditID = request.auditID ?? recordId;
-  const receivedAt = microTime();
+  const receivedAt = microTime(request.receivedAtMs);
   const { level } = decision;
   const tried = new Map<AuditStage, string>();
   const build = (stage: AuditStage, outcome: AuditOutcome | undefined): AuditEvent | undefined => {

@@ -5,13 +5,16 @@ import { type AuditRequest, mergeRef } from './request.ts';
 /** Of the pillarenv in a record, characters. */
 export const MAX_PILLARENV_CHARS = 1024;
 
+type Merge = Pick<AuditRequest, 'receivedAtMs'> & { master: string; minionId: string | undefined };
+
 /** A merge as an audit record and a policy see it: the master reads the pillar of one of its minions. */
-export function mergeRequest({ master, minionId }: { master: string; minionId: string | undefined }) {
+export function mergeRequest({ master, minionId, receivedAtMs }: Merge) {
   return {
     verb: 'get',
     requestURI: `/bridge/${encodeURIComponent(master)}/${encodeURIComponent(minionId ?? '')}`,
     user: { username: `master:${master}`, groups: ['colonnade:masters'] },
     objectRef: mergeRef(master, minionId),
+    receivedAtMs,
   } satisfies AuditRequest;
 }
 
@@ -28,7 +31,7 @@ export type MergeRecord = {
 /** Begins the record of a merge that succeeds. */
 export function beginMergeRecord(
   auditor: Auditor,
-  request: { master: string; minionId: string; pillarenv: string },
+  request: Merge & { minionId: string; pillarenv: string },
 ): MergeRecord {
   const span = auditor.begin(mergeRequest(request));
   return {

@@ -21,6 +21,8 @@ export type AuditRequest = {
    * service records by hand is a reveal, a key operation or a merge.
    */
   floor?: boolean;
+  /** Milliseconds since 1970, by the clock of `performance`. Default: when the record is begun. */
+  receivedAtMs?: number;
   /** On the record of every stage. */
   annotations?: Readonly<Record<string, string>>;
 };

@@ -52,6 +52,7 @@ const KEEP_SLACK_MS = 250;
 export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void> {
   const startedMs = performance.now();
   const read = readEntry(entry);
+  const receivedAtMs = performance.timeOrigin + startedMs;
   const attributes = {
     'colonnade.master': entry.master,
     'colonnade.minion': read.request?.minion_id,
@@ -61,7 +62,7 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
     'merge',
     { kind: 'server', traceparent: read.request?.traceparent, attributes },
     async () => {
-      const { code, error } = await reply(entry, read, deps);
+      const { code, error } = await reply(entry, read, receivedAtMs, deps);
       deps.onOutcome({ entry, code, durationMs: performance.now() - startedMs, error });
       return code;
     },
@@ -86,16 +87,17 @@ function readEntry(entry: Entry): ReadEntry {
 async function reply(
   entry: Entry,
   { request, fault }: ReadEntry,
+  receivedAtMs: number,
   deps: HandleDeps,
 ): Promise<Pick<EntryOutcome, 'code' | 'error'>> {
   const attempt = async (): Promise<string> => {
     if (request === undefined) throw fault;
-    return successText(entry.id, await answerInTime(entry, request, deps));
+    return successText(entry.id, await answerInTime(entry, request, receivedAtMs, deps));
   };
   let error: ColonnadeError | undefined;
   try {
     const text = await attempt().catch(async (thrown) => {
-      error = await onRecord(toColonnadeError(thrown), entry, request, deps);
+      error = await onRecord(toColonnadeError(thrown), entry, request, receivedAtMs, deps);
       return errorText(entry.id, error);
     });
     const stored = await inSpan('redis reply', { kind: 'client' }, () =>
@@ -108,14 +110,19 @@ async function reply(
   }
 }
 
-async function answerInTime(entry: Entry, request: BridgeRequest, deps: HandleDeps): Promise<MergeAnswer> {
+async function answerInTime(
+  entry: Entry,
+  request: BridgeRequest,
+  receivedAtMs: number,
+  deps: HandleDeps,
+): Promise<MergeAnswer> {
   const leftMs = leftOf(entry, ttlOf(request), deps.nowMs());
   if (leftMs <= 0) throw new ColonnadeError('expired', 'the deadline of the request has passed');
   const budgetMs = Math.max(leftMs / 2, leftMs - ERROR_MARGIN_MS - GUARD_MS);
   const { token, master, minion_id: minionId, pillarenv, register } = request;
   const call = startCall(budgetMs);
   return await within(
-    deps.answer({ token, master, minionId, pillarenv, register }, call),
+    deps.answer({ token, master, minionId, pillarenv, register, receivedAtMs }, call),
     budgetMs + GUARD_MS,
     outOfTime,
   );
@@ -141,12 +148,13 @@ async function onRecord(
   error: ColonnadeError,
   entry: Entry,
   request: BridgeRequest | undefined,
+  receivedAtMs: number,
   deps: HandleDeps,
 ): Promise<ColonnadeError> {
   const { code, message: reason } = toBridgeError(error);
   const { master } = entry;
   const { minion_id: minionId, pillarenv } = request ?? {};
-  const recorded = deps.recordRefusal({ code, reason, master, minionId, pillarenv });
+  const recorded = deps.recordRefusal({ code, reason, master, minionId, pillarenv, receivedAtMs });
   try {
     if (isDenial(code)) await recorded;
     else recorded.catch(() => undefined);
