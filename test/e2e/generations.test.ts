@@ -95,7 +95,7 @@ describe('when pillars change', () => {
     const message = await waitFor('the failure', () => readFile(failed, 'utf8'));
     assert.match(
       message,
-      /^# The generation of .* failed\n1 minions keep their old policies\neast\/web-1: 10-check: exit code 4\n$/u,
+      /^# The generation of .* failed\n1 minion keeps its old policies\neast\/web-1: 10-check: exit code 4\n$/u,
     );
     assert.equal((await read('web-1'))?.state, undefined);
     await assert.rejects(stat(path.join(state(), 'share', MASTER, 'web-1', 'rules.new')));

@@ -166,7 +166,7 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
       /"unknown": ".*accepted no key/,
       /"replayed": ".*is replayed/,
       /"expired": ".*signature has expired/,
-      /"truncated": ".*0 of 1 pieces/,
+      /"truncated": ".*0 of 1 piece arrived/,
       /"misdirected": ".*no such file with this minion/,
       /"damaged": ".*changed on its way/,
     ]) {

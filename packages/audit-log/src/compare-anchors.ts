@@ -1,5 +1,5 @@
 import path from 'node:path';
-import type { AuditAnchor } from '@colonnade/contracts';
+import { type AuditAnchor, plural } from '@colonnade/contracts';
 import type { ChainPoint, Fault, Verification } from './verification.ts';
 
 /** Remembers which anchors a walk has met, and says at its end which of them it should have met. */
@@ -77,7 +77,7 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
         older = all.length;
         return undefined;
       }
-      const detail = `none of the ${all.length} anchors matches the log`;
+      const detail = `${plural(all.length, 'the only anchor does not match', `none of the ${all.length} anchors matches`)} the log`;
       return { file, line: 0, seq: end?.seq ?? 0, what: 'no_anchor_agrees', detail };
     },
   };

@@ -6,6 +6,7 @@ import {
   ColonnadeError,
   type ConsumerDefinition,
   POSSIBLE_STREAMS,
+  quantity,
 } from '@colonnade/contracts';
 import {
   type ConsumerInfo,
@@ -147,7 +148,7 @@ function stepForInterest(there: StreamConfig | undefined): Step {
 
 function stepForRemoval(connection: NatsConnection, consumer: ConsumerDefinition, there: ConsumerInfo): Step {
   const waiting = there.num_pending + there.num_ack_pending;
-  const text = `${consumer.stream} ${consumer.durable}: removed; ${waiting} messages wait for it`;
+  const text = `${consumer.stream} ${consumer.durable}: removed; ${quantity(waiting, 'message waits', 'messages wait')} for it`;
   return {
     changes: [{ text, removedBy: 'auditWebhook' }],
     run: (manager) => removeWebhookReader(connection, manager),

@@ -231,7 +231,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     const plan = await planAdoption(options);
     assert.deepEqual([plan.fits, plan.misfits.reasons], [2, { twice: 1 }]);
     const before = await dump();
-    await refuses(adopt({ ...options, confirm: plan.confirm }), 'conflict', /1 documents do not fit/u);
+    await refuses(adopt({ ...options, confirm: plan.confirm }), 'conflict', /1 document does not fit/u);
     assert.deepEqual(await dump(), before);
 
     const more = { ...THEIRS, fields: { pid: 'key' } };

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { createSecret, readPrivateText, type Secret } from './secret.ts';
 import { filePath, oneOf, type Parse, plainText, portNumber } from './setting-parsers.ts';
 import { LOG_LEVELS } from './telemetry.ts';
@@ -64,7 +64,7 @@ export function readConfig<S extends Settings>(settings: S, env: Env): ConfigOf<
   if (faults.length > 0) {
     throw new ColonnadeError(
       'misconfigured',
-      `the configuration has ${faults.length} fault(s):\n  ${faults.join('\n  ')}`,
+      `the configuration has ${quantity(faults.length, 'fault')}:\n  ${faults.join('\n  ')}`,
     );
   }
   return config as ConfigOf<S>;

@@ -4,6 +4,7 @@ import {
   LIMITS,
   type mergerCompile,
   mergeValues,
+  quantity,
   splitOrder,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
@@ -81,7 +82,7 @@ function weigh(merged: Merged, isServed: boolean): Weighed {
   if (isServed || hasDefinitions(merged)) bytes += Buffer.byteLength(canonicalText(result));
   else for (const record of layeredKeys(merged).flatMap(({ layers }) => layers)) bytes += recordBytes(record);
   if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
-  const why = `its ${merged.size} pillars are ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
+  const why = `its ${quantity(merged.size, 'pillar is', 'pillars are')} ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
   return { item: failed(new ColonnadeError('too_large', why)), bytes };
 }
 

@@ -6,6 +6,7 @@ import {
   type mergerExplain,
   type Origin,
   type PastScope,
+  quantity,
   SECRET_MASK,
   type UnsavedChange,
 } from '@colonnade/contracts';
@@ -64,7 +65,10 @@ function requireRoom(merged: Merged, omitValues: boolean): void {
     if (!omitValues && !winner.isSecret) bytes += isUnsaved(winner) ? 0 : valueBytes(winner);
   }
   if (bytes <= LIMITS.natsPayloadBytes) return;
-  throw new ColonnadeError('too_large', `an explanation of ${merged.size} keys takes ${bytes} bytes`);
+  throw new ColonnadeError(
+    'too_large',
+    `an explanation of ${quantity(merged.size, 'key')} takes ${bytes} bytes`,
+  );
 }
 
 const KEY_BYTES = '{"is_secret":true,"name":"","overrode":[],"value":,"winner":},'.length;

@@ -1,5 +1,5 @@
 import { open, rename, rm } from 'node:fs/promises';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { refuseFile } from '../errors.ts';
 import { escapeText } from '../terminal/escape.ts';
@@ -48,7 +48,9 @@ export const exportCommand = defineCommand({
     } catch (cause) {
       await draft?.drop();
       if (signal.aborted || cause instanceof ColonnadeError) throw cause;
-      throw new ColonnadeError('unavailable', `the export was cut off after ${bytes} bytes`, { cause });
+      throw new ColonnadeError('unavailable', `the export was cut off after ${quantity(bytes, 'byte')}`, {
+        cause,
+      });
     }
   },
 });

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ColonnadeError, decodeTree, zGenerationProgress } from '@colonnade/contracts';
+import { ColonnadeError, decodeTree, quantity, zGenerationProgress } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 const LOOK_EVERY_MS = 500;
@@ -23,7 +23,7 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
     const text =
       running === null
         ? 'waiting for it to begin'
-        : `${running.done} of ${running.minions} minions: ${running.step}`;
+        : `${running.done} of ${quantity(running.minions, 'minion')}: ${running.step}`;
     if (text !== told) session.out.note(text);
     told = text;
     await sleep(LOOK_EVERY_MS);

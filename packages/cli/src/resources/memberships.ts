@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, plural, quantity } from '@colonnade/contracts';
 import { fitsGlob } from '@colonnade/estate-files';
 import type { ValueObject } from '@colonnade/value';
 import { changeAsRead } from '../api-command.ts';
@@ -100,10 +100,17 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   });
   if (!json)
     await out.table(columnsOf({ MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' })).add(changes);
-  const count = `${changes.length} of ${minions.length} minions`;
+  const count = `${changes.length} of ${quantity(minions.length, 'minion')}`;
   if (!dryRun && changes.length > 0) {
     if (action === 'remove')
-      await confirmLoss(out, { text: `${count} lose ${collection.join(', ')}`, isLoss: true }, yes);
+      await confirmLoss(
+        out,
+        {
+          text: `${count} ${plural(changes.length, 'loses', 'lose')} ${collection.join(', ')}`,
+          isLoss: true,
+        },
+        yes,
+      );
     await writeAll(session, changes);
   }
   if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...shown }) => shown) });
@@ -139,9 +146,9 @@ async function selectMinions(session: Session, { master, id: ids }: Given['args'
 async function writeAll(session: Session, changes: readonly Change[]): Promise<void> {
   using progress = createProgress();
   for (const [done, one] of changes.entries()) {
-    progress.say(`${done} of ${changes.length} minions changed`);
+    progress.say(`${done} of ${quantity(changes.length, 'minion')} changed`);
     await write(session, one).catch((thrown) => {
-      session.out.note(`stopped at ${one.id}, after ${done} of ${changes.length} minions`);
+      session.out.note(`stopped at ${one.id}, after ${done} of ${quantity(changes.length, 'minion')}`);
       throw thrown;
     });
   }

@@ -1,3 +1,4 @@
+import { plural, quantity } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -59,7 +60,7 @@ async function readPreview(session: Session, body: ValueObject): Promise<ValueOb
   const ask = { ...body, dry_run: true };
   let all = await askPart(session, ask);
   while (typeof all.next_cursor === 'string') {
-    progress.say(`${countOf(all)} changes found`);
+    progress.say(`${quantity(countOf(all), 'change')} found`);
     all = join(all, await askPart(session, { ...ask, at: all.at ?? null, cursor: all.next_cursor }));
   }
   return all;
@@ -79,7 +80,7 @@ async function restoreParts(session: Session, body: ValueObject, preview: ValueO
     }
   } catch (thrown) {
     session.out.note(
-      `${countOf(all)} of ${total} are restored; to continue, run the same command with --at ${textOf(body.at)}`,
+      `${countOf(all)} of ${total} ${plural(countOf(all), 'is', 'are')} restored; to continue, run the same command with --at ${textOf(body.at)}`,
     );
     throw thrown;
   }

@@ -1,3 +1,4 @@
+import { quantity } from '@colonnade/contracts';
 import { Argument, Command as Commander, CommanderError, Option } from 'commander';
 import type { Command, Given, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
@@ -154,7 +155,7 @@ function refuseExtra({ path, args, options }: Command, words: readonly string[])
   const hint = meant === undefined ? '' : `; did you mean ${option}?`;
   const count = words.length - names.length;
   throw usageError(
-    `${count} ${count === 1 ? 'argument' : 'arguments'} too many: "${[NAME, ...path].join(' ')}" takes ${takes}${hint}`,
+    `${quantity(count, 'argument')} too many: "${[NAME, ...path].join(' ')}" takes ${takes}${hint}`,
   );
 }
 

@@ -1,3 +1,5 @@
+import { plural } from '@colonnade/contracts/words';
+
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
 
@@ -35,7 +37,7 @@ export function formatAgo(time: Time): string {
 
 /** `1 minion`, `1,200 minions` */
 export function formatCount(count: number, noun: string): string {
-  return `${formatNumber(count)} ${noun}${count === 1 ? '' : 's'}`;
+  return `${formatNumber(count)} ${plural(count, noun)}`;
 }
 
 /** A time as `<input type="datetime-local">` has it. */

@@ -1,3 +1,4 @@
+import { quantity } from '@colonnade/contracts';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { MinionRecord } from '../records/records.ts';
 
@@ -24,7 +25,7 @@ export function checkRoomForMinion(count: number, max: number): void {
   if (count < max) return;
   throw new ColonnadeError(
     'forbidden',
-    `the master has ${max} minions, and cannot register more automatically`,
+    `the master has ${quantity(max, 'minion')}, and cannot register more automatically`,
   );
 }
 

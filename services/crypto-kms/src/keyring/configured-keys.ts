@@ -1,5 +1,5 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import { ColonnadeError, PILLARS_KEY } from '@colonnade/contracts';
+import { ColonnadeError, PILLARS_KEY, quantity } from '@colonnade/contracts';
 import { readPrivateFile } from '@colonnade/service-kit';
 import type { KmsConfig } from '../config.ts';
 import { decodeBase64, KEY_BYTES, type Kek, type Keys } from '../envelope.ts';
@@ -125,7 +125,7 @@ function toKey(bytes: Buffer | undefined, from: string, what: string): KeyObject
   try {
     if (bytes.length === KEY_BYTES) return createSecretKey(bytes);
     throw misconfigured(
-      `${from} holds ${bytes.length} bytes, the ${what} is exactly ${KEY_BYTES}; ${HOW_TO}`,
+      `${from} holds ${quantity(bytes.length, 'byte')}, the ${what} is exactly ${KEY_BYTES}; ${HOW_TO}`,
     );
   } finally {
     bytes.fill(0);

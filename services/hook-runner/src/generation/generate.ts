@@ -1,5 +1,5 @@
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, type TouchedMinion } from '@colonnade/contracts';
+import { ColonnadeError, quantity, type TouchedMinion } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { isQueued, queueRefresh, refreshFolder } from '../refresh-queue.ts';
 import type { Runner } from '../runner.ts';
@@ -75,7 +75,10 @@ export async function generate(
   const failed = step.failed.map(({ minion, reason }) => ({ minion: nameOf(minion), reason }));
   const again = triedAgain(step.failed, pending.tries);
   if (again.length > 0) telemetry.minionsWait(id, again);
-  const reason = failed.length === 0 ? undefined : `${failed.length} minions keep their old policies`;
+  const reason =
+    failed.length === 0
+      ? undefined
+      : `${quantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
   const work = { pending, lookedAt: [...minions, ...pending.gone], again };
   return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }

@@ -1,4 +1,5 @@
 import { StringDecoder } from 'node:string_decoder';
+import { quantity } from '@colonnade/contracts';
 
 /** What one stream of a hook wrote: its beginning and its end are kept, the bytes between them are counted. */
 export type Capture = {
@@ -40,7 +41,7 @@ export function createCapture(limitBytes: number, onLine: (line: string) => void
     end() {
       const { bytes, droppedBytes } = tail.end();
       if (droppedBytes > 0) {
-        take(`${line === '' ? '' : '\n'}[${droppedBytes} bytes are left out]\n`);
+        take(`${line === '' ? '' : '\n'}[${quantity(droppedBytes, 'byte is', 'bytes are')} left out]\n`);
         decoder = new StringDecoder('utf8');
       }
       take(decoder.write(bytes));

@@ -33,7 +33,7 @@ describe('whether an export came whole', () => {
     ['b..2o', 'whole'],
     ['b', 'the file ends after 0 records, without the end of its export: it was cut'],
     ['b..', 'the file ends after 2 records, without the end of its export: it was cut'],
-    ['b..2b.', 'the file ends after 1 records, without the end of its export: it was cut'],
+    ['b..2b.', 'the file ends after 1 record, without the end of its export: it was cut'],
     ['b.2', 'the export had 2 records, but the file has 1'],
     ['b...2', 'the export had 2 records, but the file has 3'],
     ['b..2.', 'it comes after the end of the export'],

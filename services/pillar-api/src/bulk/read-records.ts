@@ -6,6 +6,7 @@ import {
   ColonnadeError,
   decodeTree,
   LIMITS,
+  quantity,
   zBulkRecord,
 } from '@colonnade/contracts';
 import { parseValue, type Value, ValueError, valueFromSaltYaml } from '@colonnade/value';
@@ -165,11 +166,13 @@ export function createWholeness(): Wholeness {
       if (state !== 'open') throw refuse('it ends an export that has no beginning');
       state = 'closed';
       if (said === records) return;
-      throw refuse(`the export had ${said} records, but the file has ${records}`);
+      throw refuse(`the export had ${quantity(said, 'record')}, but the file has ${records}`);
     },
     end() {
       if (state !== 'open') return;
-      throw refuse(`the file ends after ${records} records, without the end of its export: it was cut`);
+      throw refuse(
+        `the file ends after ${quantity(records, 'record')}, without the end of its export: it was cut`,
+      );
     },
   };
 }

@@ -7,6 +7,7 @@ import {
   hooksHistory,
   hooksList,
   LIMITS,
+  plural,
   VETO_EVENTS,
   type zHookRunView,
 } from '@colonnade/contracts';
@@ -33,7 +34,7 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const problems = histories.flatMap(({ runs }) => judgeRuns(runs));
   const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
   if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return problems;
-  const behind = last.failed_count === 1 ? 'One minion keeps its' : `${last.failed_count} minions keep their`;
+  const behind = plural(last.failed_count, 'One minion keeps its', `${last.failed_count} minions keep their`);
   const title = last.status === 'failed' ? 'The last generation failed' : `${behind} old policies`;
   const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
   const said = [last.status === 'failed' && outcome, `"colonnade generation get ${last.id}" says why.`];

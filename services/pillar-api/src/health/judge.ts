@@ -5,6 +5,7 @@ import {
   type HealthReport,
   LIMITS,
   OPTIONAL_SERVICES,
+  plural,
   SERVICES,
 } from '@colonnade/contracts';
 
@@ -56,7 +57,7 @@ export function judgeEnds(ends: HealthReport['ends'], nowMs: number): HealthProb
     const leftMs = Date.parse(at) - nowMs;
     if (leftMs > LIMITS.healthWarningMs) return [];
     const days = Math.ceil(leftMs / DAY_MS);
-    const when = days <= 0 ? 'has ended' : `ends within ${days === 1 ? 'a day' : `${days} days`}`;
+    const when = days <= 0 ? 'has ended' : `ends within ${plural(days, 'a day', `${days} days`)}`;
     return [
       {
         kind,

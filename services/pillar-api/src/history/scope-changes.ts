@@ -1,4 +1,4 @@
-import { type Call, ColonnadeError, LIMITS, type zScopeRestore } from '@colonnade/contracts';
+import { type Call, ColonnadeError, LIMITS, quantity, type zScopeRestore } from '@colonnade/contracts';
 import type { Clock, EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { canonicalBytes, valuesIdentical } from '@colonnade/value';
 import type { z } from 'zod';
@@ -203,7 +203,7 @@ async function readVersions(
 export function checkFree({ conflicts }: ScopeChanges): void {
   const [first] = conflicts;
   if (first === undefined) return;
-  const why = `${conflicts.length} pillars cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;
+  const why = `${quantity(conflicts.length, 'pillar')} cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;
   throw new ColonnadeError(
     'conflict',
     `${why}: a dry run lists the conflicts; to restore the other pillars, name them in pids`,

@@ -4,6 +4,7 @@ import {
   ColonnadeError,
   estateRegisterMinion,
   masterSubject,
+  quantity,
   toColonnadeError,
   WORKLOAD_AUDIENCE,
 } from '@colonnade/contracts';
@@ -121,7 +122,10 @@ export function createRegistrationRate(perMinute: number, now: () => number = ()
       levels.set(master, { left: left < 1 ? left : left - 1, atMs });
       if (levels.size > MAX_MASTERS) levels.delete(levels.keys().next().value as string);
       if (left >= 1) return;
-      throw new ColonnadeError('rate_limited', `the master has more than ${perMinute} new minions a minute`);
+      throw new ColonnadeError(
+        'rate_limited',
+        `the master has more than ${quantity(perMinute, 'new minion')} a minute`,
+      );
     },
   };
 }

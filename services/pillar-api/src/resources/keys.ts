@@ -1,4 +1,4 @@
-import { ColonnadeError, kmsSetMinVersion } from '@colonnade/contracts';
+import { ColonnadeError, kmsSetMinVersion, quantity } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -78,7 +78,8 @@ async function checkUnused(
   store: Pick<Estate['store'], 'readClosedKids'>,
   { version, kid, values }: { version: number; kid: string; values: number },
 ): Promise<void> {
-  if (values > 0) throw new ColonnadeError('conflict', `${values} values are stored under ${kid}`);
+  if (values > 0)
+    throw new ColonnadeError('conflict', `${quantity(values, 'value is', 'values are')} stored under ${kid}`);
   if ((await store.readClosedKids()).includes(kid)) return;
   const why = `version ${version} can still decrypt: raise the minimum version above it first`;
   throw new ColonnadeError('conflict', why);

@@ -1,4 +1,4 @@
-import { type Call, ColonnadeError, LIMITS, minionEnv, minionTarget } from '@colonnade/contracts';
+import { type Call, ColonnadeError, LIMITS, minionEnv, minionTarget, quantity } from '@colonnade/contracts';
 import {
   type MinionRecord,
   type Mutation,
@@ -90,7 +90,7 @@ async function pillarsOf(estate: Estate, pillarenv: string): Promise<readonly Pi
   if (pillars.length <= LIMITS.batchPillars && bytes <= LIMITS.batchBytes) return pillars;
   throw new ColonnadeError(
     'conflict',
-    `the minion has ${pillars.length} pillars of ${bytes} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
+    `the minion has ${quantity(pillars.length, 'pillar')} of ${bytes} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
       'can be moved in one transaction: move some elsewhere first (POST /pillars/{pid}/move)',
   );
 }

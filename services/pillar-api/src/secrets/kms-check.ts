@@ -5,6 +5,7 @@ import {
   LIMITS,
   type OpenContext,
   type PillarContext,
+  quantity,
   splitOrder,
 } from '@colonnade/contracts';
 import { canonicalBytes, type Value } from '@colonnade/value';
@@ -64,7 +65,7 @@ export async function requireOpening(kms: Check, sealed: readonly Sealed[], call
   if (bad.size === 0) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms encrypted ${bad.size} of ${sealed.length} values that it cannot decrypt again; nothing is stored`,
+    `crypto-kms encrypted ${bad.size} of ${quantity(sealed.length, 'value')} that it cannot decrypt again; nothing is stored`,
   );
 }
 

@@ -6,6 +6,7 @@ import {
   type FileOffer,
   LIMITS,
   minionTarget,
+  quantity,
   type WantedFile,
 } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
@@ -88,7 +89,7 @@ export async function finishUpload({ stream, minion }: Transfer, id: string, mac
     if (stored < pieces)
       throw new ColonnadeError(
         'unprocessable',
-        `the file is truncated: ${stored} of ${pieces} pieces arrived`,
+        `the file is truncated: ${stored} of ${quantity(pieces, 'piece')} arrived`,
       );
     return [...files.filter((one) => !isSameFile(one, file)), { ...file, mac }];
   });

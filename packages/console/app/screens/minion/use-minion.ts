@@ -1,3 +1,4 @@
+import { quantity } from '@colonnade/contracts/words';
 import { useMemo, useState } from 'preact/hooks';
 import { call, hasStatus } from '../../api/client.ts';
 import { type Loaded, useLoad } from '../../api/load.ts';
@@ -69,7 +70,7 @@ function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: A
   return call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
     ({ items, next_cursor }) => ({
       changes: items,
-      gap: next_cursor && `Only the last ${items.length} changes are marked.`,
+      gap: next_cursor && `Only the last ${quantity(items.length, 'change is', 'changes are')} marked.`,
     }),
     (error: Error) => ({ changes: [], gap: `Recent changes are not marked: ${error.message}.` }),
   );

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { applyBatch, packBatch } from '../../mutations/batch.ts';
 import type { Mutation } from '../../mutations/mutations.ts';
 import type { PillarRecord } from '../../records/pillars.ts';
@@ -66,7 +66,10 @@ function checkPlan(plan: AdoptionPlan, { confirm, leaveOut = false }: ConfirmedA
   if (plan.misfits.count === 0 || (leaveOut && !plan.inPlace)) return;
   // In place they would stay in the collection, and a scope that holds one could not be read.
   const why = plan.inPlace ? 'correct or remove them first' : 'correct them, or leave them out';
-  throw new ColonnadeError('conflict', `${plan.misfits.count} documents do not fit: ${why}`);
+  throw new ColonnadeError(
+    'conflict',
+    `${quantity(plan.misfits.count, 'document does', 'documents do')} not fit: ${why}`,
+  );
 }
 
 async function makeTargets(

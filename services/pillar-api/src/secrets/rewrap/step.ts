@@ -1,4 +1,4 @@
-import { type Call, ColonnadeError, ENC_MARKER, type ErrorCode } from '@colonnade/contracts';
+import { type Call, ColonnadeError, ENC_MARKER, type ErrorCode, quantity } from '@colonnade/contracts';
 import type { EstateStore, SealedRow } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Kms } from '../kms.ts';
@@ -64,7 +64,7 @@ async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], 
   if (faulty.size === rows.length) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms rewrapped ${rows.length - faulty.size} values that it cannot decrypt again; they stay as they were. Check that all its processes have the same keys`,
+    `crypto-kms rewrapped ${quantity(rows.length - faulty.size, 'value')} that it cannot decrypt again; such values stay as they were. Check that all its processes have the same keys`,
   );
 }
 
