@@ -335,6 +335,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value

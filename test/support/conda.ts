@@ -1,8 +1,6 @@
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { findOnPath, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
-import { withLock } from './lock.ts';
 
 /** What the tests take from conda-forge, and in which versions: this is the one place that says so. */
 const ENVIRONMENTS = {
@@ -33,19 +31,16 @@ export async function installFromConda(
   if (micromamba === undefined) {
     throw new Error(`Install micromamba, which gets ${packages.join(' and ')} for the tests: ${MICROMAMBA}`);
   }
-  await mkdir(path.dirname(target), { recursive: true });
   const channel = ['--override-channels', '--channel', 'conda-forge'];
-  await withLock(`${target}.lock`, () =>
-    installOnce(target, async (partial) => {
-      console.error(`colonnade: ${packages.join(' and ')} from conda-forge ...`);
-      await runCommand(
-        micromamba,
-        ['create', '--yes', '--quiet', ...channel, '--prefix', partial, ...packages],
-        {
-          env,
-        },
-      );
-    }),
-  );
+  await installOnce(target, async (partial) => {
+    console.error(`colonnade: ${packages.join(' and ')} from conda-forge ...`);
+    await runCommand(
+      micromamba,
+      ['create', '--yes', '--quiet', ...channel, '--prefix', partial, ...packages],
+      {
+        env,
+      },
+    );
+  });
   return programs;
 }

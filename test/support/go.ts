@@ -1,9 +1,7 @@
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findOnPath, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
-import { withLock } from './lock.ts';
 
 /** What to hand to a test's `skip`: false where Go programs can be built, else why not. */
 export function skipWithoutGo(): false | string {
@@ -20,12 +18,7 @@ export async function buildGo(dir: string): Promise<string> {
   const name = path.basename(dir);
   const folder = `go-${name}-${await hashSources(dir)}-${process.platform}-${process.arch}`;
   const target = path.join(toolsCache(process.env), folder);
-  if (!existsSync(target)) {
-    await mkdir(path.dirname(target), { recursive: true });
-    await withLock(`${target}.lock`, () =>
-      installOnce(target, (partial) => compile(dir, path.join(partial, name))),
-    );
-  }
+  await installOnce(target, (partial) => compile(dir, path.join(partial, name)));
   return path.join(target, name);
 }
 

@@ -81,13 +81,17 @@ async function tryWay(
   const dir = path.join(cache, way.folder);
   const file = path.join(dir, 'bin', kind.name);
   try {
-    await installOnce(dir, async (partial) => {
-      await way.install(partial);
-      const version = await versionOf(path.join(partial, 'bin', kind.name));
-      if (!version) throw new ColonnadeError('unavailable', 'the installed program does not run here');
-      if (isEnough(version, kind.atLeast)) return;
-      throw new ColonnadeError('unavailable', `it has only version ${version}`);
-    });
+    await installOnce(
+      dir,
+      async (partial) => {
+        await way.install(partial);
+        const version = await versionOf(path.join(partial, 'bin', kind.name));
+        if (!version) throw new ColonnadeError('unavailable', 'the installed program does not run here');
+        if (isEnough(version, kind.atLeast)) return;
+        throw new ColonnadeError('unavailable', `it has only version ${version}`);
+      },
+      () => report(`${kind.name}: waiting for another run that installs it`),
+    );
   } finally {
     clearInterval(alive);
   }

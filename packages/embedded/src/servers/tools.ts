@@ -5,6 +5,7 @@ import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { acquireFileLock } from '@colonnade/service-kit/file-lock';
 
 /** No install takes this long. */
 const forgottenMs = 3_600_000;
@@ -57,10 +58,20 @@ export function findOnPath(name: string, env: NodeJS.ProcessEnv): string[] {
 }
 
 /**
- * Fills `dir` once: `build` works in a folder beside it, which is renamed when complete. Nobody sees half of it,
- * and of two runs at once the slower one drops its copy.
+ * Fills `dir` once: `build` works in a folder beside it, which is renamed when complete. Nobody sees half of it.
+ * A second run waits for the first, and builds only if the first fails or is killed.
+ * @param onWait called once, if this run has to wait
  */
-export async function installOnce(dir: string, build: (partial: string) => Promise<void>): Promise<void> {
+export async function installOnce(
+  dir: string,
+  build: (partial: string) => Promise<void>,
+  onWait: () => void = () => {},
+): Promise<void> {
+  if (existsSync(dir)) return;
+  await mkdir(path.dirname(dir), { recursive: true });
+  const never = new AbortController().signal;
+  // On a file system without locks both runs build, and the slower one drops its copy.
+  using _lock = await acquireFileLock(`${dir}.install-lock`, never, onWait).catch(() => undefined);
   if (existsSync(dir)) return;
   const partial = `${dir}.${randomUUID()}.partial`;
   try {
