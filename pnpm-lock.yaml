@@ -259,6 +259,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
+      '@colonnade/policies':
+        specifier: workspace:*
+        version: link:../policies
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value

@@ -1,5 +1,6 @@
-import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto';
+import { createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { type BusUser, ColonnadeError } from '@colonnade/contracts';
+import { ed25519Key } from '@colonnade/service-kit/ed25519';
 import { Prefix } from '@nats-io/nkeys';
 import { Codec } from '@nats-io/nkeys/lib/codec.js';
 import type { Authenticator } from '@nats-io/transport-node';
@@ -12,21 +13,13 @@ export type UserNkey = {
   publicKey: string;
 };
 
-/** What stands before the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410). */
-const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
-
 /**
  * The keys of an nkey seed, computed by OpenSSL: the library of nkeys does it in JavaScript, far more slowly.
  * @throws Error for a text that is not an nkey seed
  */
 export function openSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
   const { prefix, buf } = Codec.decodeSeed(Buffer.from(seed));
-  if (buf.length !== 32) throw new RangeError('a seed has 32 bytes');
-  const privateKey = createPrivateKey({
-    key: Buffer.concat([PKCS8_HEAD, buf]),
-    format: 'der',
-    type: 'pkcs8',
-  });
+  const privateKey = ed25519Key(buf);
   const raw = createPublicKey(privateKey).export({ format: 'der', type: 'spki' }).subarray(-32);
   return { privateKey, publicKey: Buffer.from(Codec.encode(prefix, raw)).toString() };
 }
@@ -37,13 +30,16 @@ export function createUserNkey(): UserNkey {
 
 /** @throws ColonnadeError `misconfigured` when it is no seed of a user nkey; the text of the seed is not in the error */
 export function readUserNkey(seed: string): UserNkey {
-  let publicKey: string | undefined;
+  return { seed, publicKey: openUserSeed(seed).publicKey };
+}
+
+function openUserSeed(seed: string): ReturnType<typeof openSeed> {
   try {
-    publicKey = openSeed(seed).publicKey;
+    const keys = openSeed(seed);
+    if (keys.publicKey.startsWith('U')) return keys;
   } catch {
     // Below, with how it should look.
   }
-  if (publicKey?.startsWith('U')) return { seed, publicKey };
   throw new ColonnadeError(
     'misconfigured',
     'the nkey seed is not that of a NATS user, which begins with SU; "colonnade bus creds USER" creates one',
@@ -53,7 +49,7 @@ export function readUserNkey(seed: string): UserNkey {
 /** Signs the server's nonce; the seed never leaves the process. @throws ColonnadeError `misconfigured` */
 export function authenticateWith(seed: string): Authenticator {
   // A variable from a Kubernetes Secret keeps the line end of its file.
-  const { privateKey, publicKey } = openSeed(readUserNkey(seed.trim()).seed);
+  const { privateKey, publicKey } = openUserSeed(seed.trim());
   return (nonce) => ({
     nkey: publicKey,
     sig: nonce ? sign(null, Buffer.from(nonce), privateKey).toString('base64') : '',

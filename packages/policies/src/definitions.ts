@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { ColonnadeError, decodeTree, int, zInstances, zValue } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { z } from 'zod';
+import { type Kind, kindOf, MAIN_FIELD } from './kinds.ts';
 
 /** Ids become parts of Salt's state IDs and of paths, so they need no quotes in either. */
 const ID = '[A-Za-z0-9_][A-Za-z0-9._-]{0,63}';
@@ -58,7 +59,6 @@ const SCHEMAS = {
   rule: z.strictObject({ ...common, directives: z.array(zId) }),
 };
 
-type Kind = keyof typeof SCHEMAS;
 type Of<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
   kind: K;
   /** The pillar's name without the kind. */
@@ -71,15 +71,6 @@ export type Technique = Of<'technique'>;
 export type Directive = Of<'directive'>;
 export type Rule = Of<'rule'>;
 export type Definition = Technique | Directive | Rule;
-
-/** What a pillar of this name defines; undefined for an ordinary name. */
-export function kindOf(name: string): Kind | undefined {
-  if (name.startsWith('rule/')) return 'rule';
-  if (name.startsWith('directive/')) return 'directive';
-  return name.startsWith('technique/') ? 'technique' : undefined;
-}
-
-const MAIN_FIELD = { technique: 'instances', directive: 'technique', rule: 'directives' } as const;
 
 /** Whether a pillar is meant as a definition, well-formed or not. An estate may hold other pillars with such names. */
 export function claimsToDefine(name: string, value: Value): boolean {

@@ -1,9 +1,8 @@
+import { type Kind, kindOf, MAIN_FIELD } from '@colonnade/policies/kinds';
 import type { Value } from '@colonnade/value/json';
 import { formatCount } from './format.ts';
 import { type Holder, isMapping, showBriefly } from './values.ts';
 
-/** The field that a definition of each kind must have. Without it, the pillar is an ordinary key. */
-const MAIN_FIELD = { rule: 'directives', directive: 'technique', technique: 'instances' } as const;
 const RUNS: Record<string, string> = {
   one: 'runs one directive',
   many: 'runs each directive',
@@ -11,13 +10,14 @@ const RUNS: Record<string, string> = {
 };
 
 /** `summary` is undefined while the value is not known. */
-export type Definition = { kind: keyof typeof MAIN_FIELD; id: string; summary?: string };
+export type Definition = { kind: Kind; id: string; summary?: string };
 
 /** The rule, directive or technique that a pillar defines. Undefined for an ordinary key. */
 export function definitionOf(name: string, { value, is_secret }: Holder = {}): Definition | undefined {
-  const [, prefix, id = ''] = /^(rule|directive|technique)\/(.+)/u.exec(name) ?? [];
-  if (prefix === undefined || is_secret) return undefined;
-  const kind = prefix as Definition['kind'];
+  const kind = kindOf(name);
+  if (kind === undefined || is_secret) return undefined;
+  const id = name.slice(kind.length + 1);
+  if (id === '') return undefined;
   if (value === undefined) return { kind, id };
   if (!isMapping(value) || value[MAIN_FIELD[kind]] === undefined) return undefined;
   const facts = [
@@ -36,7 +36,7 @@ function show(value: Value | undefined): string {
   return showBriefly({ value });
 }
 
-function describeMainField(kind: Definition['kind'], field: Value | undefined): string {
+function describeMainField(kind: Kind, field: Value | undefined): string {
   if (Array.isArray(field)) return `applies ${field.map(show).join(', ') || 'no directive'}`;
   return kind === 'technique' ? (RUNS[show(field)] ?? '') : `uses ${show(field)}`;
 }

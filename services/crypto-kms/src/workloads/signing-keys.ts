@@ -7,6 +7,7 @@ import {
   type WorkloadAlgorithm,
 } from '@colonnade/contracts';
 import { shareRun } from '@colonnade/service-kit';
+import { ed25519Key } from '@colonnade/service-kit/ed25519';
 import { calculateJwkThumbprint } from 'jose';
 import type { Keyring, KeyVersion } from '../keyring/keyring.ts';
 
@@ -127,8 +128,6 @@ export type SigningKey = {
 const P256_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 /** 64 bits more than the order has: what the reduction makes uneven is below 2^-64 (FIPS 186-5, A.2.1). */
 const P256_WIDE_BYTES = 40;
-/** PKCS #8 of an Ed25519 key is this and the seed (RFC 8410). */
-const ED25519_PKCS8 = Buffer.from('302e020100300506032b657004220420', 'hex');
 const SALT = 'colonnade/identity/v1';
 
 /**
@@ -137,9 +136,8 @@ const SALT = 'colonnade/identity/v1';
  */
 export async function deriveEd25519(seed: KeyObject): Promise<SigningKey> {
   const bytes = expand(seed, 'Ed25519', 32);
-  const der = Buffer.concat([ED25519_PKCS8, bytes]);
   try {
-    const privateKey = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
+    const privateKey = ed25519Key(bytes);
     const publicKey = createPublicKey(privateKey);
     const { x = '' } = publicKey.export({ format: 'jwk' });
     const kid = await calculateJwkThumbprint({ kty: 'OKP', crv: 'Ed25519', x });
@@ -147,7 +145,6 @@ export async function deriveEd25519(seed: KeyObject): Promise<SigningKey> {
     return { alg: 'EdDSA', kid, privateKey, publicKey, jwk };
   } finally {
     bytes.fill(0);
-    der.fill(0);
   }
 }
 

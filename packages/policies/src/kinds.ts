@@ -1,0 +1,13 @@
+// The console runs this file in the browser, so it imports nothing.
+
+/** The field that a definition of each kind must have. Without it, the pillar is an ordinary key. */
+export const MAIN_FIELD = { technique: 'instances', directive: 'technique', rule: 'directives' } as const;
+
+export type Kind = keyof typeof MAIN_FIELD;
+
+/** What a pillar of this name defines; undefined for an ordinary name. */
+export function kindOf(name: string): Kind | undefined {
+  if (name.startsWith('rule/')) return 'rule';
+  if (name.startsWith('directive/')) return 'directive';
+  return name.startsWith('technique/') ? 'technique' : undefined;
+}
