@@ -168,7 +168,7 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
       /"expired": ".*signature has expired/,
       /"truncated": ".*0 of 1 piece arrived/,
       /"misdirected": ".*no such file with this minion/,
-      /"damaged": ".*changed on its way/,
+      /"damaged": ".*altered in transit/,
     ]) {
       assert.match(text, refusal);
     }

@@ -66,7 +66,7 @@ class Engine(ModuleCase):
 
         def publish(minions):
             if fail and fail.pop(0):
-                raise RuntimeError("the master did not take the call")
+                raise RuntimeError("salt-master did not publish the refresh job")
             work(minions)
 
         self.module._publish = publish
@@ -101,7 +101,7 @@ class Engine(ModuleCase):
         self.add("web-1")
         self.turn()
         self.assertEqual(self.calls, [["web-1"]])
-        self.assertEqual(self.logged().count("is not understood"), 9)
+        self.assertEqual(self.logged().count("is malformed"), 9)
 
     def test_a_stream_that_began_anew_behind_its_clock_is_read(self):
         self.add("a")

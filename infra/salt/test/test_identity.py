@@ -201,15 +201,15 @@ class Engine(unittest.TestCase):
 
         self.engine.os.write = full
         self.addCleanup(setattr, self.engine.os, "write", write)
-        self.refuse("No space left on device; nothing was asked for")
+        self.refuse("cannot be written: No space left on device")
         self.engine.os.write = write
         gone = os.path.join(self.folder, "no", "identity")
-        self.refuse("No such file or directory; nothing was asked for", identity_file=gone)
+        self.refuse("cannot be written: No such file or directory", identity_file=gone)
         fstat = self.engine.os.fstat
         self.addCleanup(setattr, self.engine.os, "fstat", fstat)
         # As a file system answers that keeps no modes.
         self.engine.os.fstat = lambda fd: os.stat_result((0o100777, *fstat(fd)[1:])) if fd in self.made() else fstat(fd)
-        self.refuse("keeps no mode 0600; nothing was asked for")
+        self.refuse("ignores mode 0600")
         self.engine.os.fstat = fstat
         self.assertEqual(self.api.asked, [])
         self.assertTrue(os.path.exists(self.once))
@@ -245,7 +245,7 @@ class Engine(unittest.TestCase):
         os.chmod(self.file, 0o644)
         self.refuse("option identity_file is open to others")
         self.put(self.file, "{}")
-        self.refuse("not one of this engine")
+        self.refuse("holds no identity")
         os.rename(self.file, self.file + ".real")
         os.symlink(self.file + ".real", self.file)
         self.refuse("cannot be read")

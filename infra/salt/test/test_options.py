@@ -87,12 +87,14 @@ class Options(ModuleCase):
         with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}):
             self.compile(opts={"pillar_cache": True}, allow_pillar_cache=True)
 
-    def test_the_readme_tells_every_option_and_every_code(self):
+    def test_the_manual_tells_every_option_and_every_code(self):
         readme = MODULE.parents[2].joinpath("README.md").read_text()
         options = [*known._OPTIONS, *known._TLS_OPTIONS, *known._SENTINEL_OPTIONS, *known._BREAKER_OPTIONS]
         own = ["misconfigured", "redis_unavailable", "no_merger", "timeout", "circuit_open", "bad_reply", "internal"]
         codes = [f"COLONNADE_{code.upper()}" for code in [*MERGER_CODES, *own]]
-        self.assertEqual([name for name in [*options, *codes] if name not in readme], [])
+        troubleshooting = MODULE.parents[4].joinpath("docs", "troubleshooting.md").read_text()
+        self.assertEqual([name for name in options if name not in readme], [])
+        self.assertEqual([code for code in codes if code not in troubleshooting], [])
 
     def test_on_demand_use_is_refused(self):
         self.refuse_naming("on_demand_ext_pillar", opts={"on_demand_ext_pillar": ["libvirt", "colonnade"]})

@@ -42,7 +42,7 @@ def start(batch=100, splay_ms=2000, max_age_s=3600):
     for name, (value, low, high) in limits.items():
         if type(value) is not int or not low <= value <= high:
             # Ended, it would be started again at once, over and over.
-            log.critical("Colonnade: no pillar is refreshed: option %s must be from %d to %d", name, low, high)
+            log.critical("Colonnade: the refresh engine stopped: option %s must be from %d to %d", name, low, high)
             while True:
                 time.sleep(3600)
     pause = FIRST_PAUSE_S
@@ -51,7 +51,7 @@ def start(batch=100, splay_ms=2000, max_age_s=3600):
             turn(batch, splay_ms / 1000, max_age_s)
             pause = FIRST_PAUSE_S
         except Exception as error:
-            log.error("Colonnade: no pillar is refreshed for now: %s", _describe(error))
+            log.error("Colonnade: the engine cannot refresh pillars, and will try again: %s", _describe(error))
             time.sleep(pause)
             pause = min(2 * pause, LAST_PAUSE_S)
 
@@ -100,12 +100,12 @@ def _minions_of(entries, oldest_ms):
     minions = {}
     for entry, fields in entries:
         if _order(entry)[0] < oldest_ms:
-            log.warning("Colonnade: refresh %s is too old and dropped", entry)
+            log.warning("Colonnade: refresh %s is too old (max_age_s) and dropped; run saltutil.refresh_pillar", entry)
             continue
         try:
             named = _parse(fields)
         except (ValueError, RecursionError):
-            log.error("Colonnade: refresh %s is not understood and left out", entry)
+            log.error("Colonnade: refresh %s is malformed and dropped; run saltutil.refresh_pillar", entry)
             continue
         minions.update(dict.fromkeys(named))
     return list(minions)
@@ -160,7 +160,7 @@ def _refresh(minions, batch, splay_s):
             time.sleep(random.uniform(0, splay_s))
         some = minions[begin : begin + batch]
         _publish(some)
-        log.info("Colonnade: pillar of %d minions is refreshed", len(some))
+        log.info("Colonnade: minions told to refresh their pillar: %d", len(some))
 
 
 def _publish(minions):
@@ -171,4 +171,4 @@ def _publish(minions):
         # A minion that is not accepted, or away, is no fault: it gets its pillar when it comes.
         answer = client.pub(minions, FUNCTION, (), "list", listen=False)
     if not isinstance(answer, dict) or "jid" not in answer:
-        raise RuntimeError("the master did not take the call")
+        raise RuntimeError("salt-master did not publish the refresh job")

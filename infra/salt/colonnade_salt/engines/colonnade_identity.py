@@ -61,9 +61,9 @@ def start():
         try:
             keep(read_options(__opts__))
         except IdentityError as error:
-            log.error("Colonnade: the identity could not be kept: %s", error)
+            log.error("Colonnade: the engine cannot enrol or renew the identity: %s", error)
         except Exception as error:  # Whatever it is, its text may quote what was sent.
-            log.error("Colonnade: the identity could not be kept: unexpected %s", type(error).__name__)
+            log.error("Colonnade: the engine cannot enrol or renew the identity: unexpected %s", type(error).__name__)
         time.sleep(TURN_S)
 
 
@@ -105,8 +105,9 @@ def seconds_left(identity, now):
 def _enrol(options, expired, now):
     token_file = options.get("enrol_token_file")
     if not token_file or not os.path.exists(token_file):
-        what = "has expired" if expired else "is not there"
-        raise IdentityError(f"the identity {what}, and there is no one-time token: an admin makes one for this master")
+        what = "has expired" if expired else "is missing"
+        fix = "save a one-time token from 'colonnade master enrol' in the file of option enrol_token_file"
+        raise IdentityError(f"the identity {what}: {fix}")
     token = _read_private(token_file, "enrol_token_file")
     # First the file: a one-time token is not used up for an identity that cannot be kept.
     secret_file = f"{options['identity_file']}.enrolling"
@@ -118,7 +119,8 @@ def _enrol(options, expired, now):
         # It was used: left there, it would only be taken for one that is good.
         os.unlink(token_file)
     except OSError as error:
-        raise IdentityError(f"enrolled, but the used token of enrol_token_file stays: {error.strerror}") from None
+        why = f"the used token cannot be deleted ({error.strerror})"
+        raise IdentityError(f"enrolled, but {why}: delete the file of option enrol_token_file") from None
     return "enrolled"
 
 
@@ -127,7 +129,7 @@ def _kept_secret(path):
     if not os.path.exists(path):
         with _prepared(path) as file:
             file.write(secrets.token_hex(32))
-    return _read_private(path, "identity_file (its .enrolling)")
+    return _read_private(path, "identity_file with the suffix .enrolling")
 
 
 def _ask_to_enrol(options, token, secret):
@@ -155,7 +157,7 @@ def read_identity(path):
         boot = {"boot_id": found.get("boot_id"), "received_boot": float(found.get("received_boot", 0))}
         return {"token": str(found["token"]), "life": life, **times, **boot}
     except (ValueError, KeyError, TypeError):
-        raise IdentityError("the file of option identity_file is not one of this engine") from None
+        raise IdentityError("the file of option identity_file holds no identity: delete it and enrol again") from None
 
 
 def _read_private(path, option):
@@ -195,7 +197,7 @@ class _prepared:
         if mode == 0o600:
             return self
         self.__exit__()
-        raise IdentityError("the folder of option identity_file keeps no mode 0600; nothing was asked for")
+        raise IdentityError("the file system of option identity_file ignores mode 0600: choose another folder")
 
     def commit(self, answer, now):
         """``now``: a moment before it was asked for, so that its age is never too small."""
@@ -227,8 +229,7 @@ class _prepared:
 
 
 def _unwritable(error):
-    why = f"cannot be written: {error.strerror}"
-    return IdentityError(f"the file of option identity_file {why}; nothing was asked for")
+    return IdentityError(f"the file of option identity_file cannot be written: {error.strerror}")
 
 
 def _read_answer(answer):
@@ -239,9 +240,9 @@ def _read_answer(answer):
         claims = json.loads(base64.urlsafe_b64decode(payload + "=" * (-len(payload) % 4)))
         life = float(claims["exp"]) - float(claims["iat"])
     except (KeyError, IndexError, TypeError, ValueError):
-        raise IdentityError("pillar-api's answer is not an identity") from None
+        raise IdentityError("pillar-api's answer is not an identity: check the option api_url") from None
     if not 0 < life <= 86_400 or len(token) > 8192 or not token.isascii():
-        raise IdentityError("pillar-api's answer is not an identity")
+        raise IdentityError("pillar-api's answer is not an identity: check the option api_url")
     return {"token": token, "life": life}
 
 

@@ -79,7 +79,7 @@ def _report(error):
     """Only our own texts are known to hold no token."""
     is_ours = isinstance(error, ApiError | ColonnadeError)
     why = getattr(error, "detail", error) if is_ours else f"unexpected {type(error).__name__}"
-    log.error("Colonnade: tokens of tasks are not delivered for now: %s", why)
+    log.error("Colonnade: the engine cannot deliver task tokens, and will try again: %s", why)
 
 
 def _deliver(minions, wanted, folder, holders):
@@ -112,4 +112,4 @@ def _note(tag, data, holders):
             if isinstance(result, dict):
                 holders.confirm(minion, result.get("version"))
             else:
-                log.error("Colonnade: %s stored no tokens; did it run saltutil.sync_all? %.300s", minion, result)
+                log.error("Colonnade: %s stored no tokens; run saltutil.sync_all on it: %.300s", minion, result)

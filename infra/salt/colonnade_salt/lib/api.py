@@ -54,7 +54,7 @@ def call_api(options, token, method, route, body=None, *, query=None, headers=No
         raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
     except (OSError, ValueError, http.client.HTTPException) as error:
         cause = type(getattr(error, "reason", error)).__name__
-        raise ApiError(f"pillar-api did not answer, or not with JSON: {cause}") from None
+        raise ApiError(f"pillar-api gave no JSON answer ({cause}): check the options api_url and api_ca") from None
 
 
 def _opener(options):
@@ -69,7 +69,7 @@ def _opener(options):
         try:
             context = ssl.create_default_context(cafile=options.get("api_ca"))
         except OSError:
-            raise ApiError("COLONNADE_MISCONFIGURED: the file of option api_ca gives no certificate") from None
+            raise ApiError("COLONNADE_MISCONFIGURED: the file of option api_ca holds no readable certificate") from None
         handlers.append(urllib.request.HTTPSHandler(context=context))
     return urllib.request.build_opener(*handlers)
 

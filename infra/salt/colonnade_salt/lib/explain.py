@@ -41,7 +41,7 @@ def explain_pillar(opts, minion, pillarenv, saltenv, key):
         result["errors"] = parts["errors"]
         result["retcode"] = 1
     elif isinstance(marker, dict) and marker.get("clock") != answer.get("clock"):
-        result["note"] = "the estate changed between the compile and the explanation; run it again"
+        result["note"] = "pillars changed while this command ran; run it again"
     return result
 
 
@@ -54,7 +54,7 @@ def _ask_api(options, minion, envs):
             raise ApiError(f"Colonnade has no minion {minion!r} of this master: check the id") from None
         raise
     if not isinstance(answer, dict) or not isinstance(answer.get("keys"), list):
-        raise ApiError("pillar-api's answer is not an explanation")
+        raise ApiError("pillar-api's answer is not an explanation: check the option api_url")
     return answer
 
 

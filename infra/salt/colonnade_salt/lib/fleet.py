@@ -21,12 +21,12 @@ def ask_minions(opts, minions, function, *args):
     """The answers by minion. A minion that fails or does not answer is left out."""
     if not minions:
         return {}
-    say(f"asking {len(minions)} minions: {' '.join([function, *args])}")
+    say(f"running {' '.join([function, *args])} on {quantity(len(minions), 'minion')}")
     try:
         with salt.client.get_local_client(c_path=opts["conf_file"]) as client:
             answers = client.cmd(list(minions), function, args, tgt_type="list", full_return=True)
     except salt.exceptions.SaltClientError:
-        say("salt-master does not answer")
+        say("salt-master does not answer: check that it runs")
         return {}
     answers = {minion: one for minion, one in answers.items() if isinstance(one, dict)}
     return {minion: one["ret"] for minion, one in answers.items() if "ret" in one and not one.get("retcode")}
@@ -53,11 +53,16 @@ def say(text):
     print(f"colonnade: {text}", file=sys.stderr, flush=True)
 
 
+def quantity(count, noun):
+    """``1 minion``, ``2 minions``."""
+    return f"{count} {noun}{'' if count == 1 else 's'}"
+
+
 def counted(what, items, total):
     """Yield one item for each minion, and show the count every few seconds and at the end."""
     shown = time.monotonic()
     for done, item in enumerate(items, 1):
         yield item
         if done == total or time.monotonic() - shown > 3:
-            say(f"{what} {done} of {total} minions")
+            say(f"{what} {done} of {quantity(total, 'minion')}")
             shown = time.monotonic()

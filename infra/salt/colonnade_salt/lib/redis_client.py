@@ -20,7 +20,7 @@ def import_redis():
         import redis.retry
         import redis.sentinel
     except ImportError:
-        raise misconfigured("the Python package redis is not installed for the Python that runs Salt") from None
+        raise misconfigured("the Python package redis is not installed for Salt: run salt-pip install redis") from None
     return redis
 
 
@@ -137,7 +137,7 @@ def translate(redis, error):
     text = str(error)
     first = text.removeprefix("ERR ").split(" ", 1)[0]
     if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
-        return misconfigured("Redis refused username and password")
+        return misconfigured("Redis refused the username and password: check these options")
     if isinstance(error, kinds.TimeoutError):
         return ColonnadeError("redis_unavailable", "Redis does not answer in time")
     if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):
@@ -148,12 +148,12 @@ def translate(redis, error):
         return ColonnadeError(first.lower(), text[:300])
     if "Function not found" in text:
         return ColonnadeError(
-            "no_merger", "the bridge's functions are not loaded: no merger has come to this Redis yet"
+            "no_merger", "the bridge's functions are not loaded: start a pillar-merger that uses this Redis"
         )
     if "unknown command" in text:
         return misconfigured("this Redis has no functions: it must be 7.0 or later")
     if isinstance(error, kinds.NoPermissionError) or "NOPERM" in text or "permissions" in text:
         return misconfigured(
-            f"Redis's ACL does not let the user of option username use the bridge of this master: {text[:200]}"
+            f"Redis's ACL denies the user this master's bridge; check the options username and master: {text[:200]}"
         )
-    return ColonnadeError("redis_unavailable", f"Redis answered an error of kind {first[:40]}")
+    return ColonnadeError("redis_unavailable", f"Redis answered with the error {first[:40]}: read its log")

@@ -81,7 +81,7 @@ def _verify(request):
     with salt.key.get_key(__opts__) as keys:
         accepted = keys.key_str(asked["minion"]).get("minions", {}).get(asked["minion"])
     if not accepted:
-        raise _Refused("it has accepted no key for this minion")
+        raise _Refused("it has accepted no key for this minion; see salt-key")
     public_key = serialization.load_pem_public_key(accepted.encode())
     try:
         signed = f"{protocol}.{text}".encode()

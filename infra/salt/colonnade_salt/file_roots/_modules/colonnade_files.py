@@ -83,7 +83,7 @@ def _download(file, shared, key):
             return content
     except InvalidTag:
         pass
-    raise CommandExecutionError("the file was changed on its way; nothing was written")
+    raise CommandExecutionError("the file was damaged or altered in transit, and was not written: send it again")
 
 
 def _ask(step, **fields):
@@ -94,7 +94,7 @@ def _ask(step, **fields):
     if not isinstance(result, dict):
         raise CommandExecutionError(f"the runner colonnade_files.relay failed: {str(result)[-300:]}")
     if "answer" not in result:
-        raise CommandExecutionError(result.get("error", "the master gave no answer"))
+        raise CommandExecutionError(result.get("error", "the master gave no answer: read its log"))
     return result["answer"]
 
 

@@ -11,7 +11,7 @@ colonnade-guard:
 {%- else %}
 colonnade-guard:
   test.fail_without_changes:
-    - name: the pillar did not come from Colonnade; no state may run
+    - name: the pillar did not come from Colonnade; no state may run. Read the log of the master
     - failhard: True
     - order: first
 {%- endif %}

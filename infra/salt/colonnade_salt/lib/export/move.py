@@ -7,7 +7,7 @@ import time
 from ..api import ApiError, call_api
 from ..bridge import ask
 from ..errors import ColonnadeError, misconfigured
-from ..fleet import counted, say
+from ..fleet import counted, quantity, say
 from ..inventory import facts_of, sent_grains
 from ..options import given_options, read_options, read_secret, required_options
 from ..pillar import environments
@@ -64,7 +64,7 @@ def export_estate(opts, token_file, **arguments):
     records = list(_records(estate, plan, options, bool(grains)))
     secrets = _mark_secrets(records, estate, choices)
     send = _importer(options, token, records, choices.replace_secrets)
-    say(f"checking {len(records)} records")
+    say(f"checking {quantity(len(records), 'record')}")
     preview = send(dry_run="true")
     warnings = [*_warnings(estate, plan, records, options), *_other_sources(opts)]
     report = {**_report(plan, preview), "secrets": secrets, "warnings": warnings}
@@ -182,7 +182,7 @@ def _warnings(estate, plan, records, options):
         "no minion matches these targets, so they are not exported": [
             text for (_, text, _), members in estate.targets.items() if not members
         ],
-        "no rule says what Salt matches, so these collections list their members": [
+        "no membership rule fits their targets, so new minions do not join these collections": [
             one.id for one in plan.collections.values() if one.is_fixed
         ],
         "a new minion needs its own value for": [":".join(path) for path in plan.gaps],
@@ -229,7 +229,8 @@ def _compare(estate, bridge, keep):
             found.setdefault(f"{name} {how}", []).append(minion)
     if found:
         return _failed("Pillars differ. Do not switch yet: colonnade explain shows their sources.", _listed(found))
-    return {"summary": f"All {len(estate.pillars)} minions get the same pillar from Colonnade as from the files."}
+    who = "The minion gets" if len(estate.pillars) == 1 else f"All {len(estate.pillars)} minions get"
+    return {"summary": f"{who} the same pillar from Colonnade as from the files."}
 
 
 def _differing(wanted, given):
