@@ -62,7 +62,7 @@ const BODY_MS = 30_000;
 const SILENCE_MS = 60_000;
 
 /** Whoever sends a body slowly, or never, must not keep a connection for ever. */
-export function limitArrival(app: FastifyInstance): void {
+export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_MS): void {
   const timers = new WeakMap<FastifyRequest, NodeJS.Timeout>();
   app.addHook('onRequest', async (request) => {
     if (request.raw.complete) return;
@@ -70,7 +70,11 @@ export function limitArrival(app: FastifyInstance): void {
       timers.set(request, setTimeout(() => giveUp(request), BODY_MS).unref());
       return;
     }
-    request.raw.setTimeout(SILENCE_MS, () => giveUp(request));
+    request.raw.setTimeout(silenceMs, () => {
+      // A paused body waits for its handler, not for the client.
+      if (request.raw.isPaused()) request.raw.setTimeout(silenceMs);
+      else giveUp(request);
+    });
     // What the handler then needs is its own time.
     request.raw.once('end', () => request.raw.setTimeout(0));
   });

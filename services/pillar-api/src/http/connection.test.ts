@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { PassThrough, Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { describe, it, type TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fastify } from 'fastify';
+import { limitArrival } from './connection.ts';
+import { acceptStreams } from './streamed-route.ts';
+
+const SILENCE_MS = 300;
+const TYPE = 'application/x-ndjson';
+const BYTES = 4 * 2 ** 20;
+
+/** Posts to a route that is busy for several silences before it counts the bytes of the body. */
+async function post(t: TestContext, body: Readable): Promise<Response> {
+  const app = fastify({ forceCloseConnections: true });
+  t.after(() => app.close());
+  limitArrival(app, SILENCE_MS);
+  acceptStreams(app, [TYPE]);
+  app.post('/', { config: { accepts: [TYPE] } }, async (request) => {
+    const ahead = (request.body as Readable).pipe(new PassThrough());
+    await delay(3 * SILENCE_MS);
+    return (await buffer(ahead)).length;
+  });
+  const url = await app.listen({ host: '127.0.0.1', port: 0 });
+  return await fetch(url, { method: 'POST', headers: { 'content-type': TYPE }, body, duplex: 'half' });
+}
+
+describe('a streamed body', () => {
+  it('may wait for a slow handler', async (t) => {
+    const answer = await post(t, Readable.from([Buffer.alloc(BYTES)]));
+    assert.deepEqual([answer.status, await answer.text()], [200, String(BYTES)]);
+  });
+
+  it('is refused when its client falls silent, also after it waited for the handler', async (t) => {
+    const body = new PassThrough();
+    body.write(Buffer.alloc(BYTES));
+    assert.equal((await post(t, body)).status, 408);
+  });
+});
