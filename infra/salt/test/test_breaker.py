@@ -49,7 +49,7 @@ class Breaker(ModuleCase):
 
     def breaker_file(self):
         (file,) = pathlib.Path(self.cachedir, "colonnade").glob("breaker-*.json")
-        return json.loads(file.read_text())
+        return json.loads(file.read_text() or '{"failures": 0}')
 
     def test_a_failed_probe_keeps_it_open(self):
         self.fail_times(3)

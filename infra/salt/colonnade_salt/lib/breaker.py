@@ -29,7 +29,8 @@ class Breaker:
 
     def allows(self):
         """Whether the bridge may be asked now. In a cool-down's end the first caller may, as a probe."""
-        return self._change(self._admit)
+        self._was_clean = self._is_empty()
+        return self._was_clean or self._change(self._admit)
 
     def record(self, answered):
         """Tells whether the bridge answered at all; what it answered does not matter."""
@@ -55,6 +56,16 @@ class Breaker:
     def _fail(self, seen):
         seen.update(failures=seen["failures"] + 1, at=time.monotonic())
 
+    def _is_empty(self):
+        """The file is empty while nothing fails, so most requests need not open it."""
+        try:
+            return self._dir is not None and not _in_memory and os.lstat(self._path()).st_size == 0
+        except OSError:
+            return False
+
+    def _path(self):
+        return os.path.join(self._dir, f"breaker-{self._name}.json")
+
     def _change(self, step):
         try:
             return self._change_file(step)
@@ -71,12 +82,12 @@ class Breaker:
             result = step(after)
             if after != before:
                 file.seek(0)
-                file.write(json.dumps(after).encode())
+                file.write(json.dumps(after).encode() if after["failures"] else b"")
                 file.truncate()
             return result
 
     def _open(self):
-        path = os.path.join(self._dir, f"breaker-{self._name}.json")
+        path = self._path()
         flags = os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC
         try:
             return os.open(path, flags)
