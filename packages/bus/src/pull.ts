@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   ColonnadeError,
   type ConsumerDefinition,
@@ -50,6 +51,8 @@ export type PullReader = AsyncDisposable & {
 const ANSWER_MS = 5000;
 /** A server that is started anew has forgotten a pull; it is asked again after this long at the latest. */
 const LONGEST_PULL_MS = 5000;
+/** A first message's publisher is still answering its own caller. Asking for more waits this long, and leaves it the processor. */
+const PUBLISHER_MS = 3;
 const WORKING = Buffer.from('+WPI');
 const NAK = Buffer.from('-NAK');
 
@@ -167,8 +170,12 @@ async function pullBatch(requests: Requests, options: PullOptions, signal: Abort
   };
   const room = () => options.maxMessages - taken.length;
   if (room() > 0) await more(room(), 0);
+  const wasIdle = taken.length === 0;
   await waitUntil(performance.now() + options.waitMs, () => (taken.length === 0 ? 1 : 0));
-  if (taken.length > 0) await waitUntil(performance.now() + options.fillMs, room);
+  if (taken.length === 0) return taken;
+  const filledMs = performance.now() + options.fillMs;
+  if (wasIdle && room() > 0 && options.fillMs > 2 * PUBLISHER_MS) await delay(PUBLISHER_MS);
+  await waitUntil(filledMs, room);
   return taken;
 }
 

@@ -38,25 +38,31 @@ export const kmsRelease = defineEndpoint({
   server: 'crypto-kms',
   callers: ['pillar-merger'],
   wire: { writeRequest: writeJson, writeResponse: writeJson },
-  request: z.strictObject({
-    askers: batchOf(z.strictObject({ token, master })),
-    bundles: batchOf(zBundleLabel),
-    merges: batchOf(
-      z.strictObject({
-        /** Positions in the lists above. */
-        asker: int({ min: 0 }),
-        bundles: batchOf(int({ min: 0 })),
-        minion_id,
-        /** For the record alone. */
-        pillarenv: z.string(),
-        clock: int({ min: 0 }),
-        traceparent: z.string().max(64).optional(),
-      }),
-    ),
-  }),
-  response: z.strictObject({
-    merges: z.array(itemResult(z.null())),
-    /** Base64, in the order of the bundles; null where no merge may have it. */
-    keys: z.array(z.string().nullable()),
-  }),
+  request: z.compile(
+    z.strictObject({
+      askers: batchOf(z.strictObject({ token, master })),
+      bundles: batchOf(zBundleLabel),
+      merges: batchOf(
+        z.strictObject({
+          /** Positions in the lists above. */
+          asker: int({ min: 0 }),
+          bundles: batchOf(int({ min: 0 })),
+          minion_id,
+          /** For the record alone. */
+          pillarenv: z.string(),
+          clock: int({ min: 0 }),
+          traceparent: z.string().max(64).optional(),
+        }),
+      ),
+    }),
+    { strict: true },
+  ),
+  response: z.compile(
+    z.strictObject({
+      merges: z.array(itemResult(z.null())),
+      /** Base64, in the order of the bundles; null where no merge may have it. */
+      keys: z.array(z.string().nullable()),
+    }),
+    { strict: true },
+  ),
 });

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
 import { within } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
@@ -42,6 +42,9 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
         options.onEntry(entry);
         inFlight.add(entry);
       }
+      // These merges read the store in the next turn, then ask crypto-kms. The next read follows while they wait.
+      await nextTurn();
+      await nextTurn();
     }
   };
   const running = loop();
