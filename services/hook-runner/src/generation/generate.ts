@@ -55,16 +55,23 @@ export async function generate(
     telemetry,
     signal: deps.stop.taking,
   });
-  telemetry.generationBegan(id, pending.touched.length, causes, await findTotals(deps.bus));
-  await step.runOwed();
-  for (const event of ['policy-generation-pre-start', 'policy-generation-started'] as const) {
-    const reason = await watch.time(STEPS.startHooks, () => hooks.run(event, id));
-    if (reason !== undefined) {
-      const outcome = { failed: [], reason, causes };
-      return await finish(id, outcome, undefined, { config, deps, hooks, watch });
+  const begin = async (): Promise<{ minions: TouchedMinion[] } | { reason: string }> => {
+    await step.runOwed();
+    for (const event of ['policy-generation-pre-start', 'policy-generation-started'] as const) {
+      const reason = await watch.time(STEPS.startHooks, () => hooks.run(event, id));
+      if (reason !== undefined) return { reason };
     }
+    return { minions: await watch.time(STEPS.findTouched, () => findTouched(deps.bus, pending.touched)) };
+  };
+  // The first line of the log has the totals. They are counted while the generation begins.
+  const logged = findTotals(deps.bus).then((totals) =>
+    telemetry.generationBegan(id, pending.touched.length, causes, totals),
+  );
+  const begun = await begin().finally(() => logged);
+  if ('reason' in begun) {
+    return await finish(id, { failed: [], ...begun, causes }, undefined, { config, deps, hooks, watch });
   }
-  const minions = await watch.time(STEPS.findTouched, () => findTouched(deps.bus, pending.touched));
+  const { minions } = begun;
   progress.minions = minions.length;
   telemetry.generationPlanned(id, minions.length);
   doubtReturned(pending, minions, store);
