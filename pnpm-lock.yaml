@@ -296,12 +296,21 @@ importers:
 
   packages/deploy:
     dependencies:
+      '@colonnade/audit-log':
+        specifier: workspace:*
+        version: link:../audit-log
       '@colonnade/bus':
         specifier: workspace:*
         version: link:../bus
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
+      '@colonnade/crypto-kms':
+        specifier: workspace:*
+        version: link:../../services/crypto-kms
+      '@colonnade/embedded':
+        specifier: workspace:*
+        version: link:../embedded
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store

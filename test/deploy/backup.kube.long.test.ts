@@ -10,13 +10,14 @@ import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startCluster } from './cluster.ts';
-import { createOperator, type Operator } from './operator.ts';
+import { createOperator, type Operator, signAgain } from './operator.ts';
 
 const skip =
   skipWithoutImage() || skipWithoutNodes() || (await skipWithoutMongod()) || (await skipWithoutKube());
 const PATIENTLY = { limitMs: 150_000, everyMs: 500 };
 /** These keep nothing that a backup has. */
 const IDLE = /^(redis|sentinel|pillar-merger|crypto-kms-[12])/u;
+const IN_NINE_DAYS = '--import=data:text/javascript,Date.now=(now=>()=>now()+9*864e5)(Date.now)';
 const HOOK_LOG = 'state-hook-runner-0/hook-runner/ran';
 
 describe('an installation in Kubernetes', { skip, timeout: 900_000 }, () => {
@@ -43,6 +44,14 @@ describe('an installation in Kubernetes', { skip, timeout: 900_000 }, () => {
     operator.run(
       "kubectl -n pillars get deploy/pillar-api sts/audit-sink sts/hook-runner -o 'jsonpath={..spec.replicas}'",
     );
+  let looks = 0;
+  async function runDoctor(namespace: string, nodeOptions = ''): Promise<string> {
+    const job = `look${looks++}`;
+    await operator.run(`kubectl -n ${namespace} create job ${job} --from=cronjob/doctor --dry-run=client -o json |
+kubectl set env --local -f - -o json 'NODE_OPTIONS=${nodeOptions}' | kubectl -n ${namespace} create -f -`);
+    const log = `pods/${namespace}/${job}-*.log`;
+    return await until(`grep -q "checks failed" ${log} && cat ${log}`);
+  }
   async function post(token: string, where: string, body: object = {}) {
     const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json' };
     const answer = await fetch(api + where, { method: 'POST', headers, body: JSON.stringify(body) });
@@ -79,6 +88,7 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
   test('the kustomization starts, and a subscriber gets an event', async () => {
     await until('kubectl -n pillars wait --for=condition=Ready --timeout=5s pod/crypto-kms-0');
     await until('colonnade service create billing');
+    const doctor = runDoctor('pillars', IN_NINE_DAYS);
     await until("colonnade subscription set billing 'pillar.*'");
     await operator.run(`colonnade service enrol billing --save billing
 printf s3cret | colonnade pillar create first --root --secret; colonnade pillar create second --root --value 2`);
@@ -87,6 +97,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     assert.equal(await receive(), 'first at 1');
     await until(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
     await until(`grep -c ran pods/pillars/${HOOK_LOG} | grep 2`);
+    assert.match(await doctor, /^FAULT backup +none yet.*\nFAULT proven backup +none yet/mu);
   });
 
   test('a backup has every stream, and the services go on afterwards', async () => {
@@ -107,6 +118,38 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await operator.run('colonnade pillar create later --root --value 1');
   });
 
+  test('a drill names the damage that checksums miss, and remembers only a whole backup', async () => {
+    const sql = (text: string) =>
+      `"${process.execPath}" -e "new (require('node:sqlite').DatabaseSync)('estate.db').exec(process.argv[1])" "${text}"`;
+    const damages = [
+      ['truncate -s 8192 estate.db', /the estate: the estate file is corrupt/u],
+      [sql("DELETE FROM pillars WHERE name = 'second'"), /pillars has 1 rows, and the backup recorded 2/u],
+      [sql("UPDATE pillars SET name = 'moved' WHERE is_secret"), /1 cannot be decrypted: moved /u],
+      [`sed -i 's/"messages":/&9/' EVENTS.json`, /restored EVENTS has \d+ messages/u],
+      [
+        'mkdir log; tar -xzf audit-sink.tar.gz -C log; sed -i s/first/frost/ log/audit.log; tar -czf audit-sink.tar.gz -C log .; rm -r log',
+        /audit-sink\.tar\.gz: \w+ in audit\.log, line \d/u,
+      ],
+      ['tar -czf audit-sink.tar.gz -T /dev/null', /audit-sink\.tar\.gz: anchor_missing/u],
+      ['truncate -s -20 hook-runner.tar.gz', /hook-runner\.tar\.gz: tar/u],
+    ] as const;
+    await Promise.all(
+      damages.map(async ([damage, message], index) => {
+        await operator.run(`cp -r monday bad${index}; cd bad${index}; ${damage}`);
+        await signAgain(operator, `bad${index}`);
+        await operator.refused(`colonnade backup drill bad${index}`, message);
+      }),
+    );
+    await operator.refused('colonnade backup restore bad1 --verify', /failed the check of the estate/u);
+    await operator.refused('colonnade backup drill monday --file other/colonnade.yaml', /not the root key/u);
+    const proven =
+      "kubectl -n pillars get secret operator -o 'jsonpath={.data.last-proven-backup}' | base64 -d";
+    assert.equal(await operator.run(proven), '');
+    const { created_at, decrypted } = JSON.parse(await operator.run('colonnade backup drill monday --json'));
+    assert.equal(decrypted, 2, 'the secret and its version');
+    assert.equal(await operator.run(proven), created_at);
+  });
+
   test('the services start again by themselves if the command dies', async () => {
     await operator.run(
       `(exec "${process.execPath}" colonnade.cjs backup create broken >broken.log 2>&1) & echo $! >pid`,
@@ -123,7 +166,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await operator.refused('colonnade backup restore monday --replace', /has volumes already/u);
     await operator.run('kubectl -n pillars delete statefulsets,deployments,replicasets,jobs,pods --all');
     await describeAs('drill');
-    await operator.run('colonnade backup restore monday');
+    await operator.run('colonnade backup restore monday --verify');
     assert.match(await operator.run('colonnade pillar reveal first --root'), /s3cret/u);
     assert.doesNotMatch(await operator.run('colonnade pillar list'), /later/u);
     await operator.run('colonnade pillar create third --root --value 3');
@@ -134,10 +177,18 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       await until(`grep third ${log}`);
       await operator.run(`grep first ${log}; colonnade audit verify --log ${log}`);
     }
-    await operator.run('kubectl -n drill create job look --from=cronjob/doctor');
-    const report = await until('grep -q "checks failed" pods/drill/look-*.log && cat pods/drill/look-*.log');
-    assert.match(report, /^ok +stream INBOX_billing +3 of 3 copies/mu);
+    // The inbox gets its copies in the background.
+    const report = await waitFor(
+      'three copies of the inbox',
+      async () => {
+        const text = await runDoctor('drill');
+        assert.match(text, /^ok +stream INBOX_billing +3 of 3 copies/mu);
+        return text;
+      },
+      PATIENTLY,
+    );
     assert.match(report, /^ok +backup +the last one is from/mu);
+    assert.match(report, /^ok +proven backup +the last one is from/mu);
     assert.doesNotMatch(report, /FAULT (stream|certificates|tokens|mongodb)/u);
   });
 });

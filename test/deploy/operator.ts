@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { findNatsServer } from '@colonnade/embedded/servers';
 import { parse, stringify } from 'yaml';
 import { bundledCli } from '../../packages/cli/test/support.ts';
+import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { copyLibrary } from '../support/salt.ts';
 
@@ -12,9 +14,10 @@ export const checkout = path.join(import.meta.dirname, '..', '..');
 
 export type Operator = Awaited<ReturnType<typeof createOperator>>;
 
-/** Somebody with an empty folder, a shell, and the command `colonnade` as one file. */
+/** Somebody with an empty folder, a shell, nats-server, and the command `colonnade` as one file. */
 export async function createOperator() {
-  const cli = await bundledCli();
+  const nats = path.dirname((await findNatsServer({ report: () => {} })).path);
+  const cli = await bundledCli({ PATH: `${process.env.PATH}:${nats}` });
   const at = (name: string) => path.join(cli.dir, name);
   const prelude = `colonnade() { "${process.execPath}" "${at('colonnade.cjs')}" "$@"; }; [ ! -e cli.env ] || . ./cli.env`;
   const attempt = (line: string) =>
@@ -45,6 +48,14 @@ export async function createOperator() {
     describe: (description: object) => writeFile(at('colonnade.yaml'), stringify(description)),
     [Symbol.asyncDispose]: () => cli[Symbol.asyncDispose](),
   };
+}
+
+/** Gives a changed backup new checksums, as if it had been written that way. */
+export async function signAgain({ at }: Operator, backup: string): Promise<void> {
+  const file = at(`${backup}/backup.json`);
+  const { files: _, ...facts } = JSON.parse(await readFile(file, 'utf8'));
+  await rm(file);
+  await writeManifest(at(backup), facts);
 }
 
 /** The pillar of a minion, compiled by a real Salt with the files of `colonnade deploy master`. */

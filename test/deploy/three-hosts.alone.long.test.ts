@@ -12,7 +12,7 @@ import { skipWithoutMongod } from '../support/mongo.ts';
 import { type SpanCollector, startSpanCollector } from '../support/span-collector.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type Host, type Hosts, startHosts } from './hosts.ts';
-import { checkout, compileInSalt, createOperator, type Operator } from './operator.ts';
+import { checkout, compileInSalt, createOperator, type Operator, signAgain } from './operator.ts';
 import { skipWithoutProxy } from './programs.ts';
 
 const skip = skipWithoutNodes() || skipWithoutSystemd() || skipWithoutProxy() || (await skipWithoutMongod());
@@ -75,7 +75,7 @@ describe('an installation on three hosts', { skip, timeout: 1_200_000 }, () => {
     assert.match(await operator.run('colonnade hooks history --event pillar-changed --json'), /10-note/u);
     await untilRuns(`rm -rf log; mkdir log; ssh ${hosts.ssh.join(' ')} ${first.address} tar -c -C ${AUDIT} . | tar -x -C log
 colonnade audit verify --log log/audit.log`);
-    await untilRuns('colonnade doctor');
+    assert.match(await untilRuns('colonnade doctor'), /^ok +proven backup +the last one .* 0 days old/mu);
   }
 
   before(async () => {
@@ -100,6 +100,7 @@ printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
     await untilSaltGets('first');
     const report = await untilRuns('colonnade doctor');
     assert.match(report, /stream KMS_STATE +3 of 3 copies/u);
+    assert.match(report, /^WARN +proven backup +none yet/mu);
     assert.equal(await a.sh('systemd-analyze verify /etc/systemd/system/colonnade-*.service 2>&1'), '');
     await a.sh(
       'systemd-analyze security --offline=true --threshold=20 /etc/systemd/system/colonnade-*.service',
@@ -137,7 +138,8 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
       'Redis users .*salt-west',
       'tokens .*salt-east',
       'certificates .*renew',
-      'backup',
+      'backup +none yet',
+      'proven backup +none yet',
     ];
     for (const fault of faults) assert.match(stdout, new RegExp(`FAULT ${fault}`, 'u'));
   });
@@ -217,6 +219,10 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
   test('a backup restores onto one empty host, with SQLite', async () => {
     backedUp = { estate: await readEstate(), audit: await auditOf(a), hooks: await a.sh(`cat ${HOOK_LOG}`) };
     await operator.run('colonnade backup create three; colonnade backup verify three');
+    // As a backup without counts of rows is.
+    await operator.run('cp -r three plain; rm plain/estate-rows.json');
+    await signAgain(operator, 'plain');
+    assert.match(await operator.run('colonnade backup drill plain'), /^decrypted +3$/mu);
     await operator.run('colonnade pillar create later --root --value 1');
     await operator.refused('colonnade backup restore three', /has data already/u);
     await operator.refused(
@@ -237,7 +243,7 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
   test('a backup of that host restores onto three, and its data is kept aside', async () => {
     await operator.run('colonnade backup create one');
     await describeAs();
-    await operator.run('colonnade backup restore one --replace --yes');
+    await operator.run('colonnade backup restore one --replace --yes --verify');
     await compareWithBackup(a);
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
     await operator.run('colonnade pillar create afterwards --root --value 1');

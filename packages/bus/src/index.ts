@@ -29,3 +29,4 @@ export type { Delivery, PullOptions } from './pull.ts';
 export { FIRST_CREATED, type StoredMessage, type StreamEnds } from './read-stream.ts';
 export { type Route, route, type ServedService, type ServiceDescription } from './serve.ts';
 export type { StreamSettings } from './streams.ts';
+export { isNoResponders } from './wire-error.ts';

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import type { StreamInfo } from '@nats-io/jetstream';
-import { LAST_BACKUP } from './backup/manifest.ts';
+import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
 import { daysUntil } from './certificates.ts';
 import { checkClock, checkDisk, checkRights } from './hosts/checks.ts';
 import { runOn } from './hosts/shell.ts';
@@ -13,15 +13,17 @@ import { probe } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
 import { messageOf } from './text.ts';
 
-/** `detail` says what was seen, or what is wrong. */
-export type Finding = { check: string; ok: boolean; detail: string };
+/** `detail` says what was seen, or what is wrong. A `warning` is no fault yet. */
+export type Finding = { check: string; ok: boolean; warning?: boolean; detail: string };
 
 type Master = { id: string; token_ids: string[] };
 type Token = { name: string; created_at: string; expires_at: string | null };
 
+const DAY_MS = 86_400_000;
 const WARN_DAYS = 30;
 const MAX_FILL_PERCENT = 80;
-const MAX_BACKUP_DAYS = 7;
+/** A weekly job may be a day late. */
+const MAX_BACKUP_DAYS = 8;
 
 /** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
 export async function examine(site: Installation): Promise<Finding[]> {
@@ -31,9 +33,10 @@ export async function examine(site: Installation): Promise<Finding[]> {
     readdirSync(secrets.path(''))
       .filter((name) => name.endsWith('.crt'))
       .map((name) => secrets.get(name));
+  const streams = listAllStreams(site);
   const findings = await Promise.all([
     ...instancesOf(site).map((one) => look(`${one.part} on ${one.host}`, () => probe(site, one))),
-    examineStreams(site),
+    examineStreams(site, streams),
     examineAccess(site),
     ...site.hosts.flatMap((host) => [
       look(`clock of ${host}`, () => checkClock(site, host)),
@@ -46,7 +49,7 @@ export async function examine(site: Installation): Promise<Finding[]> {
     site.description.kubernetes
       ? look('certificates', () => checkCertificates(ownCertificates().join('\n')))
       : [],
-    look('backup', () => checkBackup(site)),
+    examineBackups(site, streams),
   ]);
   return findings.flat();
 }
@@ -59,9 +62,9 @@ async function look(check: string, see: () => Promise<string> | string): Promise
   }
 }
 
-async function examineStreams(site: Installation): Promise<Finding[]> {
+async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {
   try {
-    const streams = await listAllStreams(site);
+    const streams = await listed;
     return await Promise.all(
       streams.map((one) => look(`stream ${one.config.name}`, () => checkStream(site, one))),
     );
@@ -141,10 +144,17 @@ function checkCertificates(pems: string): string {
   );
 }
 
-function checkBackup({ secrets }: Installation): string {
-  const last = secrets.has(LAST_BACKUP) ? secrets.get(LAST_BACKUP) : undefined;
-  const since = new Date(last ?? statSync(secrets.path('admin-token')).mtime);
-  const text = last === undefined ? 'none yet' : `the last one is from ${last}`;
-  if (daysUntil(since) < -MAX_BACKUP_DAYS) throw new Error(`${text}: run "colonnade backup create"`);
-  return text;
+/** Without a backup, the age of the installation counts: that of its oldest stream. */
+async function examineBackups({ secrets }: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {
+  const streams = await listed.catch(() => []);
+  const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));
+  const judge = (check: string, file: string, command: string): Finding => {
+    const last = secrets.has(file) ? secrets.get(file) : undefined;
+    const days = Math.max(0, Math.floor((Date.now() - (last ? Date.parse(last) : installedMs)) / DAY_MS));
+    const ok = days < MAX_BACKUP_DAYS;
+    const seen = last ? `the last one is from ${last}, ${days} days old` : 'none yet';
+    if (ok && last) return { check, ok, detail: seen };
+    return { check, ok, warning: ok, detail: `${seen}: run "colonnade backup ${command}"` };
+  };
+  return [judge('backup', LAST_BACKUP, 'create'), judge('proven backup', LAST_PROVEN, 'drill')];
 }

@@ -156,3 +156,12 @@ test('the manifests limit disruptions and connections, and scale the stateless s
   for (const part of ['pillar-api', 'pillar-merger'])
     assert.deepEqual(kinds(part), ['Service', 'Deployment', 'HorizontalPodAutoscaler', ...guards]);
 });
+
+test('a pod invites Prometheus only if its metrics need no token', async (t) => {
+  const text = 'kubernetes: colonnade\nimage: i\nurl: https://a.example';
+  const read = await written(t, text);
+  assert.match(read('pillar-merger.yaml'), /prometheus\.io\/scrape/u);
+  assert.doesNotMatch(read('pillar-api.yaml'), /prometheus\.io/u);
+  const open = await written(t, `${text}\nsettings: {pillar-api: {METRICS_ANONYMOUS: true}}`);
+  assert.match(open('pillar-api.yaml'), /prometheus\.io\/scrape/u);
+});

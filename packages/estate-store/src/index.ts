@@ -21,5 +21,6 @@ export type * from './records/traces.ts';
 export { namedCollections } from './rules/memberships.ts';
 export type { Page } from './rules/page.ts';
 export { checkNextState, isEndState, isLiveTask } from './rules/task.ts';
+export { openSqliteSource } from './sqlite/archive.ts';
 export { openSqliteReader, openSqliteStore, type SqliteStoreOptions } from './sqlite/store.ts';
 export { findSqliteFault } from './sqlite/version.ts';

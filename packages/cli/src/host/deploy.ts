@@ -78,14 +78,15 @@ export const DEPLOY = [
     path: 'doctor',
     summary: 'check the installation of colonnade.yaml',
     details:
-      'Checks every process, majorities, copies of streams, users of Redis, clocks, disks, file rights, certificates, tokens and the age of the last backup. Changes nothing. Exit code 8 if a check fails.',
+      'Checks every process, majorities, copies of streams, users of Redis, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
     options: FILE,
     examples: [['doctor', 'one line for each check, faults last']],
     async run(session, { options }) {
       const { deploy, site } = await open(session, options.file);
       const findings = await deploy.examine(site);
       const faults = findings.filter(({ ok }) => !ok);
-      const row = ({ ok, check, detail }: Finding) => [`${ok ? 'ok   ' : 'FAULT'} ${check}`, detail] as const;
+      const mark = ({ ok, warning }: Finding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
+      const row = (one: Finding) => [`${mark(one)} ${one.check}`, one.detail] as const;
       if (session.json) await session.out.json(fromPlain({ findings }));
       else await session.out.fields([...findings.filter(({ ok }) => ok), ...faults].map(row));
       session.out.note(`${faults.length} of ${findings.length} checks failed`);
@@ -108,6 +109,19 @@ export const DEPLOY = [
     },
   }),
   defineCommand({
+    path: 'backup drill',
+    summary: 'prove a backup by restoring it on this machine',
+    details:
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, and verifies the audit logs. No service starts and no hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged.',
+    args: { dir: { help: 'folder of "backup create"' } },
+    options: FILE,
+    examples: [['backup drill backups/monday', 'the installation goes on undisturbed']],
+    async run(session, { args, options }) {
+      const { deploy, site } = await open(session, options.file);
+      await report(session, await deploy.drillBackup(site, args.dir));
+    },
+  }),
+  defineCommand({
     path: 'backup restore',
     summary: 'install colonnade.yaml with the data of a backup',
     details:
@@ -116,6 +130,7 @@ export const DEPLOY = [
     options: {
       ...FILE,
       replace: { help: 'stop what runs on the hosts, and move its data aside' },
+      verify: { help: 'run "backup drill" first, and count the messages of each restored stream' },
       ...YES_OPTION,
     },
     examples: [
@@ -126,8 +141,7 @@ export const DEPLOY = [
       const { deploy, site } = await open(session, options.file, { createSecrets: true });
       if (options.replace && site.hosts.length > 0)
         await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
-      const { created_at } = await deploy.restoreBackup(site, args.dir, options.replace);
-      await report(session, { url: site.url, restored: created_at });
+      await report(session, { url: site.url, ...(await deploy.restoreBackup(site, args.dir, options)) });
     },
   }),
   defineCommand({

@@ -1,23 +1,37 @@
-import { createReadStream } from 'node:fs';
-import { chmod, copyFile, mkdtemp, rm } from 'node:fs/promises';
+import { createReadStream, existsSync } from 'node:fs';
+import { chmod, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { copyStore } from '@colonnade/estate-store';
+import { type CopyReport, copyStore, type EstatePlace } from '@colonnade/estate-store';
 import { downloadFrom, runOn } from '../hosts/shell.ts';
 import { type Installation, stateDir } from '../installation.ts';
 import { mongodbEstate } from '../servers/mongodb.ts';
 import { ESTATE } from './manifest.ts';
 
+/** The number of rows in each table. A backup may lack this file. */
+const ROWS = 'estate-rows.json';
+
 const sqlite = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE) }) as const;
 
-async function scratch() {
-  const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-estate-'));
+/** A private temporary folder, which the disposal removes. */
+export async function scratch(): Promise<AsyncDisposable & { dir: string }> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-backup-'));
   return { dir, [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) };
 }
 
+/** Answers expire, so they do not count. */
+const rowsOf = ({ tables: { answers: _, ...tables } }: CopyReport): Record<string, number> =>
+  Object.fromEntries(Object.entries(tables).map(([table, { rows }]) => [table, rows]));
+
 /** Copies the estate of either store into one SQLite file, and compares both. No pillar-api may run. */
 export async function saveEstate(site: Installation, dir: string): Promise<void> {
-  if (site.isCluster) return void (await copyStore(mongodbEstate(site), sqlite(dir)));
+  const report = await (site.isCluster
+    ? copyStore(mongodbEstate(site), sqlite(dir))
+    : copyFromHost(site, dir));
+  await writeFile(path.join(dir, ROWS), JSON.stringify(rowsOf(report)), { mode: 0o600 });
+}
+
+async function copyFromHost(site: Installation, dir: string): Promise<CopyReport> {
   await using copy = await scratch();
   for (const name of [ESTATE, `${ESTATE}-wal`]) {
     const file = `${stateDir(site, 'pillar-api')}/${name}`;
@@ -28,7 +42,7 @@ export async function saveEstate(site: Installation, dir: string): Promise<void>
       path.join(copy.dir, name),
     );
   }
-  await copyStore(sqlite(copy.dir), sqlite(dir));
+  return await copyStore(sqlite(copy.dir), sqlite(dir));
 }
 
 /** Copies the estate of a backup into the empty store. */
@@ -38,9 +52,25 @@ export async function loadEstate(site: Installation, dir: string): Promise<void>
     const script = `umask 077; mkdir -p ${state}; cat >${state}/${ESTATE}`;
     return void (await runOn(site, String(site.hosts[0]), script, createReadStream(sqlite(dir).path)));
   }
+  await copyFromBackup(dir, mongodbEstate(site));
+}
+
+/** Copies the estate of a backup into a folder of this machine. @returns its rows @throws Error if it is damaged, or has other counts than the backup recorded */
+export async function rehearseEstate(dir: string, into: string): Promise<number> {
+  const found = rowsOf(await copyFromBackup(dir, sqlite(into)));
+  const file = path.join(dir, ROWS);
+  const recorded = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : {};
+  for (const [table, rows] of Object.entries(found)) {
+    if (rows !== (recorded[table] ?? rows))
+      throw new Error(`the table ${table} has ${rows} rows, and the backup recorded ${recorded[table]}`);
+  }
+  return Object.values(found).reduce((sum, rows) => sum + rows);
+}
+
+async function copyFromBackup(dir: string, to: EstatePlace): Promise<CopyReport> {
   // SQLite writes beside a file that it reads, and a backup may be read-only.
   await using copy = await scratch();
   await copyFile(sqlite(dir).path, sqlite(copy.dir).path);
   await chmod(sqlite(copy.dir).path, 0o600);
-  await copyStore(sqlite(copy.dir), mongodbEstate(site));
+  return await copyStore(sqlite(copy.dir), to);
 }

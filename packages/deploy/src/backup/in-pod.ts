@@ -45,13 +45,13 @@ async function save(dir: string): Promise<void> {
   await saveStreams(site, dir);
 }
 
-async function load(dir: string): Promise<void> {
+async function load(dir: string, verify?: string): Promise<void> {
   const site = open();
   await provisionReplicaSet(site);
   for (const one of instancesOf(site, ['nats', 'exchange']))
     await retry(site, one.host, () => probe(site, one));
   await loadEstate(site, dir);
-  await loadStreams(site, dir);
+  await loadStreams(site, dir, verify === 'true');
   await retry(site, 'the streams', () => provisionStreams(site, false));
 }
 

@@ -54,14 +54,19 @@ export async function reachCluster(site: Installation): Promise<Source> {
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
-    remember: (moment) => remember(site, moment),
+    remember: (moment) => remember(site, LAST_BACKUP, moment),
     untilReady: (parts) => untilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.leave() : await pod[Symbol.asyncDispose]()),
   };
 }
 
 /** Installs the description into a namespace without volumes, with the data of a backup. @throws ColonnadeError `misconfigured`, `unavailable` */
-export async function restoreInCluster(site: Installation, dir: string, manifest: Manifest): Promise<void> {
+export async function restoreInCluster(
+  site: Installation,
+  dir: string,
+  manifest: Manifest,
+  verify: boolean,
+): Promise<void> {
   const groups = manifestsOf(site);
   if ((await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])) !== '') {
     throw new ColonnadeError(
@@ -76,29 +81,34 @@ export async function restoreInCluster(site: Installation, dir: string, manifest
   site.say('starting the servers');
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? all : [])));
   site.say(`restoring the backup of ${manifest.created_at}`);
-  await loadServers(site, dir, manifest);
+  await loadServers(site, dir, manifest, verify);
   for (const folder of foldersOf(site, manifest)) {
     await apply([claimOf(folder)]);
     await using volume = await reachVolume(site, folder);
     await readOutput(volume.start(folder.unpack), createReadStream(path.join(dir, folder.file)));
   }
-  await remember(site, manifest.created_at);
+  await remember(site, LAST_BACKUP, manifest.created_at);
   site.say('starting the services');
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? [] : all)));
   await untilReady(site, SERVICES);
 }
 
-async function loadServers(site: Installation, dir: string, { streams }: Manifest): Promise<void> {
+async function loadServers(
+  site: Installation,
+  dir: string,
+  { streams }: Manifest,
+  verify: boolean,
+): Promise<void> {
   await using pod = await startPod(site, 'backup', serversPod(site, []));
   const files = [ESTATE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
   await pipe(
     tar(site, '-czf', '-', '-C', dir, ...files),
-    pod.start(`mkdir ${STAGE}; tar -xzf - -C ${STAGE}; node ${IN_POD} load ${STAGE}`),
+    pod.start(`mkdir ${STAGE}; tar -xzf - -C ${STAGE}; node ${IN_POD} load ${STAGE} ${verify}`),
   );
 }
 
-/** kubectl may point at another cluster, whose backup these secrets would not open. */
-async function requireOwnCluster(site: Installation): Promise<void> {
+/** kubectl may point at another cluster, whose backup these secrets would not open. @throws ColonnadeError `misconfigured`, `unavailable` */
+export async function requireOwnCluster(site: Installation): Promise<void> {
   const { data } = JSON.parse(await kubectl(site, ['get', 'secret', 'crypto-kms', '--output=json']));
   if (Buffer.from(data['0.kms-root-key'] ?? '', 'base64').toString() === site.secrets.rootKey()) return;
   throw new ColonnadeError(
@@ -123,13 +133,13 @@ async function pipe(from: Program, to: Program): Promise<void> {
     throw new ColonnadeError('unavailable', faults.map(({ reason }) => messageOf(reason)).join('; '));
 }
 
-/** The CronJob `doctor` reads this key of its Secret. `kubectl apply` keeps a key that it did not write. */
-const remember = (site: Installation, moment: string) =>
+/** Writes a time into the Secret of the CronJob `doctor`. `kubectl apply` keeps a key that it did not write. */
+export const remember = (site: Installation, key: string, moment: string): Promise<string> =>
   kubectl(site, [
     'patch',
     'secret',
     'operator',
-    `--patch=${JSON.stringify({ stringData: { [LAST_BACKUP]: moment } })}`,
+    `--patch=${JSON.stringify({ stringData: { [key]: moment } })}`,
   ]);
 
 const replicasOf = async (site: Installation, part: Part) =>

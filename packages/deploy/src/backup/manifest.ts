@@ -5,11 +5,14 @@ import { z } from 'zod';
 import { hashFile } from '../hash-file.ts';
 import { hostsOf, type Installation, stateDir } from '../installation.ts';
 import { writePrivate } from '../secrets.ts';
+import { digest } from '../text.ts';
 
 const MANIFEST = 'backup.json';
 export const ESTATE = 'estate.db';
 /** The file among the secrets that has the time of the last backup. */
 export const LAST_BACKUP = 'last-backup';
+/** The file among the secrets that has the time of the newest backup that passed a drill. */
+export const LAST_PROVEN = 'last-proven-backup';
 /** Services whose state folder is in a backup. */
 export const FOLDERS = ['audit-sink', 'hook-runner'] as const;
 /** Services that stop for a backup. */
@@ -64,6 +67,16 @@ export async function writeManifest(
   }
   writePrivate(path.join(dir, MANIFEST), `${JSON.stringify(manifest, null, 2)}\n`);
   return manifest;
+}
+
+/** @throws ColonnadeError `misconfigured` unless the secrets have the root key of a backup */
+export function requireRootKey({ secrets }: Installation, manifest: Manifest): void {
+  const keys = ['root-key', 'old-root-key'].filter(secrets.has).map((name) => secrets.get(name));
+  if (keys.some((key) => digest(key) === manifest.root_key)) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `${secrets.path('root-key')} is not the root key of this backup: bring the secrets of its installation`,
+  );
 }
 
 /** Compares every file of a backup with its checksum. @throws ColonnadeError `misconfigured` for no backup, `unprocessable` for a damaged one */

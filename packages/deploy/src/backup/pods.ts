@@ -5,6 +5,7 @@ import { type Program, readOutput, startProgram } from '../program.ts';
 import { retry } from '../retry.ts';
 import { BEAT_FILE, NAME_LABEL, selectorOf } from '../runtimes/pods.ts';
 import { messageOf } from '../text.ts';
+import { SILENCE_S } from './manifest.ts';
 
 const LABEL = 'colonnade/backup';
 const BEAT_MS = 20_000;
@@ -54,14 +55,22 @@ export async function startPod(site: Installation, name: string, spec: object): 
   const start = (script: string) =>
     startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', script], `pod ${name}`);
   const beat = () => readOutput(start(`touch ${BEAT_FILE}`));
-  const beats = setInterval(() => beat().catch(() => {}), BEAT_MS);
-  const remove = async () => {
+  let isLeft = false;
+  const warn = (thrown: unknown) => {
+    if (!isLeft) site.say(`${messageOf(thrown)}. The pod gives up after ${SILENCE_S} s without contact`);
+  };
+  const beats = setInterval(() => beat().catch(warn), BEAT_MS);
+  const leave = () => {
+    isLeft = true;
     clearInterval(beats);
+  };
+  const remove = async () => {
+    leave();
     await kubectl(withoutSignal(site), ['delete', 'pod', name, '--ignore-not-found', '--timeout=60s']);
   };
   await retry(site, `the pod ${name} (see "kubectl describe pod ${name}")`, beat).catch(async (thrown) => {
     await remove();
     throw thrown;
   });
-  return { start, leave: () => clearInterval(beats), [Symbol.asyncDispose]: remove };
+  return { start, leave, [Symbol.asyncDispose]: remove };
 }

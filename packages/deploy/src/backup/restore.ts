@@ -7,49 +7,57 @@ import { checkHosts, prepareHosts } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
 import { PARTS, STATE_ROOT } from '../parts.ts';
-import { digest } from '../text.ts';
+import { rememberProven } from './drill.ts';
 import { loadEstate } from './estate.ts';
 import { restoreInCluster } from './kubernetes.ts';
-import { foldersOf, type Manifest, verifyBackup } from './manifest.ts';
+import { foldersOf, type Manifest, requireRootKey, verifyBackup } from './manifest.ts';
+import { type Proof, proveBackup } from './prove.ts';
 import { isInbox, loadStreams } from './streams.ts';
+
+type Options = {
+  /** Whether hosts may have data; it is moved aside. A namespace must be without volumes. */
+  replace: boolean;
+  /** Whether to prove the backup first, and to count the messages of each restored stream. */
+  verify: boolean;
+};
 
 /**
  * Installs the description with the data of a backup, which may be of other hosts or of the other store.
- * @param replace whether hosts may have data; it is moved aside. A namespace must be without volumes
  * @throws ColonnadeError `misconfigured` or `unprocessable` before anything is changed; `unavailable`
  */
-export async function restoreBackup(site: Installation, dir: string, replace: boolean): Promise<Manifest> {
+export async function restoreBackup(
+  site: Installation,
+  dir: string,
+  options: Options,
+): Promise<{ restored: string } & Partial<Proof>> {
   const manifest = await verifyBackup(dir);
-  const { secrets } = site;
-  if (
-    !['root-key', 'old-root-key'].some(
-      (name) => secrets.has(name) && digest(secrets.get(name)) === manifest.root_key,
-    )
-  ) {
-    throw new ColonnadeError(
-      'misconfigured',
-      `${secrets.path('root-key')} is not the root key of this backup: bring the secrets of its installation`,
-    );
-  }
+  requireRootKey(site, manifest);
   if (manifest.streams.some(isInbox) && !site.description.exchange)
     throw new ColonnadeError(
       'misconfigured',
       'the backup has inboxes of subscribers: add "exchange: true" to the description',
     );
+  const proof = options.verify && (await proveBackup(site, dir, manifest));
   await (site.description.kubernetes
-    ? restoreInCluster(site, dir, manifest)
-    : restoreOnHosts(site, dir, manifest, replace));
-  return manifest;
+    ? restoreInCluster(site, dir, manifest, options.verify)
+    : restoreOnHosts(site, dir, manifest, options));
+  if (proof) await rememberProven(site, manifest);
+  return { restored: manifest.created_at, ...proof };
 }
 
-async function restoreOnHosts(site: Installation, dir: string, manifest: Manifest, replace: boolean) {
+async function restoreOnHosts(
+  site: Installation,
+  dir: string,
+  manifest: Manifest,
+  { replace, verify }: Options,
+) {
   const release = await checkHosts(site, true);
   await Promise.all(site.hosts.map((host) => (replace ? moveAside(site, host) : requireEmpty(site, host))));
   await prepareHosts(site, release);
   await startServers(site, release);
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadEstate(site, dir);
-  await loadStreams(site, dir);
+  await loadStreams(site, dir, verify);
   for (const { host, file, unpack } of foldersOf(site, manifest))
     await runOn(site, host, unpack, createReadStream(path.join(dir, file)));
   await startServices(site, release);

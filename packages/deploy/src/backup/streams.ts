@@ -3,9 +3,10 @@ import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FIRST_CREATED, INBOX_PREFIX } from '@colonnade/bus';
+import { FIRST_CREATED, INBOX_PREFIX, isNoResponders } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
-import { createInbox, type Msg, type NatsConnection, RequestError } from '@nats-io/transport-node';
+import type { StreamInfo } from '@nats-io/jetstream';
+import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
 
@@ -29,10 +30,10 @@ export async function saveStreams(site: Installation, dir: string): Promise<void
     await withNats(site, userFor(config.name), (nats) => saveStream(nats, config.name, created, dir));
 }
 
-/** Creates the streams that `saveStreams` wrote. @throws ColonnadeError `unavailable` */
-export async function loadStreams(site: Installation, dir: string): Promise<void> {
+/** Creates the streams that `saveStreams` wrote. @throws ColonnadeError as `loadStream` */
+export async function loadStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
   for (const name of await streamsIn(dir))
-    await withNats(site, userFor(name), (nats) => loadStream(nats, name, dir));
+    await withNats(site, userFor(name), (nats) => loadStream(nats, name, dir, verify));
 }
 
 /** In a cluster, the subject for the chunks can be named before our server knows it. Nobody got such a request, so it can be repeated. */
@@ -46,7 +47,7 @@ async function send(
     try {
       return await nats.request(subject, body, { timeout });
     } catch (thrown) {
-      if (!(thrown instanceof RequestError && thrown.isNoResponders()) || Date.now() > end) throw thrown;
+      if (!isNoResponders(thrown) || Date.now() > end) throw thrown;
     }
   }
 }
@@ -78,12 +79,33 @@ async function saveStream(nats: NatsConnection, name: string, created: string, d
   throw new ColonnadeError('unavailable', `NATS broke off the snapshot of ${name}`);
 }
 
-/** Creates a stream from what `saveStream` wrote, with one copy. Provisioning adds the others, and pillar-api those of an inbox. @throws ColonnadeError `unavailable` */
-async function loadStream(nats: NatsConnection, name: string, dir: string): Promise<void> {
+/**
+ * Creates a stream from what `saveStream` wrote, with one copy. Provisioning adds the others, and pillar-api those of an inbox.
+ * @returns the number of its messages
+ * @throws ColonnadeError `unavailable`; with `verify`, `unprocessable` if messages are missing
+ */
+export async function loadStream(
+  nats: NatsConnection,
+  name: string,
+  dir: string,
+  verify: boolean,
+): Promise<number> {
   const { config, state } = JSON.parse(await readFile(path.join(dir, `${name}.json`), 'utf8'));
   const request = JSON.stringify({ config: { ...config, num_replicas: 1 }, state });
   const { deliver_subject: subject } = await ask(nats, `$JS.API.STREAM.RESTORE.${name}`, request);
   for await (const chunk of createReadStream(path.join(dir, `${name}.snapshot`)))
     await ask(nats, subject, chunk);
-  await ask(nats, subject, '', UNPACK_MS);
+  const { messages, last_seq }: StreamInfo['state'] = (await ask(nats, subject, '', UNPACK_MS)).state;
+  const isWhole = last_seq >= state.last_seq && (messages >= state.messages || mayShrink({ config, state }));
+  if (isWhole || !verify) return messages;
+  throw new ColonnadeError(
+    'unprocessable',
+    `the restored ${name} has ${messages} messages up to number ${last_seq}, and the backup recorded ${state.messages} up to ${state.last_seq}`,
+  );
+}
+
+/** Whether messages may have expired since the backup, or may have been taken or replaced during it. */
+function mayShrink({ config, state }: Pick<StreamInfo, 'config' | 'state'>): boolean {
+  const hasExpired = config.max_age > 0 && Date.parse(state.first_ts) + millis(config.max_age) < Date.now();
+  return hasExpired || isInbox(config.name) || config.max_msgs_per_subject > 0;
 }

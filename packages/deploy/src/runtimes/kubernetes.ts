@@ -72,7 +72,7 @@ function partManifests(site: Installation, part: Part): Manifest[] {
     ),
   );
   const selector = selectorOf(part);
-  const scrape = isService(part) && {
+  const scrape = hasOpenMetrics(site, part) && {
     'prometheus.io/scrape': 'true',
     'prometheus.io/port': String(PORTS[part]),
   };
@@ -93,6 +93,12 @@ function partManifests(site: Installation, part: Part): Manifest[] {
     manifest('policy/v1', 'PodDisruptionBudget', part, { spec: { maxUnavailable: 1, selector } }),
     networkPolicy(part),
   ];
+}
+
+/** A scrape by annotation sends no token, and pillar-api asks for one by default. */
+function hasOpenMetrics({ description: { settings } }: Installation, part: Part): boolean {
+  if (part !== 'pillar-api') return isService(part);
+  return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
 }
 
 function claimSpec(part: Part): object {

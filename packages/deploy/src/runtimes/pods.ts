@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { LAST_BACKUP } from '../backup/manifest.ts';
+import { LAST_BACKUP, LAST_PROVEN } from '../backup/manifest.ts';
 import { type Installation, imageOf, isStateless, stateDir } from '../installation.ts';
 import { configDir, isNats, isService, type Part, PORTS, STATE_ROOT } from '../parts.ts';
 
@@ -145,10 +145,10 @@ export function operatorSecrets({ description, secrets }: Installation): string[
 
 function siteVolume(site: Installation): Volume {
   const items = [
-    ...[...operatorSecrets(site), LAST_BACKUP].map((key) => ({ key, path: `secrets/${key}` })),
+    ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN].map((key) => ({ key, path: `secrets/${key}` })),
     { key: 'colonnade.yaml', path: 'colonnade.yaml' },
   ];
-  // The time of the last backup may be missing, and so may a secret that was not applied yet.
+  // The times of backups may be missing, and so may a secret that was not applied yet.
   const secret = { secretName: 'operator', defaultMode: 0o440, optional: true, items };
   return { name: 'site', mountPath: '/site', secret };
 }

@@ -6,6 +6,9 @@ import { natsUrl } from '../config/nats.ts';
 import { addressesOf, hostsOf, type Installation } from '../installation.ts';
 import { type NatsPart, PORTS } from '../parts.ts';
 
+/** A logger for the bus of a command, which reports faults itself. */
+export const QUIET = { info() {}, warn() {}, error() {} };
+
 /** Does some work as a NATS user, at one host or at any. The user `exchange` owns the inboxes on the exchange. */
 export async function withNats<T>(
   site: Installation,
@@ -64,14 +67,13 @@ export async function probeNats(site: Installation, part: NatsPart, host: string
 /** Creates or updates the streams. @throws ColonnadeError `misconfigured` if that removes space or a reader, without `mayRemove` */
 export async function provisionStreams(site: Installation, mayRemove: boolean): Promise<void> {
   const { streams, settings } = site.description;
-  const quiet = () => {};
   await using bus = await connectBus({
     servers: natsUrl(site),
     user: 'provisioner',
     nkeySeed: site.secrets.nkey('provisioner').seed,
     name: 'deploy',
     caFile: site.secrets.path('ca.crt'),
-    logger: { info: quiet, warn: quiet, error: quiet },
+    logger: QUIET,
   });
   const plan = await bus.planStreams({
     replicas: hostsOf(site, 'nats').length,

@@ -1,0 +1,125 @@
+// Restores a backup on this machine. No service starts, so no hook runs and nothing leaves the machine.
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { verifyLog } from '@colonnade/audit-log';
+import { type Bus, connectBus, createUserNkey } from '@colonnade/bus';
+import {
+  AUDIT_ANCHOR_STREAM,
+  ColonnadeError,
+  decode,
+  LIMITS,
+  pillarAad,
+  zAuditAnchor,
+} from '@colonnade/contracts';
+import { openRestoredKeys } from '@colonnade/crypto-kms/restored-keys';
+import { findOnPath, startNats } from '@colonnade/embedded/servers';
+import { openSqliteSource } from '@colonnade/estate-store';
+import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
+import type { Installation } from '../installation.ts';
+import { readOutput, startProgram } from '../program.ts';
+import { QUIET } from '../servers/nats.ts';
+import { messageOf } from '../text.ts';
+import { rehearseEstate, scratch } from './estate.ts';
+import { ESTATE, type Manifest, requireRootKey } from './manifest.ts';
+import { loadStream } from './streams.ts';
+
+/** What a proof has seen. */
+export type Proof = { rows: number; messages: number; decrypted: number; audit_lines: number };
+
+/** Streams reserve their space, and this machine needs only what they use. */
+const MAX_FILE_BYTES = 2 ** 50;
+const NAMED_SECRETS = 5;
+
+/**
+ * Restores the estate, the streams and the audit logs into a temporary folder, and checks that they are whole.
+ * @throws ColonnadeError `misconfigured` without the root key or nats-server; `unprocessable` that names what failed
+ */
+export async function proveBackup(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
+  requireRootKey(site, manifest);
+  const { secrets } = site;
+  const oldKey = secrets.has('old-root-key') ? secrets.get('old-root-key') : undefined;
+  await using work = await scratch();
+  await using server = await startOwnNats(work.dir);
+  const check = <T>(what: string, look: () => Promise<T>) => {
+    site.signal.throwIfAborted();
+    site.say(`checking ${what}`);
+    return look().catch((thrown) => {
+      throw new ColonnadeError('unprocessable', `${dir} failed the check of ${what}: ${messageOf(thrown)}`);
+    });
+  };
+  const rows = await check('the estate', () => rehearseEstate(dir, work.dir));
+  let messages = 0;
+  for (const name of manifest.streams)
+    messages += await check(`the stream ${name}`, () => loadStream(server.nats, name, dir, true));
+  const decrypt = await check('the keys', () =>
+    openRestoredKeys(server.bus, work.dir, secrets.rootKey(), oldKey),
+  );
+  const decrypted = await check('the secrets', () => decryptAll(path.join(work.dir, ESTATE), decrypt));
+  let lines = 0;
+  for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
+    lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), work.dir));
+  return { rows, messages, decrypted, audit_lines: lines };
+}
+
+/** A server on the loopback address that admits only this process. */
+async function startOwnNats(dir: string) {
+  const [binary] = findOnPath('nats-server', process.env);
+  if (binary === undefined)
+    throw new ColonnadeError(
+      'misconfigured',
+      'nats-server is not on the PATH of this machine: install the version that the installation runs',
+    );
+  const { seed, publicKey } = createUserNkey();
+  const configText = `max_payload: ${LIMITS.natsPayloadBytes}
+jetstream { max_file_store: ${MAX_FILE_BYTES} }
+authorization { users: [{ nkey: ${publicKey} }] }\n`;
+  await using started = new AsyncDisposableStack();
+  const { url: servers } = started.use(await startNats({ binary, configText, dir, stopSignal: 'SIGKILL' }));
+  const nats = await connect({ servers, authenticator: nkeyAuthenticator(Buffer.from(seed)) });
+  started.defer(() => nats.close());
+  const bus = started.use(
+    await connectBus({ servers, user: 'crypto-kms', nkeySeed: seed, name: 'drill', logger: QUIET }),
+  );
+  const kept = started.move();
+  return { nats, bus, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+/** @returns the number of secrets, with their earlier versions */
+async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typeof openRestoredKeys>>) {
+  await using source = await openSqliteSource(estate);
+  const faults = new Set<string>();
+  let count = 0;
+  for (const table of ['pillars', 'versions'] as const) {
+    for await (const rows of source.readRows(table)) {
+      // A purged version has no value.
+      for (const row of rows.filter(({ isSecret, value }) => isSecret && value !== null)) {
+        try {
+          decrypt(pillarAad(row), row.value);
+          count += 1;
+        } catch (thrown) {
+          faults.add(`${row.name} (pid ${row.pid}): ${messageOf(thrown)}`);
+        }
+      }
+    }
+  }
+  if (faults.size === 0) return count;
+  throw new Error(`${faults.size} cannot be decrypted: ${[...faults].slice(0, NAMED_SECRETS).join('; ')}`);
+}
+
+/** Reads an archive to its end, and follows the hash chain of an audit log. @returns the lines of that log */
+async function checkFolder({ signal }: Installation, bus: Bus, archive: string, work: string) {
+  const tar = (...args: string[]) => readOutput(startProgram('tar', args, { signal }));
+  const name = path.basename(archive, '.tar.gz');
+  if (!name.startsWith('audit-sink')) return await tar('-tzf', archive).then(() => 0);
+  const dir = path.join(work, name);
+  await mkdir(dir);
+  await tar('-xzf', archive, '--no-same-owner', '-C', dir);
+  // The second log has no anchors.
+  const stored = name === 'audit-sink' ? await bus.readEntries(AUDIT_ANCHOR_STREAM, 0) : [];
+  const anchors = stored.map(({ payload }) => decode(zAuditAnchor, payload));
+  const { lines, fault } = await verifyLog(path.join(dir, 'audit.log'), anchors);
+  if (fault === undefined) return lines;
+  throw new Error(
+    `${fault.what} in ${fault.file}, line ${fault.line}${fault.detail ? `: ${fault.detail}` : ''}`,
+  );
+}
