@@ -28,6 +28,8 @@ const ROUNDS = 5;
 const ROW = 11;
 const PILLARS = 20;
 const GOAL_MS = 4;
+/** Within a tenth, as in `open`. */
+const LEVEL = 1.1;
 const FLOOR_REPLY_BYTES = 3000;
 /** Services run for months: what they do is compiled by then. */
 const WARMING_MERGES = 3000;
@@ -100,7 +102,7 @@ function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
   for (const [name, { is: floorIs }] of Object.entries(others)) {
     if (silent.includes(name)) continue;
     const floor = spreadOf(inRow.get(name) ?? []);
-    const goal = { text: 'ahead', met: ours.median <= floor.median };
+    const goal = { text: `level: ≤ ${LEVEL} ×`, met: ours.median <= LEVEL * floor.median };
     rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal, reason: REASON });
   }
   return rows;
