@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { createApiClient } from './api-client.ts';
+
+test('a streamed request waits for its answer longer than fetch would', async (t) => {
+  await using server = createServer((request, response) => {
+    request.resume();
+    setTimeout(() => response.end('late'), 2000);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  // Loads the dispatcher, whose five minutes are then cut short.
+  await fetch('data:,');
+  const Agent = Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.1')).constructor;
+  const hasty = new Agent({ headersTimeout: 100 });
+  t.after(() => hasty.destroy());
+  for (const version of [1, 2])
+    Reflect.set(globalThis, Symbol.for(`undici.globalDispatcher.${version}`), hasty);
+
+  const api = createApiClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, 'token');
+  const streamed = api.stream('POST', '/import', { body: new Blob(['{}']).stream() });
+  await assert.rejects(api.send('GET', '/pillars'), { code: 'unavailable' });
+  assert.equal(await (await streamed).text(), 'late');
+});
