@@ -87,6 +87,12 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.ingresstls }} expires within 21 days."
           runbook: docs/tls-rotation.md
+      - alert: TokenExpires
+        expr: max by (token) (colonnade_api_token_expiry_seconds)
+        labels: { severity: warning }
+        annotations:
+          summary: "The token {{ $labels.token }} expires within 14 days."
+          runbook: docs/access.md#create-and-revoke-a-token
       - alert: TlsRotationNeedsYou
         expr: colonnade_tls_condition{type="Degraded"} == 1
         labels: { severity: critical }

@@ -14,6 +14,7 @@ export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
     highest('Audit backlog, of its limit', 'colonnade_audit_sink_backlog_ratio', 'backend', 'percentunit'),
     highest('Audit records that wait', 'colonnade_audit_sink_lag', 'backend', 'short'),
     highest('Certificates expire in', 'colonnade_tls_certificate_expiry_seconds - time()', 'ingresstls', 's'),
+    highest('Tokens expire in', 'colonnade_api_token_expiry_seconds - time()', 'token', 's'),
   ],
   services: [
     { ...rate('Processor', `process_cpu_seconds_total${OURS}`, 'service'), unit: 'percentunit' },

@@ -24,6 +24,7 @@ import { createEstate } from './estate/estate.ts';
 import { type Relay, startRelay } from './estate/outbox-relay.ts';
 import { startRetention } from './estate/retention.ts';
 import { totalsRoute } from './estate/totals.ts';
+import { watchTokenEnds } from './health/token-ends.ts';
 import { createApp } from './http/app.ts';
 import { createAudit, recordSuppressed } from './http/audit.ts';
 import { createDenialLimit } from './http/denials.ts';
@@ -69,6 +70,7 @@ export async function createPillarApi(
   const bus = stack.use(await connectService(SERVICE.name, config, logger));
   const relay = stack.use(createRelay(config, store, bus, events));
   stack.use(startSweeping(store, events));
+  stack.use(watchTokenEnds(store, events));
   const changes = createChanges({ store, pollMs: config.changesPollMs, failed: events.changesFailed });
   const taskStates = stack.use(startTaskStates({ store, bus, onFault: events.taskStatesFailed }));
   const estate = createEstate(store, () => {

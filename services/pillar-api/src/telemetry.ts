@@ -24,6 +24,11 @@ export function createEvents(logger: Logger, metrics: Metrics) {
   const rewrapLeft = metrics.gauge('api_rewrap_left', 'Values under older keys, when last counted', []);
   const ofServices = metrics.counter('api_service_events_total', 'Events of services', ['outcome']);
   const inventories = metrics.counter('api_inventories_failed_total', 'Inventories refused', ['outcome']);
+  const tokenEnds = metrics.gauge(
+    'api_token_expiry_seconds',
+    'When a token that ends within 14 days expires, seconds since 1970',
+    ['token'],
+  );
   const relay = createRelayEvents(logger, metrics);
   return {
     ...relay,
@@ -107,6 +112,10 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     },
     bootstrapped(e: { tokenId: string }): void {
       logger.info(e, 'first admin token registered');
+    },
+    tokensEndSoon(ends: readonly { id: string; atMs: number }[]): void {
+      tokenEnds.reset();
+      for (const { id, atMs } of ends) tokenEnds.set({ token: id }, atMs / 1000);
     },
     importsSwept(e: { swept: number }): void {
       logger.info(e, 'unfinished imports removed');

@@ -9,10 +9,10 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { isRevocation } from '../auth/revocations.ts';
 import { viewTime } from '../resources/views.ts';
 import { findHookProblems } from './hook-problems.ts';
 import { judgeEnds, judgeServices, judgeStreams } from './judge.ts';
+import { readTokenEnds } from './token-ends.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'listTokens'>;
@@ -58,7 +58,7 @@ export async function reportHealth(
   const [hooks = [], certificates = [], tokens = [], subscribers = []] = await Promise.all([
     runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
     runs('tls-rotator') ? ask('tls-rotator', readCertificateEnds(bus, call)) : [],
-    ask('The store', readTokenEnds(store, principal)),
+    ask('The store', readVisibleTokenEnds(store, principal)),
     ask('The exchange', askExchange()),
   ]);
   const nowMs = Date.now();
@@ -90,12 +90,9 @@ async function readCertificateEnds(bus: Deps['bus'], call: Call): Promise<Ends> 
   });
 }
 
-/** Only an admin sees the tokens of others. A token made for a few days is meant to end, and is left out. */
-async function readTokenEnds(store: Deps['store'], { access, tokenId }: Principal): Promise<Ends> {
-  const tokens = (await store.listTokens()).filter((token) => !isRevocation(token));
-  return tokens.flatMap(({ id, createdAtMs, expiresAtMs = 0 }) => {
-    const isVisible = id === tokenId || access.whole.has('token:write');
-    const matters = expiresAtMs > Date.now() && expiresAtMs - createdAtMs > LIMITS.healthWarningMs;
-    return isVisible && matters ? [{ kind: 'token', name: id, at: viewTime(expiresAtMs) }] : [];
-  });
+/** Only an admin sees the tokens of others. */
+async function readVisibleTokenEnds(store: Deps['store'], { access, tokenId }: Principal): Promise<Ends> {
+  return (await readTokenEnds(store))
+    .filter(({ id }) => id === tokenId || access.whole.has('token:write'))
+    .map(({ id, atMs }) => ({ kind: 'token', name: id, at: viewTime(atMs) }));
 }
