@@ -1,17 +1,14 @@
 import { AUDIT_STAGES } from '@colonnade/contracts';
 import type { AuditAttributes, AuditDecision, AuditPolicy, GroupResources, PolicyRule } from './types.ts';
 
-/** Finds rules by what they ask for. Bit n of a row stands for rule n. */
-type RuleIndex = {
-  /** The first rule that the index lets through and `matches` confirms, or -1. */
-  findFirst(attributes: AuditAttributes, matches: (rule: number) => boolean): number;
-};
-
-type Row = Uint32Array;
+/** Bit n stands for rule n. */
+type Row = Int32Array;
 /** For one attribute: the rules that ask for a text or for none, and those that ask for none. */
 type Column = { byText: ReadonlyMap<string, Row>; rest: Row };
 
-function createRuleIndex(rules: readonly PolicyRule[]): RuleIndex {
+/** Makes a function that gives the position of the first rule that matches, from 0; or -1 if none matches. */
+export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: AuditAttributes) => number {
+  const matchers = rules.map(compileRule);
   const words = Math.ceil(rules.length / 32);
   const rowOf = (holds: (rule: PolicyRule) => boolean) => createRow(words, rules, holds);
   const columnOf = (texts: (rule: PolicyRule) => readonly string[]) => createColumn(rules, texts, rowOf);
@@ -26,27 +23,25 @@ function createRuleIndex(rules: readonly PolicyRule[]): RuleIndex {
   const resources = columnOf(resourcesOf);
   const names = columnOf(namesOf);
 
-  return {
-    findFirst(attributes, matches) {
-      const { user, isResource } = attributes;
-      const ofKind = isResource ? forResources : forUrls;
-      const ofUser = user === undefined ? users.rest : rowFor(users, user.name);
-      const ofVerb = rowFor(verbs, attributes.verb);
-      const ofNamespace = isResource ? rowFor(namespaces, attributes.namespace) : namespaces.rest;
-      const ofGroup = isResource ? rowFor(apiGroups, attributes.apiGroup) : apiGroups.rest;
-      const ofResource = isResource ? rowFor(resources, combined(attributes)) : resources.rest;
-      const ofName = isResource ? rowFor(names, attributes.name) : names.rest;
-      for (let word = 0; word < words; word += 1) {
-        let bits = bit(ofKind, word) & bit(ofUser, word) & bit(ofVerb, word);
-        bits &= bit(ofNamespace, word) & bit(ofGroup, word) & bit(ofResource, word) & bit(ofName, word);
-        if (bits !== 0) bits &= groupBits(groups, user?.groups ?? [], word);
-        for (; bits !== 0; bits &= bits - 1) {
-          const rule = word * 32 + 31 - Math.clz32(bits & -bits);
-          if (matches(rule)) return rule;
-        }
+  return (attributes) => {
+    const { user, isResource } = attributes;
+    const ofKind = isResource ? forResources : forUrls;
+    const ofUser = user === undefined ? users.rest : rowFor(users, user.name);
+    const ofVerb = rowFor(verbs, attributes.verb);
+    const ofNamespace = isResource ? rowFor(namespaces, attributes.namespace) : namespaces.rest;
+    const ofGroup = isResource ? rowFor(apiGroups, attributes.apiGroup) : apiGroups.rest;
+    const ofResource = isResource ? rowFor(resources, combined(attributes)) : resources.rest;
+    const ofName = isResource ? rowFor(names, attributes.name) : names.rest;
+    for (let word = 0; word < words; word += 1) {
+      let bits = bit(ofKind, word) & bit(ofUser, word) & bit(ofVerb, word);
+      bits &= bit(ofNamespace, word) & bit(ofGroup, word) & bit(ofResource, word) & bit(ofName, word);
+      if (bits !== 0) bits &= groupBits(groups, user?.groups ?? [], word);
+      for (; bits !== 0; bits &= bits - 1) {
+        const rule = word * 32 + 31 - Math.clz32(bits & -bits);
+        if (matchers[rule]?.(attributes)) return rule;
       }
-      return -1;
-    },
+    }
+    return -1;
   };
 }
 
@@ -75,7 +70,7 @@ function combined({ resource, subresource }: AuditAttributes): string {
 }
 
 function createRow(words: number, rules: readonly PolicyRule[], holds: (rule: PolicyRule) => boolean): Row {
-  const row = new Uint32Array(words);
+  const row = new Int32Array(words);
   for (const [n, rule] of rules.entries()) {
     if (holds(rule)) row[n >>> 5] = bit(row, n >>> 5) | (1 << (n & 31));
   }
@@ -125,13 +120,6 @@ export function compilePolicy(policy: AuditPolicy): PolicyEvaluator {
   const otherwise = decisionOf(policy, undefined);
   const findRule = compileRuleFinder(policy.rules);
   return { evaluate: (attributes) => decisions[findRule(attributes)] ?? otherwise };
-}
-
-/** Makes a function that gives the position of the first rule that matches, from 0; or -1 if none matches. */
-export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: AuditAttributes) => number {
-  const matchers = rules.map(compileRule);
-  const index = createRuleIndex(rules);
-  return (attributes) => index.findFirst(attributes, (rule) => matchers[rule]?.(attributes) ?? false);
 }
 
 function decisionOf(policy: AuditPolicy, rule: PolicyRule | undefined): AuditDecision {
