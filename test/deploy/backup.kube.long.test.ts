@@ -148,6 +148,9 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     const { created_at, decrypted } = JSON.parse(await operator.run('colonnade backup drill monday --json'));
     assert.equal(decrypted, 2, 'the secret and its version');
     assert.equal(await operator.run(proven), created_at);
+    await operator.refused('colonnade backup drill bad1', /failed the check of the estate/u);
+    assert.equal(await operator.run(proven), '', 'the same backup, damaged since');
+    await operator.run('colonnade backup drill monday');
   });
 
   test('the services start again by themselves if the command dies', async () => {

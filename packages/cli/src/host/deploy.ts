@@ -112,7 +112,7 @@ export const DEPLOY = [
     path: 'backup drill',
     summary: 'prove a backup by restoring it on this machine',
     details:
-      'Restores into a temporary folder, counts rows and messages, decrypts every secret, and verifies the audit logs. No service starts and no hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged.',
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, and verifies the audit logs. No service starts and no hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged, and 2 if its backup.json cannot be read.',
     args: { dir: { help: 'folder of "backup create"' } },
     options: FILE,
     examples: [['backup drill backups/monday', 'the installation goes on undisturbed']],

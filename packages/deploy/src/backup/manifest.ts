@@ -73,15 +73,16 @@ export async function writeManifest(
 export function requireRootKey({ secrets }: Installation, manifest: Manifest): void {
   const keys = ['root-key', 'old-root-key'].filter(secrets.has).map((name) => secrets.get(name));
   if (keys.some((key) => digest(key) === manifest.root_key)) return;
+  const fault = keys.length === 0 ? 'is missing' : 'is not the root key of this backup';
   throw new ColonnadeError(
     'misconfigured',
-    `${secrets.path('root-key')} is not the root key of this backup: bring the secrets of its installation`,
+    `${secrets.path('root-key')} ${fault}: bring the secrets of its installation`,
   );
 }
 
-/** Compares every file of a backup with its checksum. @throws ColonnadeError `misconfigured` for no backup, `unprocessable` for a damaged one */
-export async function verifyBackup(dir: string): Promise<Manifest> {
-  const manifest = await readFile(path.join(dir, MANIFEST), 'utf8')
+/** @throws ColonnadeError `misconfigured` if the folder is no complete backup */
+export async function readManifest(dir: string): Promise<Manifest> {
+  return await readFile(path.join(dir, MANIFEST), 'utf8')
     .then((text) => zManifest.parse(JSON.parse(text)))
     .catch(() => {
       throw new ColonnadeError(
@@ -89,11 +90,19 @@ export async function verifyBackup(dir: string): Promise<Manifest> {
         `${dir} is not a complete backup: its ${MANIFEST} is missing or unreadable`,
       );
     });
+}
+
+/** Compares every file of a backup with its checksum. @throws ColonnadeError `misconfigured` for no backup, `unprocessable` for a damaged one */
+export async function verifyBackup(dir: string): Promise<Manifest> {
+  const manifest = await readManifest(dir);
   const damaged: string[] = [];
   for (const [name, hash] of Object.entries(manifest.files)) {
     if ((await hashFile(path.join(dir, name)).catch(() => '')) !== hash) damaged.push(name);
   }
   if (damaged.length > 0)
-    throw new ColonnadeError('unprocessable', `${dir} is damaged. Missing or changed: ${damaged.join(', ')}`);
+    throw new ColonnadeError(
+      'unprocessable',
+      `${dir} is damaged. Missing or changed: ${damaged.join(', ')}. Use another copy, or another backup`,
+    );
   return manifest;
 }
