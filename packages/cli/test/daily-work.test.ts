@@ -108,6 +108,12 @@ describe('the work of an operator', () => {
     );
   });
 
+  test('the list of minions shows memberships by rule', async () => {
+    await run('collection rule set shop --file -', 0, '{field: minion_id, op: eq, value: db-1}');
+    assert.match(await run('minion list --search db-'), /BY RULE\neast +db-1 +- +\S+ +shop\n$/u);
+    await run('collection rule delete shop --yes');
+  });
+
   test('what a list writes as CSV is imported without a change', async () => {
     for (const [kind, unchanged] of Object.entries({ pillar: 2, minion: 5, collection: 1 })) {
       await privateFile(cli.dir, 'list.CSV', await run(`${kind} list --csv`));

@@ -51,6 +51,7 @@ const IGNORED = [
   'by',
   'changed',
   'registered_by',
+  'by_rule',
   'comment',
   'note',
   'notes',

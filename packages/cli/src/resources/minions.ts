@@ -10,7 +10,13 @@ import { collectionsOf } from './memberships.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
 
-const COLUMNS = { MASTER: 'master', ID: 'id', COLLECTIONS: 'collections', 'REGISTERED BY': 'registered_by' };
+const COLUMNS = {
+  MASTER: 'master',
+  ID: 'id',
+  COLLECTIONS: 'collections',
+  'REGISTERED BY': 'registered_by',
+  'BY RULE': 'rule_collections',
+};
 
 /** Minions, and what they tell of themselves. */
 export const MINIONS = [
