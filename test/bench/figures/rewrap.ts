@@ -12,6 +12,8 @@ import {
 } from '../parts/bench-stack.ts';
 
 const VALUES = 100_000;
+/** The MongoDB of the tests has a small cache, and an import is one transaction. */
+const IMPORTED_AT_ONCE = 2500;
 const CONCURRENCY = 8;
 const KEY_ENV = { KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };
 
@@ -103,11 +105,10 @@ async function fillSecrets(api: ApiClient, values: number): Promise<void> {
       `{"kind":"pillar","tgt_type":"collection","collection_id":"vault","name":"s${i}","value":"secret ${i}","is_secret":true}`,
     );
   const headers = { 'content-type': 'application/x-ndjson' };
-  const answer = await api.stream('POST', '/import', {
-    body: new Blob([lines.join('\n')]).stream(),
-    headers,
-  });
-  await answer.text();
+  while (lines.length > 0) {
+    const body = new Blob([lines.splice(0, IMPORTED_AT_ONCE).join('\n')]).stream();
+    await (await api.stream('POST', '/import', { body, headers })).text();
+  }
 }
 
 async function rotate(api: ApiClient): Promise<void> {
