@@ -32,7 +32,7 @@ const GOAL_MS = 4;
 const LEVEL = 1.1;
 const FLOOR_REPLY_BYTES = 3000;
 /** Services run for months: what they do is compiled by then. */
-const WARMING_MERGES = 3000;
+const WARMING_MERGES = 20_000;
 /** As long as the modules of the others have their turns, milliseconds. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
