@@ -12,7 +12,8 @@ import {
 } from '../parts/bench-stack.ts';
 
 const VALUES = 100_000;
-/** The MongoDB of the tests has a small cache, and an import is one transaction. */
+/** The MongoDB of the tests has a cache of 256 MiB, and an import is one transaction. */
+const MONGO_VALUES = 20_000;
 const IMPORTED_AT_ONCE = 2500;
 const CONCURRENCY = 8;
 const KEY_ENV = { KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };
@@ -31,8 +32,9 @@ export const rewrap: Figure = {
 /** As fast as it goes, and nothing else to do. */
 async function rate(store: BenchStore, { report }: BenchOptions): Promise<Row> {
   await using bench = await startBenchStack(store, 1, { ...KEY_ENV, REWRAP_PER_SECOND: '1000000' });
+  const values = store === 'mongo' ? MONGO_VALUES : VALUES;
   await bench.addMaster('m0');
-  await fillSecrets(bench.api, VALUES);
+  await fillSecrets(bench.api, values);
   await rotate(bench.api);
   const startedMs = performance.now();
   await bench.api.call('POST', '/keys/pillars/rewrap');
@@ -42,7 +44,7 @@ async function rate(store: BenchStore, { report }: BenchOptions): Promise<Row> {
   const kind = store === 'mongo' ? 'MongoDB' : 'SQLite';
   return {
     ...{
-      what: `rewrap of ${VALUES.toLocaleString('en')} values, no throttle`,
+      what: `rewrap of ${values.toLocaleString('en')} values, no throttle`,
       unit: 'values/s',
       better: 'higher',
     },
