@@ -31,7 +31,7 @@ export function recordQueries() {
 function actionsOf(name: string, command: Document): string[] {
   const upserts = [command, ...(command.updates ?? [])].some(({ upsert }) => upsert === true);
   const more = upserts ? ['insert'] : [];
-  if (['find', 'aggregate', 'count'].includes(name)) return ['find'];
+  if (['find', 'aggregate', 'count', 'distinct'].includes(name)) return ['find'];
   if (name === 'findAndModify') return ['find', command.remove === true ? 'remove' : 'update', ...more];
   if (name === 'update') return ['find', 'update', ...more];
   if (name === 'delete') return ['find', 'remove'];
@@ -45,7 +45,8 @@ function findsOf(name: string, command: Document): Document[] {
   if (name === 'find') return [{ find: command.find, filter: command.filter, ...more }];
   if (name === 'findAndModify') return [{ find: command.findAndModify, filter: command.query, ...more }];
   if (name === 'aggregate') return [{ find: command.aggregate, filter: matchOf(command), ...more }];
-  if (name === 'count') return [{ find: command.count, filter: command.query ?? {}, ...more }];
+  if (name === 'count' || name === 'distinct')
+    return [{ find: command[name], filter: command.query ?? {}, ...more }];
   if (name !== 'update' && name !== 'delete') return [];
   return [...(command.updates ?? []), ...(command.deletes ?? [])].map((one: Document) => ({
     find: command[name],

@@ -1,4 +1,5 @@
 import { splitOrder } from '@colonnade/contracts';
+import { canonicalText } from '@colonnade/value';
 import type { Collection, Document } from 'mongodb';
 import { Long } from 'mongodb';
 import { type KeyWrites, type RewrapProgress, SEALED_BYTES, type SealedRow } from '../port-keys.ts';
@@ -8,10 +9,12 @@ import { openSealedCursor, writeSealedCursor } from '../rules/sealed-cursor.ts';
 import type { ClockDocument, RewrapDocument, Tables } from './connection.ts';
 import { toPillar } from './documents.ts';
 import { fillInKids, INDEX, NO_KID } from './schema.ts';
-import { packStoredValue } from './stored-value.ts';
+import { packStoredValue, readStoredValue } from './stored-value.ts';
 import { flush, type Group } from './transaction.ts';
 
 type Within = object;
+
+const COUNT_STEP = 20_000;
 
 /** Writes down the key of what another program has stored without it. */
 export async function fillIn(tables: Tables, within: Within): Promise<void> {
@@ -19,19 +22,45 @@ export async function fillIn(tables: Tables, within: Within): Promise<void> {
     await fillInKids(table as unknown as Collection<Document>, within);
 }
 
-export async function countKeyUse(tables: Tables, within: Within): Promise<ReadonlyMap<string, number>> {
+/** @param step entries of an index that one query passes at most, so that none meets its time limit in a large estate */
+export async function countKeyUse(
+  tables: Tables,
+  within: Within,
+  step = COUNT_STEP,
+): Promise<ReadonlyMap<string, number>> {
   await fillIn(tables, within);
   const counts = new Map<string, number>();
-  const add = async (table: Collection<Document>, which: object, hint: object) => {
-    const groups = [{ $match: which }, { $group: { _id: '$kid', n: { $sum: 1 } } }];
-    for (const { _id, n } of await table.aggregate(groups, { ...within, hint }).toArray())
-      counts.set(String(_id), (counts.get(String(_id)) ?? 0) + Number(n));
+  const add = (kid: string, count: number) => {
+    if (count > 0) counts.set(kid, (counts.get(kid) ?? 0) + count);
   };
-  const sealed = { is_secret: true, kid: { $gt: NO_KID } };
-  await add(tables.pillars as never, sealed, INDEX.sealed);
-  await add(tables.versions as never, sealed, INDEX.sealed);
-  await add(tables.imports as never, { kid: { $gt: NO_KID } }, INDEX.importKid);
+  for (const table of [tables.pillars, tables.versions] as unknown as Collection<Document>[]) {
+    for (const kid of await table.distinct('kid', { is_secret: true, kid: { $gt: NO_KID } }, within))
+      add(kid, await countSealed(table, within, kid, step));
+  }
+  const staged = [{ $match: { kid: { $gt: NO_KID } } }, { $group: { _id: '$kid', n: { $sum: 1 } } }];
+  for await (const { _id, n } of tables.imports.aggregate(staged, { ...within, hint: INDEX.importKid }))
+    add(String(_id), Number(n));
   return counts;
+}
+
+async function countSealed(table: Collection<Document>, within: Within, kid: string, step: number) {
+  const options = { ...within, hint: INDEX.sealed };
+  const lastOfStep = {
+    ...options,
+    sort: INDEX.sealed,
+    skip: step - 1,
+    projection: { _id: 0, pid: 1, tick: 1 },
+  };
+  const count = async (which: object) =>
+    Number(await table.countDocuments({ is_secret: true, kid, ...which }, options));
+  let counted = 0;
+  for (let pid = { $gt: '' }; ; ) {
+    const last = await table.findOne({ is_secret: true, kid, pid }, lastOfStep);
+    // Another program's pillars have no pid until they are adopted.
+    if (last === null) return counted + (await count({ pid })) + (await count({ pid: null }));
+    counted += step + (await count({ pid: last.pid, tick: { $gt: last.tick } }));
+    pid = { $gt: last.pid };
+  }
 }
 
 export async function listSealed(
@@ -62,22 +91,34 @@ export async function listSealed(
   return { rows, next: writeSealedCursor(table, rows.length < limit ? undefined : last) };
 }
 
-/** Document by document, each by what it was: a transaction beside it that writes the same one is tried again by its owner. */
+/**
+ * Each document is swapped only if it still has the old value. A transaction beside it that writes the same document is
+ * tried again by its owner. A bulk write has no count for each of its parts, so the values are counted first.
+ */
 export async function swapSealed(
   tables: Tables,
   within: Within,
   swaps: Parameters<KeyWrites['swapSealed']>[0],
 ): Promise<number> {
-  let swapped = 0;
-  for (const { pid, from, to } of swaps) {
-    const { value, kid } = packStoredValue(from) as { value: unknown; kid?: string };
-    const which = { pid, is_secret: true, kid: kid ?? NO_KID, value: { $eq: value } } as object;
-    const change = { $set: packStoredValue(to) } as object;
-    const pillar = await tables.pillars.updateOne(which, change, { ...within, hint: INDEX.pillarPid });
-    const versions = await tables.versions.updateMany(which, change, { ...within, hint: INDEX.version });
-    if (Number(pillar.matchedCount) + Number(versions.matchedCount) > 0) swapped += 1;
+  if (swaps.length === 0) return 0;
+  const updates = swaps.map(({ pid, from, to }) => {
+    const { value, kid = NO_KID } = packStoredValue(from) as { value: unknown; kid?: string };
+    const filter = { pid, is_secret: true, kid, value: { $eq: value } };
+    return { filter, update: { $set: packStoredValue(to) } };
+  });
+  const which = { pid: { $in: swaps.map(({ pid }) => pid) }, $or: updates.map(({ filter }) => filter) };
+  const found = new Set<string>();
+  for (const [table, hint] of [
+    [tables.pillars, INDEX.pillarPid],
+    [tables.versions, INDEX.version],
+  ] as const) {
+    const collection = table as unknown as Collection<Document>;
+    for await (const document of collection.find(which, { ...within, hint }))
+      found.add(canonicalText([document.pid, splitOrder(readStoredValue(document as Document)).value]));
+    const writes = updates.map((one) => ({ updateMany: { ...one, hint } }));
+    await collection.bulkWrite(writes, within);
   }
-  return swapped;
+  return found.size;
 }
 
 /** In a transaction that writes the clock, as every other that writes: of two at once one sees what the other did. */
