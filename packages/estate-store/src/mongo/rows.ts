@@ -199,11 +199,11 @@ export function createRows(tables: Tables, within: object) {
       const { where = {}, after, order = 'first', limit = 0, skip = 0 } = query;
       const filter = filterOf(table, where);
       const wanted = after === undefined ? filter : addAfter(table, filter, after);
-      const sort = Object.keys(ownIndex(table)).map(
-        (name) => [name, order === 'first' ? 1 : -1] as [string, 1 | -1],
-      );
+      const sort = Object.keys(ownIndex(table)).map((name) => [name, order === 'first' ? 1 : -1] as const);
       const options = {
-        ...{ ...within, hint: indexFor(table, where), sort: new Map(sort), limit, skip },
+        ...{ ...within, sort: new Map(sort), limit, skip },
+        // Without a filter the order finds the index, and MongoDB would log a warning for each hint.
+        ...(Object.keys(wanted).length === 0 ? {} : { hint: indexFor(table, where) }),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),
       };
       return (await of(table).find(wanted, options).toArray()).map((document) => toRow(table, document));
