@@ -21,6 +21,8 @@ export type ReplicaSetOptions = {
   members?: number;
   /** How long the others wait for a silent primary before they elect another; MongoDB's ten seconds unless given. */
   electionTimeoutMs?: number;
+  /** The cache of each server; MongoDB's least, 0.25 GiB, unless given. */
+  cacheGib?: number;
   /** PEM files; the servers then speak TLS only. */
   tls?: { certFile: string; keyFile: string; caFile: string };
   /** Whether users are asked for their passwords; looked at anew at each start. */
@@ -112,10 +114,10 @@ async function startProcess(launch: Launch, logFile: string) {
   return child;
 }
 
-async function flagsOf({ dir, port, tls, auth }: Launch): Promise<string[]> {
+async function flagsOf({ dir, port, tls, auth, cacheGib = 0.25 }: Launch): Promise<string[]> {
   const flags = ['--dbpath', dir, '--bind_ip', '127.0.0.1', '--port', String(port), '--replSet', NAME];
   // Several of them share a machine of few cores.
-  flags.push('--wiredTigerCacheSizeGB', '0.25', '--oplogSize', '990');
+  flags.push('--wiredTigerCacheSizeGB', String(cacheGib), '--oplogSize', '990');
   flags.push('--setParameter', 'diagnosticDataCollectionEnabled=false');
   // By default a member waits 15 s after SIGTERM, and would be killed before it shuts down.
   flags.push('--setParameter', 'shutdownTimeoutMillisForSignaledShutdown=500');

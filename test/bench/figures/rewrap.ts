@@ -12,8 +12,9 @@ import {
 } from '../parts/bench-stack.ts';
 
 const VALUES = 100_000;
-/** The MongoDB of the tests has a cache of 256 MiB, and an import is one transaction. */
+/** Three members on one machine write each value six times. */
 const MONGO_VALUES = 20_000;
+/** On MongoDB an import is one transaction, whose size is limited. */
 const IMPORTED_AT_ONCE = 2500;
 const CONCURRENCY = 8;
 const KEY_ENV = { KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };

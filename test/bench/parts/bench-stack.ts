@@ -18,6 +18,9 @@ import { tempDir } from '../../support/temp.ts';
 
 export type BenchStore = 'sqlite' | 'mongo';
 
+/** With the 256 MiB of the tests, MongoDB stalls for seconds once an estate has some 70,000 secrets. */
+const MONGO_CACHE_GIB = 2;
+
 export type BenchStack = AsyncDisposable & {
   /** The store, as `openEstateStore` names it, and the folder it fills. */
   place: string;
@@ -38,7 +41,8 @@ export async function startBenchStack(
   const started = new AsyncDisposableStack();
   try {
     const dir = started.use(await tempDir('bench')).path;
-    const mongo = store === 'mongo' ? started.use(await startReplicaSet()) : undefined;
+    const mongo =
+      store === 'mongo' ? started.use(await startReplicaSet({ cacheGib: MONGO_CACHE_GIB })) : undefined;
     const [hosts, options = ''] = mongo?.url.split('/?') ?? [];
     const env: Record<string, string> =
       mongo === undefined ? {} : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${nameDatabase()}?${options}` };
