@@ -149,7 +149,7 @@ async function examineBackups({ secrets }: Installation, listed: Promise<StreamI
   const streams = await listed.catch(() => []);
   const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));
   const judge = (check: string, file: string, command: string): Finding => {
-    const last = secrets.has(file) ? secrets.get(file) : undefined;
+    const last = secrets.find(file);
     const days = Math.max(0, Math.floor((Date.now() - (last ? Date.parse(last) : installedMs)) / DAY_MS));
     const ok = days < MAX_BACKUP_DAYS;
     const seen = last ? `the last one is from ${last}, ${days} days old` : 'none yet';

@@ -10,6 +10,8 @@ export type Secrets = {
   has(name: string): boolean;
   /** The text of a file. A missing one is created, by default as a password. @throws ColonnadeError `misconfigured` */
   get(name: string, create?: () => string): string;
+  /** The text of a file, if it is there. */
+  find(name: string): string | undefined;
   put(name: string, text: string): void;
   nkey(user: string): UserNkey;
   adminToken(): string;
@@ -38,6 +40,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
   };
   return {
     ...{ path: at, has, get, put },
+    find: (name) => (has(name) ? get(name) : undefined),
     nkey: (user) => readUserNkey(get(`${user}.nk`, () => createUserNkey().seed)),
     adminToken: () =>
       get(

@@ -1,36 +1,40 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
+import { messageOf } from '../text.ts';
 import { remember, requireOwnCluster } from './kubernetes.ts';
-import { LAST_PROVEN, type Manifest, readManifest, verifyBackup } from './manifest.ts';
+import { LAST_PROVEN, type Manifest, readManifest, requireRootKey, verifyFiles } from './manifest.ts';
 import { type Proof, proveBackup } from './prove.ts';
 
 /**
- * Proves a backup on this machine, and tells `doctor`. A proven backup that is damaged now loses its proof. Nothing else changes.
- * @throws ColonnadeError as `verifyBackup`, `proveBackup` and `rememberProven`
+ * Proves a backup on this machine, and tells `doctor`. Nothing else changes.
+ * @throws ColonnadeError as `readManifest`, `requireRootKey`, `proveOrRetract` and `rememberProven`
  */
 export async function drillBackup(site: Installation, dir: string): Promise<Proof & { created_at: string }> {
   const manifest = await readManifest(dir);
-  const { created_at } = manifest;
+  requireRootKey(site, manifest);
+  const proof = await proveOrRetract(site, dir, manifest);
+  await rememberProven(site, manifest);
+  return { created_at: manifest.created_at, ...proof };
+}
+
+/** A proven backup that is damaged now loses its proof. @throws ColonnadeError as `verifyFiles` and `proveBackup` */
+export async function proveOrRetract(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
   try {
-    const proof = await proveBackup(site, dir, await verifyBackup(dir));
-    await rememberProven(site, manifest);
-    return { created_at, ...proof };
+    await verifyFiles(dir, manifest);
+    return await proveBackup(site, dir, manifest);
   } catch (thrown) {
     const isDamaged = thrown instanceof ColonnadeError && thrown.code === 'unprocessable';
-    if (isDamaged && lastProven(site) === created_at) await tellDoctor(site, '');
+    // The damage is the news, also when the cluster is gone.
+    if (isDamaged && site.secrets.find(LAST_PROVEN) === manifest.created_at)
+      await tellDoctor(site, '').catch((failed) => site.say(`doctor was not told: ${messageOf(failed)}`));
     throw thrown;
   }
 }
 
 /** Tells `doctor` the moment of the newest proven backup. @throws ColonnadeError `misconfigured` or `unavailable`, from Kubernetes */
 export async function rememberProven(site: Installation, { created_at }: Manifest): Promise<void> {
-  const last = lastProven(site);
+  const last = site.secrets.find(LAST_PROVEN) ?? '';
   await tellDoctor(site, last < created_at ? created_at : last);
-}
-
-/** Empty if there is none. */
-function lastProven({ secrets }: Installation): string {
-  return secrets.has(LAST_PROVEN) ? secrets.get(LAST_PROVEN) : '';
 }
 
 async function tellDoctor(site: Installation, moment: string): Promise<void> {

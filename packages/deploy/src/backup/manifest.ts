@@ -95,6 +95,12 @@ export async function readManifest(dir: string): Promise<Manifest> {
 /** Compares every file of a backup with its checksum. @throws ColonnadeError `misconfigured` for no backup, `unprocessable` for a damaged one */
 export async function verifyBackup(dir: string): Promise<Manifest> {
   const manifest = await readManifest(dir);
+  await verifyFiles(dir, manifest);
+  return manifest;
+}
+
+/** @throws ColonnadeError `unprocessable` that names the files that differ from their checksums */
+export async function verifyFiles(dir: string, manifest: Manifest): Promise<void> {
   const damaged: string[] = [];
   for (const [name, hash] of Object.entries(manifest.files)) {
     if ((await hashFile(path.join(dir, name)).catch(() => '')) !== hash) damaged.push(name);
@@ -104,5 +110,4 @@ export async function verifyBackup(dir: string): Promise<Manifest> {
       'unprocessable',
       `${dir} is damaged. Missing or changed: ${damaged.join(', ')}. Use another copy, or another backup`,
     );
-  return manifest;
 }

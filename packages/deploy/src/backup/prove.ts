@@ -20,7 +20,7 @@ import { readOutput, startProgram } from '../program.ts';
 import { QUIET } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
 import { rehearseEstate, scratch } from './estate.ts';
-import { ESTATE, type Manifest, requireRootKey } from './manifest.ts';
+import { ESTATE, type Manifest } from './manifest.ts';
 import { loadStream } from './streams.ts';
 
 /** What a proof has seen. */
@@ -32,12 +32,11 @@ const NAMED_SECRETS = 5;
 
 /**
  * Restores the estate, the streams and the audit logs into a temporary folder, and checks that they are whole.
- * @throws ColonnadeError `misconfigured` without the root key or nats-server; `unprocessable` that names what failed
+ * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable` that names what failed
  */
 export async function proveBackup(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
-  requireRootKey(site, manifest);
   const { secrets } = site;
-  const oldKey = secrets.has('old-root-key') ? secrets.get('old-root-key') : undefined;
+  const oldKey = secrets.find('old-root-key');
   await using work = await scratch();
   await using server = await startOwnNats(work.dir);
   const check = <T>(what: string, look: () => Promise<T>) => {

@@ -7,11 +7,11 @@ import { checkHosts, prepareHosts } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
 import { PARTS, STATE_ROOT } from '../parts.ts';
-import { rememberProven } from './drill.ts';
+import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate } from './estate.ts';
 import { restoreInCluster } from './kubernetes.ts';
-import { foldersOf, type Manifest, requireRootKey, verifyBackup } from './manifest.ts';
-import { type Proof, proveBackup } from './prove.ts';
+import { foldersOf, type Manifest, readManifest, requireRootKey, verifyFiles } from './manifest.ts';
+import type { Proof } from './prove.ts';
 import { isInbox, loadStreams } from './streams.ts';
 
 type Options = {
@@ -30,14 +30,15 @@ export async function restoreBackup(
   dir: string,
   options: Options,
 ): Promise<{ restored: string } & Partial<Proof>> {
-  const manifest = await verifyBackup(dir);
+  const manifest = await readManifest(dir);
   requireRootKey(site, manifest);
   if (manifest.streams.some(isInbox) && !site.description.exchange)
     throw new ColonnadeError(
       'misconfigured',
       'the backup has inboxes of subscribers: add "exchange: true" to the description',
     );
-  const proof = options.verify && (await proveBackup(site, dir, manifest));
+  if (!options.verify) await verifyFiles(dir, manifest);
+  const proof = options.verify && (await proveOrRetract(site, dir, manifest));
   await (site.description.kubernetes
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, options));
