@@ -225,8 +225,10 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
     assert.match(await operator.run('colonnade backup drill plain'), /^decrypted +3$/mu);
     await operator.run('colonnade pillar create later --root --value 1');
     await operator.refused('colonnade backup restore three', /has data already/u);
+    const elsewhere = 'colonnade backup restore three --file other/colonnade.yaml';
+    await operator.refused(elsewhere, /root-key is missing/u);
     await operator.refused(
-      'colonnade backup restore three --file other/colonnade.yaml',
+      `mkdir -p other/secrets; openssl rand -base64 32 >other/secrets/root-key; ${elsewhere}`,
       /not the root key of this backup/u,
     );
     await operator.refused(
