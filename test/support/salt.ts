@@ -109,6 +109,8 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
     saltRun: (...args) => command('salt-run', args, hasLibrary),
     async restartMaster({ library }) {
       await endGroup(master);
+      // Its children end after it, and a new master gives up on a port that is taken.
+      for (const port of places.ports) await waitFor('a free port', async () => !(await listens(port)));
       hasLibrary = library;
       master = await startMaster(dir, places, library);
     },

@@ -251,6 +251,8 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       await shell('kubectl get ingresstls younger -o wide'),
       /FAILED +CONTESTED +CONFLICT .*\n.* 0 +0 +1 /u,
     );
+    // Left there, it could take over a Secret in the moment between the deletion of the older one and its own.
+    await shell('kubectl delete ingresstls younger');
   });
 
   test('the uninstall section leaves only retained Secrets, also if the rotator went first', async () => {
