@@ -38,10 +38,12 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
     while (!stopping) {
       await inFlight.whenFree();
       if (stopping) return;
-      for (const entry of await readSafely(options)) {
+      const entries = await readSafely(options);
+      for (const entry of entries) {
         options.onEntry(entry);
         inFlight.add(entry);
       }
+      if (entries.length === 0) continue;
       // These merges read the store in the next turn, then ask crypto-kms. The next read follows while they wait.
       await nextTurn();
       await nextTurn();
