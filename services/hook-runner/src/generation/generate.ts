@@ -30,6 +30,7 @@ export type GenerationDeps = {
 /**
  * One generation: hooks, the minions the changes touch, their policies, hooks for each, the swap, hooks again.
  * A failure for one minion keeps its old policies and fails the generation at its end; the others go on.
+ * @param counting the totals for the first line of its log
  * @throws ColonnadeError `conflict` (another leads), `unavailable` (stopped, or a neighbour is away): what it was for stays
  *   to be done, and what it has put into force is whole
  */
@@ -38,6 +39,7 @@ export async function generate(
   id: string,
   config: HookRunnerConfig,
   deps: GenerationDeps,
+  counting = findTotals(deps.bus),
 ): Promise<GenerationRecord> {
   const { store, telemetry } = deps;
   const watch = createStopwatch();
@@ -63,8 +65,7 @@ export async function generate(
     }
     return { minions: await watch.time(STEPS.findTouched, () => findTouched(deps.bus, pending.touched)) };
   };
-  // The first line of the log has the totals. They are counted while the generation begins.
-  const logged = findTotals(deps.bus).then((totals) =>
+  const logged = counting.then((totals) =>
     telemetry.generationBegan(id, pending.touched.length, causes, totals),
   );
   const begun = await begin().finally(() => logged);

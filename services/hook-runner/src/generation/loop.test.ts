@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { ColonnadeError, estateListTouched, type Touched } from '@colonnade/contracts';
+import { ColonnadeError, estateListTouched, estateTotals, type Touched } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -34,7 +34,9 @@ async function startLoop(
   const file = path.join(dir, 'hooks.sqlite');
   const store = spoil(owned.use(openRunStore(file, { nowMs: () => nowMs })).generations);
   const pauses: Pause[] = [];
+  const estate = { nodes: 1, counted: 0, logged: [] as unknown[], whileDebouncing() {} };
   const sleep: Sleep = async (ms, signal) => {
+    if (ms === 7) estate.whileDebouncing();
     if (ms === 7 || signal.aborted) return;
     await new Promise<void>((resolve) => {
       const end = () => {
@@ -58,6 +60,10 @@ async function startLoop(
     endpoint: unknown,
     asked: { touched?: Touched; minions?: { minion_id: string }[] },
   ) => {
+    if (endpoint === estateTotals) {
+      estate.counted += 1;
+      return { nodes: estate.nodes };
+    }
     if (endpoint === estateListTouched) {
       const id = asked.touched?.kind === 'minion' ? asked.touched.id : 'a';
       return { minions: [{ master: 'east', id, hostname: id, agent_type: 'salt', roles: [] }] };
@@ -76,6 +82,7 @@ async function startLoop(
   };
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
+  telemetry.generationBegan = (_id, _touched, _causes, totals) => void estate.logged.push(totals);
   const never = new AbortController().signal;
   const deps = { bus: { request }, store, runner, telemetry, stop: { taking: never, hooks: never } };
   const loop = owned.use(startGenerations(config, deps, sleep));
@@ -88,6 +95,7 @@ async function startLoop(
     },
     policies: (id: string) => policyFolders(dir, 'east', id).current,
     compiled,
+    estate,
     wake: loop.wake,
     left: () => store.pending()?.touched,
     dueInMs: store.dueInMs,
@@ -239,4 +247,21 @@ test('who was deleted and is there again has policies, although a hook of the de
   world.touch('a', { gone: true });
   await world.generations(3);
   assert.deepEqual(await readdir(world.policies('a')), ['pillar.json']);
+});
+
+test('the totals of the log are counted during the wait, and again if another change comes', async () => {
+  await using world = await startLoop(fine);
+  const { estate } = world;
+  await world.pause();
+  world.touch('a');
+  await world.generations(1);
+  await world.pause();
+  assert.equal(estate.counted, 1);
+  estate.whileDebouncing = () => {
+    estate.nodes = 2;
+    world.touch('b');
+  };
+  world.touch('a');
+  await world.generations(2);
+  assert.deepEqual(estate.logged, [{ nodes: 1 }, { nodes: 2 }]);
 });

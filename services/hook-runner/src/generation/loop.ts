@@ -2,8 +2,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import { currentTraceparent, inSpan } from '@colonnade/service-kit/spans';
 import type { HookRunnerConfig } from '../config.ts';
-import type { Pending } from '../store/touches.ts';
 import { checkFolders } from './check-folders.ts';
+import { findTotals } from './compile.ts';
 import { type GenerationDeps, generate } from './generate.ts';
 import { createPatience, type Pause, RETRY_MS } from './retry-delays.ts';
 
@@ -69,7 +69,10 @@ async function run(config: HookRunnerConfig, deps: GenerationDeps, bell: Bell, s
   let lastId = store.history(1)[0]?.id ?? '';
   for (let pause: Pause | undefined; !signal.aborted; ) {
     await waitForWork(pause, deps, bell, sleep);
+    // The totals are counted during the wait. They hold unless another change comes.
+    const early = store.pending() === undefined ? undefined : findTotals(deps.bus);
     await sleep(config.generationDebounceMs, signal);
+    const counting = bell.hasRung() ? undefined : early;
     // Whoever rang until now has noted what for, and it is in the next line.
     const traceparent = bell.forget();
     const pending = store.pending();
@@ -79,7 +82,7 @@ async function run(config: HookRunnerConfig, deps: GenerationDeps, bell: Bell, s
     const failure = await inSpan(
       'generation',
       { traceparent, attributes: { 'colonnade.generation': lastId } },
-      () => generateOnce(pending, lastId, config, deps),
+      () => generateOnce(pending, lastId, config, deps, counting),
       (failed) => failed && 'failed',
     );
     if (failure === undefined) patience.forget();
@@ -109,13 +112,11 @@ async function waitForWork(
 
 /** @returns why all of it is left to be done; undefined: nothing is, or only minions that failed, which wait for themselves */
 async function generateOnce(
-  pending: Pending,
-  id: string,
-  config: HookRunnerConfig,
-  deps: GenerationDeps,
+  ...asked: Parameters<typeof generate>
 ): Promise<{ why: string; initialMs: number } | undefined> {
+  const [, id, , deps] = asked;
   try {
-    const { failed, reason } = await generate(pending, id, config, deps);
+    const { failed, reason } = await generate(...asked);
     return reason === undefined || failed.length > 0 ? undefined : { why: reason, initialMs: LOOK_EVERY_MS };
   } catch (error) {
     deps.telemetry.generationBroken(id, error);
@@ -131,6 +132,8 @@ function nextId(last: string): string {
 
 type Bell = {
   ring(): void;
+  /** Since the last wait. */
+  hasRung(): boolean;
   wait(ms: number): Promise<void>;
   /** @returns the trace of the first ring that it forgets */
   forget(): string | undefined;
@@ -145,6 +148,7 @@ function createBell(signal: AbortSignal, sleep: Sleep): Bell {
       firstTrace ??= currentTraceparent();
       rung.abort();
     },
+    hasRung: () => rung.signal.aborted,
     async wait(ms) {
       const either = AbortSignal.any([signal, rung.signal]);
       if (!either.aborted) await sleep(ms, either);
