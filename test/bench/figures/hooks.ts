@@ -43,7 +43,7 @@ export const hooks: Figure = {
       {
         ...{ what: 'hooks, each noted before and after', ...common },
         ...{ ours: found.noted.ms, floor: found.ours.ms, floorIs: 'without the notes' },
-        note: 'three synced SQLite transactions for each hook, so that none runs twice',
+        note: 'three SQLite transactions for each hook, two of them synced, so that none runs twice',
       },
       {
         ...{ what: 'hooks, beside run-parts', ...common, ours: found.ours.ms },

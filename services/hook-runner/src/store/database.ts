@@ -8,8 +8,14 @@ export type Database = Disposable & {
   get<T>(sql: string, ...params: SQLInputValue[]): T | undefined;
   all<T>(sql: string, ...params: SQLInputValue[]): T[];
   run(sql: string, ...params: SQLInputValue[]): void;
-  transaction<T>(work: () => T): T;
+  transaction<T>(work: () => T, durability?: Durability): T;
 };
+
+/** `unsynced` outlasts this process, but a loss of power only after the next synced transaction. */
+export type Durability = 'synced' | 'unsynced';
+
+/** A transaction that only the leader may make. @throws ColonnadeError `conflict`: another leads now */
+export type Write = (work: () => void, durability?: Durability) => void;
 
 /**
  * Opens or makes the file (mode 0600) and brings it to this program's schema.
@@ -38,9 +44,9 @@ function wrap(raw: DatabaseSync): Database {
       guard(() => prepare(sql).get(...params) as T | undefined),
     all: <T>(sql: string, ...params: SQLInputValue[]) => guard(() => prepare(sql).all(...params) as T[]),
     run: (sql, ...params) => void guard(() => prepare(sql).run(...params)),
-    transaction: (work) =>
+    transaction: (work, durability = 'synced') =>
       guard(() => {
-        raw.exec('BEGIN IMMEDIATE');
+        raw.exec(`PRAGMA synchronous = ${durability === 'synced' ? 'FULL' : 'NORMAL'}; BEGIN IMMEDIATE`);
         try {
           const result = work();
           raw.exec('COMMIT');

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Database } from './database.ts';
+import type { Database, Write } from './database.ts';
 
 /** A message of the stream whose hooks failed. */
 export type FailedEvent = { run: string; subject: string; seq: number; payload: Uint8Array };
@@ -21,11 +21,7 @@ export type EventRetries = {
 /** Of 64 KiB each at most; beyond that, events wait in the stream. */
 const MOST_WAITING = 10_000;
 
-export function createEventRetries(
-  db: Database,
-  write: (work: () => void) => void,
-  nowMs: () => number,
-): EventRetries {
+export function createEventRetries(db: Database, write: Write, nowMs: () => number): EventRetries {
   return {
     add: ({ run, subject, seq, payload }, inMs) =>
       write(() => {

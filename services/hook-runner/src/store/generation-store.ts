@@ -1,5 +1,5 @@
 import type { TouchedMinion } from '@colonnade/contracts';
-import type { Database } from './database.ts';
+import type { Database, Write } from './database.ts';
 import {
   createTouches,
   type MinionName,
@@ -96,11 +96,7 @@ export type GenerationStore = {
   notePublished(id: string): void;
 };
 
-export function createGenerationStore(
-  db: Database,
-  write: (work: () => void) => void,
-  nowMs: () => number,
-): GenerationStore {
+export function createGenerationStore(db: Database, write: Write, nowMs: () => number): GenerationStore {
   const touches = createTouches(db, nowMs);
   return {
     touch: (touched, how) =>
@@ -174,7 +170,7 @@ function recordsOf(db: Database): Pick<GenerationStore, 'history' | 'find' | 'ne
 
 function noteLost(
   db: Database,
-  write: (work: () => void) => void,
+  write: Write,
   minions: readonly MinionName[],
   nowMs: number,
   forMs: number,
@@ -205,7 +201,7 @@ function dropDigests(db: Database, minions: readonly MinionName[]): void {
   for (const minion of minions) db.run('DELETE FROM policies WHERE minion = ?', nameOf(minion));
 }
 
-function policiesOf(db: Database, write: (work: () => void) => void): Pick<GenerationStore, PolicyParts> {
+function policiesOf(db: Database, write: Write): Pick<GenerationStore, PolicyParts> {
   const swapped = (where: string) =>
     db
       .all<{ facts: string; owed: string | null }>(`SELECT facts, owed FROM swapped ${where} ORDER BY rowid`)
@@ -220,6 +216,7 @@ function policiesOf(db: Database, write: (work: () => void) => void): Pick<Gener
     },
     digests: () => digestsIn(db.all<Noted>('SELECT minion, digest FROM policies')),
     beginSwap: (minions) => write(() => dropDigests(db, minions)),
+    // Without this note the next generation reads the files, as after a crash just before it.
     noteSwapped: (minions, owed) =>
       write(() => {
         for (const { minion, digest } of minions) {
@@ -230,7 +227,7 @@ function policiesOf(db: Database, write: (work: () => void) => void): Pick<Gener
             ...[name, JSON.stringify(minion), owed ?? null],
           );
         }
-      }),
+      }, 'unsynced'),
     swapped: () => swapped('').map(({ minion }) => minion),
     owed: () => swapped('WHERE owed IS NOT NULL'),
     noteFinished: (minion) =>

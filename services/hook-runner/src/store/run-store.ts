@@ -7,7 +7,7 @@ import {
   SAID_CHARACTERS,
   saidBy,
 } from '../run/run-hooks.ts';
-import { openDatabase } from './database.ts';
+import { openDatabase, type Write } from './database.ts';
 import { createEventRetries, type EventRetries } from './event-retries.ts';
 import { createGenerationStore, type GenerationStore } from './generation-store.ts';
 import { createHistoryRows, type HistoryRows } from './history-rows.ts';
@@ -87,7 +87,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   const fence = db.transaction(
     () => db.get<{ fence: number }>('UPDATE leader SET fence = fence + 1 RETURNING fence')?.fence,
   );
-  const write = (work: () => void): void =>
+  const write: Write = (work, durability) =>
     db.transaction(() => {
       const now = db.get<{ fence: number }>('SELECT fence FROM leader')?.fence;
       if (now !== fence || !isHeld()) {
@@ -95,7 +95,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         throw new ColonnadeError('conflict', 'another hook-runner is the leader now');
       }
       work();
-    });
+    }, durability);
   const begin = ({ id, event, subject }: RunId) =>
     db.run(
       'INSERT OR IGNORE INTO runs (id, event, subject, begun_ms) VALUES (?, ?, ?, ?)',
@@ -153,13 +153,11 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           return result === null ? 'begun' : parseResult(result);
         },
         begun: (hook) => write(() => put(run, hook, undefined)),
-        started: (hook, pid) =>
-          write(() =>
-            db.run(
-              'UPDATE results SET pid = ?, pid_birth = ? WHERE run = ? AND hook = ?',
-              ...[pid, processBirth(pid) ?? null, run.id, hook],
-            ),
-          ),
+        started(hook, pid) {
+          const sql = 'UPDATE results SET pid = ?, pid_birth = ? WHERE run = ? AND hook = ?';
+          // The process does not outlast a loss of power either.
+          write(() => db.run(sql, pid, processBirth(pid) ?? null, run.id, hook), 'unsynced');
+        },
         ended: (result) => write(() => put(run, result.hook, result)),
       };
     },
