@@ -91,7 +91,7 @@ function createColumn(
 }
 
 function rowFor(column: Column, text: string): Row {
-  return column.byText.get(text) ?? column.rest;
+  return column.byText.size === 0 ? column.rest : (column.byText.get(text) ?? column.rest);
 }
 
 /** A user is in several groups; one that a rule asks for is enough. */
