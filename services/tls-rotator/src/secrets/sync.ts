@@ -125,10 +125,10 @@ function createTally(job: SyncJob) {
 }
 
 function otherTypeOf({ selection, targets, rivalIn }: SyncJob): SyncResult['otherType'] {
-  return selection.targets.flatMap((namespace) => {
-    const { type = TLS_TYPE } = targets.get(namespace) ?? {};
-    return type === TLS_TYPE || rivalIn(namespace) !== undefined ? [] : [{ namespace, type }];
-  });
+  const typeIn = (namespace: string) => targets.get(namespace)?.type ?? TLS_TYPE;
+  return selection.targets
+    .filter((namespace) => typeIn(namespace) !== TLS_TYPE && rivalIn(namespace) === undefined)
+    .map((namespace) => ({ namespace, type: typeIn(namespace) }));
 }
 
 type SyncPlan = {
@@ -218,40 +218,47 @@ export function createSecretSync(client: KubeClient, watcher: SyncWatcher, write
       const wanted = dataHash(job.data);
       const queue = job.selection.targets.values();
       const work = async () => {
-        for (const namespace of queue)
-          await syncOne(client, job, { namespace, wanted, memory, tally, watcher });
+        for (const namespace of queue) {
+          const one = findDue(job, { namespace, wanted, memory, tally });
+          if (one !== undefined) await writeOne(client, job, watcher, one);
+        }
       };
       const ends = await Promise.allSettled(Array.from({ length: writers }, work));
       for (const end of ends) if (end.status === 'rejected') throw end.reason;
-      const targets = new Set(job.selection.targets);
-      for (const namespace of memory.keys()) if (!targets.has(namespace)) memory.delete(namespace);
-      return tally.result();
+      const result = tally.result();
+      // It holds every target without a conflict, and as a rule nothing else.
+      if (memory.size > job.selection.targets.length - result.counts.conflict) {
+        const targets = new Set(job.selection.targets);
+        for (const namespace of memory.keys()) if (!targets.has(namespace)) memory.delete(namespace);
+      }
+      return result;
     },
   };
 }
 
-type One = {
-  namespace: string;
-  wanted: string;
-  memory: Map<string, Memory>;
-  tally: Tally;
-  watcher: SyncWatcher;
-};
+type One = { namespace: string; wanted: string; mine: Memory; tally: Tally };
 
-async function syncOne(client: KubeClient, job: SyncJob, one: One): Promise<void> {
-  const { namespace, wanted, memory, tally, watcher } = one;
-  const { secretName } = job;
+/** A target that must be written now. Any other is counted. */
+function findDue(
+  job: SyncJob,
+  { namespace, wanted, memory, tally }: Omit<One, 'mine'> & { memory: Map<string, Memory> },
+): One | undefined {
   const rival = job.rivalIn(namespace);
-  if (rival !== undefined) return tally.conflict(namespace, rival);
-  const seen = job.targets.get(namespace);
-  const contests = { changed: NO_CONTEST, deleted: NO_CONTEST };
-  const mine: Memory = memory.get(namespace) ?? { contests, written: undefined, failure: undefined };
-  memory.set(namespace, mine);
-  if (isSettled(job, { namespace, wanted, mine, tally })) {
-    if (seen?.hash === wanted) mine.written = wanted;
-    return;
+  if (rival !== undefined) return void tally.conflict(namespace, rival);
+  let mine = memory.get(namespace);
+  if (mine === undefined) {
+    mine = { contests: { changed: NO_CONTEST, deleted: NO_CONTEST }, written: undefined, failure: undefined };
+    memory.set(namespace, mine);
   }
-  const { createIfMissing, data, owner } = job;
+  if (job.targets.get(namespace)?.hash === wanted) mine.written = wanted;
+  const one = { namespace, wanted, mine, tally };
+  return isSettled(job, one) ? undefined : one;
+}
+
+async function writeOne(client: KubeClient, job: SyncJob, watcher: SyncWatcher, one: One): Promise<void> {
+  const { namespace, wanted, mine, tally } = one;
+  const { secretName, createIfMissing, data, owner } = job;
+  const seen = job.targets.get(namespace);
   const result = await writeTarget(client, { namespace, secretName, data, seen, createIfMissing, owner });
   if (result.outcome === 'failed') {
     const tries = (mine.failure?.wanted === wanted ? mine.failure.tries : 0) + 1;
