@@ -29,7 +29,7 @@ export type BenchOptions = {
   report: (text: string) => void;
 };
 
-/** Something that is measured, in a file of its own. */
+/** Something that is measured, in a file of `figures/` that has its name. */
 export type Figure = {
   name: string;
   about: string;

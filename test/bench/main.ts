@@ -1,9 +1,11 @@
 // `npm run bench`: each figure beside its floor, in the same run. Nothing here is a test: no figure makes it fail.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { ColonnadeError } from '@colonnade/contracts';
-import { type BenchOptions, type Figure, type Row, rowsOrNone } from './figure.ts';
+import type { Figure, Row } from './figure.ts';
 import { auditFile } from './figures/audit-file.ts';
 import { auditHttp } from './figures/audit-http.ts';
 import { auditMemory } from './figures/audit-memory.ts';
@@ -25,6 +27,7 @@ import { storm } from './figures/storm.ts';
 import { tls } from './figures/tls.ts';
 import { writes } from './figures/writes.ts';
 import { describeMachine } from './machine.ts';
+import type { Order } from './measure-alone.ts';
 import { readBenchOptions, usage } from './options.ts';
 import { type Results, renderMarkdown, renderTable } from './table.ts';
 
@@ -61,30 +64,31 @@ async function main(args: readonly string[]): Promise<void> {
   const file = options.file ?? defaultFile;
   const last = await readLast(file);
   if (options.kept) return print(keptOf(last, options.names), undefined, options.markdown);
-  const startedMs = performance.now();
-  const report = (text: string) =>
-    process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}\n`);
+  const { repeats, trialMs, large } = options;
   const results: Results = {
     machine: await describeMachine(),
-    figures: await measureAll(options.names, { ...options, report }),
+    figures: await measureAll(options.names, { repeats, trialMs, large, startedMs: Date.now() }),
   };
   print(results, last, options.markdown);
   // Figures that were not measured this time stay for the next comparison.
   const kept: Results = { machine: results.machine, figures: { ...last?.figures, ...results.figures } };
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, `${JSON.stringify(kept, undefined, 2)}\n`);
-  report(`kept in ${path.relative(process.cwd(), file)}`);
+  process.stderr.write(`kept in ${path.relative(process.cwd(), file)}\n`);
 }
 
 async function measureAll(
   names: readonly string[],
-  options: BenchOptions,
+  sizes: Omit<Order, 'name'>,
 ): Promise<Record<string, readonly Row[]>> {
   const measured: Record<string, readonly Row[]> = {};
-  for (const figure of figures.filter(({ name }) => names.includes(name))) {
-    options.report(figure.name);
-    const rows = await rowsOrNone(figure.name, options, () => figure.measure(options));
-    if (rows.length > 0) measured[figure.name] = rows;
+  for (const { name } of figures.filter((figure) => names.includes(figure.name))) {
+    const child = fork(new URL('measure-alone.ts', import.meta.url), [JSON.stringify({ ...sizes, name })]);
+    child.on('message', (rows: Row[]) => {
+      if (rows.length > 0) measured[name] = rows;
+    });
+    const [code] = await once(child, 'close');
+    if (code !== 0) process.exitCode = 1;
   }
   return measured;
 }
