@@ -140,11 +140,16 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
   test('the preview has a collection for each target, points out secrets, and writes nothing', async () => {
     const inventories = { inventory_grains: ['site'], inventory_token_file: fileOf('secrets', 'api') };
     await configureMaster({ colonnade: { ...(await readConfig('master')).colonnade, ...inventories } });
+    const write = writeEstate(world.api);
+    const { pid } = await write.pillar({ tgt_type: 'root' }, 'stranger', 'not in the files');
     const { code, text, collections, secrets, warnings } = await run(
       'export',
       'cached=True',
       `skip=${RUNNING}`,
     );
+    await write.remove(pid);
+    assert.match(String(warnings.at(-1)), /^only Colonnade has these pillars.*: stranger$/u, text);
+    assert.match(await stored('/masters/m1/minions'), /"items":\[\]/u);
     assert.equal(code, 0, text);
     assert.deepEqual(Object.keys(collections), [
       ...['m1.00-merge', 'm1.01-all', 'm1.01-all.os_family-debian', 'm1.01-all.os_family-redhat'],
@@ -181,8 +186,9 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
     const write = writeEstate(world.api);
     const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
     const { pid } = await write.pillar(own, 'nginx', { sample_rate: 1n });
-    const { code, problems } = await run('compare', 'cached=True');
+    const { code, problems, summary } = await run('compare', 'cached=True');
     await write.remove(pid);
+    assert.match(summary, /Do not switch yet/u);
     assert.deepEqual([code, problems], [1, ['web-1: nginx differs']]);
   });
 
@@ -195,6 +201,10 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
     const { local } = JSON.parse(await callAs('db-1', MINIONS['db-1'], 'pillar.raw'));
     const opened = [local.direct, local.imported.one, local.included.licence, local.late];
     assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
+    assert.match(
+      (await run('compare', `skip=${RUNNING}`)).summary,
+      /Minions get Colonnade's values already/u,
+    );
   });
 
   test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {

@@ -74,10 +74,11 @@ def export_estate(opts, token_file, **arguments):
     if problems:
         return {**report, **_failed("Nothing was imported.", problems)}
     if not choices.apply:
+        warnings.extend(_find_strangers(estate, bridge, choices.keep))
         return {**report, "summary": "This is a preview. To import, run it again with apply=True."}
     say("importing")
     send(confirm=preview["confirm"])
-    compared = _compare(estate, bridge, choices.keep)
+    compared = _compare(opts, estate, bridge, choices.keep)
     return {**report, **compared, "summary": f"Imported. {compared['summary']}"}
 
 
@@ -87,7 +88,7 @@ def compare_estate(opts, **arguments):
     estate = _render(opts, choices)
     if estate.errors:
         return _failed("Nothing was compared.", _listed(estate.errors))
-    return _compare(estate, bridge, choices.keep)
+    return _compare(opts, estate, bridge, choices.keep)
 
 
 def _render(opts, choices):
@@ -216,7 +217,21 @@ def _bridge(opts):
     return pillar_of
 
 
-def _compare(estate, bridge, keep):
+def _find_strangers(estate, bridge, keep):
+    """Warn of pillars that Colonnade has for these minions already, and the files do not."""
+    names = set()
+    for minion, wanted in counted("looked up", estate.pillars.items(), len(estate.pillars)):
+        try:
+            names.update(name for name in bridge(estate.minions[minion]) if name not in wanted)
+        except ColonnadeError as error:
+            if error.code != "unknown_minion":
+                yield f"Colonnade gives no pillar for {minion}, so the comparison will fail: {error}: {error.detail}"
+                return
+    if strangers := [name for name in names if not matches_any(name, keep)]:
+        yield f"only Colonnade has these pillars, so the comparison will fail: {_some(strangers)}"
+
+
+def _compare(opts, estate, bridge, keep):
     found = {}
     for minion, wanted in counted("compared", estate.pillars.items(), len(estate.pillars)):
         try:
@@ -228,7 +243,9 @@ def _compare(estate, bridge, keep):
         for name, how in _differing(wanted, given):
             found.setdefault(f"{name} {how}", []).append(minion)
     if found:
-        return _failed("Pillars differ. Do not switch yet: colonnade explain shows their sources.", _listed(found))
+        is_switched = any("colonnade" in entry for entry in opts.get("ext_pillar") or [])
+        advice = "Minions get Colonnade's values already" if is_switched else "Do not switch yet"
+        return _failed(f"Pillars differ. {advice}: colonnade explain shows their sources.", _listed(found))
     who = "The minion gets" if len(estate.pillars) == 1 else f"All {len(estate.pillars)} minions get"
     return {"summary": f"{who} the same pillar from Colonnade as from the files."}
 
