@@ -123,7 +123,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       `"${process.execPath}" -e "new (require('node:sqlite').DatabaseSync)('estate.db').exec(process.argv[1])" "${text}"`;
     const damages = [
       ['truncate -s 8192 estate.db', /the estate: the estate file is corrupt/u],
-      [sql("DELETE FROM pillars WHERE name = 'second'"), /pillars has 1 rows, and the backup recorded 2/u],
+      [sql("DELETE FROM pillars WHERE name = 'second'"), /pillars has 1 row, and the backup recorded 2/u],
       [sql("UPDATE pillars SET name = 'moved' WHERE is_secret"), /1 cannot be decrypted: moved /u],
       [`sed -i 's/"messages":/&9/' EVENTS.json`, /restored EVENTS has \d+ messages/u],
       [

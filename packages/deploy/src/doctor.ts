@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { readdirSync } from 'node:fs';
+import { quantity } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
 import { daysUntil } from './certificates.ts';
@@ -82,7 +83,7 @@ async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>)
 function checkStream(site: Installation, stream: StreamInfo): string {
   const [copies, wanted] = [copiesOf(site, stream).length, hostsOf(site, 'nats').length];
   const percent = Math.max(0, Math.round((100 * stream.state.bytes) / stream.config.max_bytes));
-  const text = `${copies} of ${wanted} copies${stream.config.max_bytes > 0 ? `, ${percent} % full` : ''}`;
+  const text = `${copies} of ${quantity(wanted, 'copy', 'copies')}${stream.config.max_bytes > 0 ? `, ${percent} % full` : ''}`;
   if (copies < wanted) throw new Error(text);
   if (percent > MAX_FILL_PERCENT && stream.config.discard === 'new')
     throw new Error(`${text}: see its readers in "colonnade status"`);
@@ -152,7 +153,7 @@ async function examineBackups({ secrets }: Installation, listed: Promise<StreamI
     const last = secrets.find(file);
     const days = Math.max(0, Math.floor((Date.now() - (last ? Date.parse(last) : installedMs)) / DAY_MS));
     const ok = days < MAX_BACKUP_DAYS;
-    const seen = last ? `the last one is from ${last}, ${days} days old` : 'none yet';
+    const seen = last ? `the last one is from ${last}, ${quantity(days, 'day')} old` : 'none yet';
     if (ok && last) return { check, ok, detail: seen };
     return { check, ok, warning: ok, detail: `${seen}: run "colonnade backup ${command}"` };
   };

@@ -1,4 +1,5 @@
 import {
+  quantity,
   startCall,
   type TlsReport,
   type TlsStep,
@@ -172,5 +173,5 @@ async function showHosts(out: Output, { served, source }: TlsReport): Promise<vo
     },
   ]);
   await table.add(served.hosts);
-  if (served.hosts_left_off > 0) out.note(`${served.hosts_left_off} more hosts`);
+  if (served.hosts_left_off > 0) out.note(quantity(served.hosts_left_off, 'more host'));
 }

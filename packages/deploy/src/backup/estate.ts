@@ -2,6 +2,7 @@ import { createReadStream, existsSync } from 'node:fs';
 import { chmod, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { quantity } from '@colonnade/contracts';
 import { type CopyReport, copyStore, type EstatePlace } from '@colonnade/estate-store';
 import { downloadFrom, runOn } from '../hosts/shell.ts';
 import { type Installation, stateDir } from '../installation.ts';
@@ -62,7 +63,9 @@ export async function rehearseEstate(dir: string, into: string): Promise<number>
   const recorded = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : {};
   for (const [table, rows] of Object.entries(found)) {
     if (rows !== (recorded[table] ?? rows))
-      throw new Error(`the table ${table} has ${rows} rows, and the backup recorded ${recorded[table]}`);
+      throw new Error(
+        `the table ${table} has ${quantity(rows, 'row')}, and the backup recorded ${recorded[table]}`,
+      );
   }
   return Object.values(found).reduce((sum, rows) => sum + rows);
 }

@@ -4,7 +4,7 @@ import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FIRST_CREATED, INBOX_PREFIX, isNoResponders } from '@colonnade/bus';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
@@ -100,7 +100,7 @@ export async function loadStream(
   if (isWhole || !verify) return messages;
   throw new ColonnadeError(
     'unprocessable',
-    `the restored ${name} has ${messages} messages up to number ${last_seq}, and the backup recorded ${state.messages} up to ${state.last_seq}`,
+    `the restored ${name} has ${quantity(messages, 'message')} up to number ${last_seq}, and the backup recorded ${state.messages} up to ${state.last_seq}`,
   );
 }
 
