@@ -24,3 +24,25 @@ test('a node without a common key exchange is refused with the setting that mend
     },
   );
 });
+
+test('a command on a connection that is closing fails once, and leaves nothing that could end the process', async (t) => {
+  const key = ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 });
+  const server = new ssh2.Server({ hostKeys: [key.private] }, (client) =>
+    client.on('error', () => {}).on('authentication', (attempt) => attempt.accept()),
+  );
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const knownHosts = parseKnownHosts(`[127.0.0.1]:${port} ${key.public}`);
+  const ssh = await connectSsh({
+    host: '127.0.0.1',
+    port,
+    user: 'root',
+    privateKey: key.private,
+    knownHosts,
+  });
+  const closing = ssh[Symbol.asyncDispose]();
+  await assert.rejects(async () => ssh.run('true', '', 1000), { code: 'unavailable' });
+  await assert.rejects(ssh.forward(6443), { code: 'unavailable' });
+  await closing;
+});

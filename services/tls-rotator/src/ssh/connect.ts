@@ -1,5 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { Client, type ClientChannel, type ConnectConfig, type ServerHostKeyAlgorithm } from 'ssh2';
+import {
+  Client,
+  type ClientCallback,
+  type ClientChannel,
+  type ConnectConfig,
+  type ServerHostKeyAlgorithm,
+} from 'ssh2';
 import { collect, readSshKey, type Ssh, type SshResult, type SshTarget } from './connection.ts';
 import { checkHostKey, hasOnlyAuthority, pinnedTypes } from './known-hosts.ts';
 import { connectOpenSsh } from './openssh.ts';
@@ -126,10 +132,7 @@ function runCommand(client: Client, { command, input, timeoutMs, where }: Job): 
     channel.on('error', broken);
     channel.end(input);
   };
-  client.exec(command, (cause, channel) => {
-    if (cause) reject(new ColonnadeError('unavailable', `${where}: no command can be started`, { cause }));
-    else start(channel);
-  });
+  openChannel((opened) => client.exec(command, opened), `${where}: no command can be started`, start, reject);
   return promise.finally(() => {
     clearTimeout(timer);
     client.removeListener('close', broken);
@@ -137,11 +140,23 @@ function runCommand(client: Client, { command, input, timeoutMs, where }: Job): 
 }
 
 function forward(client: Client, port: number, where: string): Promise<ClientChannel> {
-  return new Promise((resolve, reject) => {
-    client.forwardOut('127.0.0.1', 0, '127.0.0.1', port, (cause, channel) => {
-      if (cause)
-        reject(new ColonnadeError('unavailable', `${where}: nothing listens on port ${port}`, { cause }));
-      else resolve(channel);
-    });
-  });
+  const ask = (opened: ClientCallback) => client.forwardOut('127.0.0.1', 0, '127.0.0.1', port, opened);
+  return new Promise((resolve, reject) =>
+    openChannel(ask, `${where}: nothing listens on port ${port}`, resolve, reject),
+  );
+}
+
+/** On a connection that is closing, ssh2 throws instead of calling back. */
+function openChannel(
+  ask: (opened: ClientCallback) => void,
+  fault: string,
+  use: (channel: ClientChannel) => void,
+  fail: (error: ColonnadeError) => void,
+): void {
+  const refuse = (cause: unknown) => fail(new ColonnadeError('unavailable', fault, { cause }));
+  try {
+    ask((cause, channel) => (cause ? refuse(cause) : use(channel)));
+  } catch (cause) {
+    refuse(cause);
+  }
 }
