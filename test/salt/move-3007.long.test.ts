@@ -187,8 +187,11 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
     const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
     const { pid } = await write.pillar(own, 'nginx', { sample_rate: 1n });
     const { code, problems, summary } = await run('compare', 'cached=True');
+    await configureMaster({ ext_pillar: [OTHER_SOURCE, { colonnade: {} }] });
+    const switched = await run('compare', 'cached=True');
     await write.remove(pid);
     assert.match(summary, /Do not switch yet/u);
+    assert.match(switched.summary, /Minions get Colonnade's values already/u, switched.text);
     assert.deepEqual([code, problems], [1, ['web-1: nginx differs']]);
   });
 
@@ -201,10 +204,6 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
     const { local } = JSON.parse(await callAs('db-1', MINIONS['db-1'], 'pillar.raw'));
     const opened = [local.direct, local.imported.one, local.included.licence, local.late];
     assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
-    assert.match(
-      (await run('compare', `skip=${RUNNING}`)).summary,
-      /Minions get Colonnade's values already/u,
-    );
   });
 
   test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {
