@@ -170,7 +170,10 @@ describe('import, export and search', () => {
           await send('POST', '/import', cut, mediaType),
           422,
           'unprocessable',
-          new RegExp(`ends after ${kept - 1} records?,.*it was cut; export again.*nothing was imported`, 'u'),
+          new RegExp(
+            `ends after ${kept === 2 ? '1 record' : `${kept - 1} records`},.*it was cut; export again.*nothing was imported`,
+            'u',
+          ),
         );
         const dry = report(await send('POST', '/import?dry_run=true', cut, mediaType));
         assert.equal(dry.acceptable, false);
