@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
-import { fromPlain } from '@colonnade/value';
 import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { openConnection } from '../src/mongo/connection.ts';
 import { countKeyUse } from '../src/mongo/key-use.ts';
 import { createPillar } from './adapter-suite/harness.ts';
+import { sealed } from './adapter-suite/key-use.ts';
 
-const sealed = (kid: string, wrap: number) =>
-  fromPlain({ $enc: { v: 1, alg: 'A256GCM', kid, ct_b64: 'AAAA', dek_wrapped_b64: `w${wrap}` } });
-const secret = (pid: string, kid: string, wrap = 0) => ({ pid, value: sealed(kid, wrap), isSecret: true });
+const secret = (pid: string, kid: string, wrap = 'w0') => ({ pid, value: sealed(kid, wrap), isSecret: true });
 
 test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo() }, async (t) => {
   await using mongo = await mongoForTests();
@@ -23,7 +21,7 @@ test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo
   const head = { by: 'ada', atMs: 1, events: [] };
   const pids = Array.from({ length: 20 }, (_, n) => `p${n}`);
   await store.write({ ...head, mutations: pids.map((pid) => createPillar(pid, secret(pid, 'old'))) });
-  for (const wrap of [1, 2, 3]) {
+  for (const wrap of ['w1', 'w2', 'w3']) {
     const updates = [secret('p1', 'old', wrap), secret('p7', 'new', wrap)];
     const mutations = updates.map(
       (one) => ({ kind: 'pillar.update', expectTick: undefined, ...one }) as const,
@@ -41,7 +39,7 @@ test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo
 
   await t.test('one write for the pillars and one for the versions swap them all', async () => {
     commands.length = 0;
-    const swaps = pids.map((pid) => ({ pid, from: sealed('old', 0), to: sealed('new', 9) }));
+    const swaps = pids.map((pid) => ({ pid, from: sealed('old', 'w0'), to: sealed('new', 'w9') }));
     assert.equal(await store.swapSealed(swaps), 20);
     assert.equal(commands.filter((name) => name === 'update').length, 2);
     assert.deepEqual(Object.fromEntries(await store.countKeyUse()), { old: 4, new: 42 });

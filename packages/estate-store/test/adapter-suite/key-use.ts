@@ -5,7 +5,7 @@ import { fromPlain, type Value } from '@colonnade/value';
 import * as h from './harness.ts';
 
 /** A sealed value, as far as the store looks at it. */
-const sealed = (kid: string, wrap: string): Value =>
+export const sealed = (kid: string, wrap: string): Value =>
   fromPlain({ $enc: { v: 1, alg: 'A256GCM', kid, ct_b64: 'AAAA', dek_wrapped_b64: wrap } });
 
 const secret = (pid: string, value: Value) => h.createPillar(pid, { value, isSecret: true });
