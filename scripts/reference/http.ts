@@ -90,7 +90,10 @@ function fieldsOf({ parameters = [], requestBody }: Operation): Field[] {
     .map(({ description: text = '', ...parameter }) => ({ ...parameter, text, inQuery: true }));
   const body = requestBody?.content['application/json']?.schema;
   const inBody = Object.entries(body?.properties ?? {}).map(([name, schema]) => ({
-    ...{ name, schema, inQuery: false, text: schema.description ?? '' },
+    name,
+    schema,
+    inQuery: false,
+    text: schema.description ?? '',
     required: body?.required?.includes(name) === true,
   }));
   return [...inQuery, ...inBody];

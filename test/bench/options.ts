@@ -20,7 +20,13 @@ export function readBenchOptions(args: readonly string[], known: readonly string
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   const options = {
-    ...{ repeats: text, ms: text, large: flag, json: text, help: flag, markdown: flag, kept: flag },
+    repeats: text,
+    ms: text,
+    large: flag,
+    json: text,
+    help: flag,
+    markdown: flag,
+    kept: flag,
   };
   let parsed: ReturnType<typeof parseArgs<{ options: typeof options; allowPositionals: true }>>;
   try {

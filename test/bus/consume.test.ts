@@ -360,7 +360,9 @@ test('of a consumer that is not there the reader is told how to make it', async 
   const done = sink.consume(
     auditWebhookConsumer,
     {
-      ...{ pull: () => PULL, confirm: true, handle: async () => [] },
+      pull: () => PULL,
+      confirm: true,
+      handle: async () => [],
       onFailure: ({ message }) => resolve(message),
     },
     stop.signal,

@@ -18,7 +18,11 @@ after(() => owned.disposeAsync());
 const { url: servers } = owned.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
 const exchange = owned.use(
   await connectExchange({
-    ...{ servers, key, replicas: 1, attemptsS: [60], logger: { info() {}, warn() {}, error() {} } },
+    servers,
+    key,
+    replicas: 1,
+    attemptsS: [60],
+    logger: { info() {}, warn() {}, error() {} },
     admit: async (service, password) => (password === 'right' ? { service, enrolment: 'host' } : undefined),
     take() {},
   }),

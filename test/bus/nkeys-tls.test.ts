@@ -103,7 +103,9 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     const shown = await certificateOf(nats);
     // One that would not come again: a lost connection is the end of it.
     const stays = await connect({
-      ...{ servers: nats.url, tls: { caFile: ca }, reconnect: false },
+      servers: nats.url,
+      tls: { caFile: ca },
+      reconnect: false,
       authenticator: nkeyAuthenticator(Buffer.from(await seedOf('operator'))),
     });
     await using service = await connectAs('hook-runner', await seedOf('hook-runner'));

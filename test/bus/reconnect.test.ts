@@ -23,7 +23,11 @@ test('a login that the server refuses again and again succeeds when the server k
     process.kill(nats.pid, 'SIGHUP');
   };
   await using bus = await connectBus({
-    ...{ servers: nats.url, user: 'operator', nkeySeed: seed, name: 'test', logger },
+    servers: nats.url,
+    user: 'operator',
+    nkeySeed: seed,
+    name: 'test',
+    logger,
   });
   await configure(createUserNkey().publicKey);
   const refusals = async () =>

@@ -35,8 +35,10 @@ describe('a stolen nkey of the provisioner', () => {
   test('reads records, by a consumer that delivers to its own inbox', async () => {
     await manager.consumers.delete(AUDIT_STREAM, 'webhook');
     await manager.consumers.add(AUDIT_STREAM, {
-      ...{ durable_name: 'webhook', deliver_subject: '_INBOX.provisioner.stolen' },
-      ...{ ack_policy: AckPolicy.None, deliver_policy: DeliverPolicy.All },
+      durable_name: 'webhook',
+      deliver_subject: '_INBOX.provisioner.stolen',
+      ack_policy: AckPolicy.None,
+      deliver_policy: DeliverPolicy.All,
     });
     await publish('pillar-api', auditSubject('pillar-api'), '{"a":"record"}');
     await waitFor('the record', () => heard.includes('{"a":"record"}'));

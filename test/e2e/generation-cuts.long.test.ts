@@ -48,9 +48,12 @@ describe('a generation cut at each step', () => {
       logFile: path.join(stack.dir, 'logs', 'hook-runner-2.log'),
       env: {
         ...env,
-        ...{ NATS_URL: stack.nats.url, NATS_NKEY_SEED_FILE: stack.secrets.busNkeyFiles['hook-runner'] },
-        ...{ HOOKS_DIR: stack.hooksDir, HOOKS_STATE_DIR: path.join(stack.dir, 'hooks') },
-        ...{ OPS_HOST: '127.0.0.1', OPS_PORT: '0' },
+        NATS_URL: stack.nats.url,
+        NATS_NKEY_SEED_FILE: stack.secrets.busNkeyFiles['hook-runner'],
+        HOOKS_DIR: stack.hooksDir,
+        HOOKS_STATE_DIR: path.join(stack.dir, 'hooks'),
+        OPS_HOST: '127.0.0.1',
+        OPS_PORT: '0',
       },
     });
     runners = [stack.hooks, owned.use(second)];

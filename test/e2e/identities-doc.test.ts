@@ -18,11 +18,9 @@ test('the example of docs/identities.md does what its comments say', async () =>
   await sendPlain(world.admin, 'PUT', '/masters/salt-east/minions/web-1', { collections: [] }, fresh);
   const { token } = await world.tokenOf(['editor', 'secret-reader'], 'ann');
   const env = {
-    ...{
-      PATH: `${path.dirname(process.execPath)}:${process.env.PATH}`,
-      TOKEN: token,
-      ADMIN: world.adminToken,
-    },
+    PATH: `${path.dirname(process.execPath)}:${process.env.PATH}`,
+    TOKEN: token,
+    ADMIN: world.adminToken,
     API: world.api.url.replace(/\/$/u, ''),
   };
   const { stdout } = await run('bash', ['-euc', script], { cwd: world.dir, env });

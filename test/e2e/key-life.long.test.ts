@@ -58,13 +58,20 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     const name = 'crypto-kms';
     const second = owned.use(
       await startService({
-        ...{ name, portVariable: 'OPS_PORT', logFile: path.join(dir, 'logs', 'crypto-kms-2.log') },
+        name,
+        portVariable: 'OPS_PORT',
+        logFile: path.join(dir, 'logs', 'crypto-kms-2.log'),
         env: {
-          ...{ ...KMS_ENV, ...mortalEnv(orderOf('crypto-kms-2')) },
-          ...{ NATS_URL: nats.url, NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name] },
-          ...{ KMS_STATE_DIR: path.join(dir, 'kms'), PILLARS_KEK_FILE: secrets.kekFile },
-          ...{ KMS_ROOT_KEY_FILE: secrets.rootKeyFile, BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile },
-          ...{ OPS_HOST: '127.0.0.1', OPS_PORT: '0' },
+          ...KMS_ENV,
+          ...mortalEnv(orderOf('crypto-kms-2')),
+          NATS_URL: nats.url,
+          NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name],
+          KMS_STATE_DIR: path.join(dir, 'kms'),
+          PILLARS_KEK_FILE: secrets.kekFile,
+          KMS_ROOT_KEY_FILE: secrets.rootKeyFile,
+          BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile,
+          OPS_HOST: '127.0.0.1',
+          OPS_PORT: '0',
         },
       }),
     );
@@ -135,8 +142,11 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
       const made = await stack.api.send('POST', '/pillars', fromPlain(body)).catch(() => undefined);
       if (made?.status === 201) {
         const { scopes } = await reader.snapshot({
-          ...{ since: undefined, scopes: ['base'], collections: false },
-          ...{ masters: [], minions: [] },
+          since: undefined,
+          scopes: ['base'],
+          collections: false,
+          masters: [],
+          minions: [],
         });
         const found = [...scopes.values()].flat().find((one) => one.name === name);
         assert.ok(found !== undefined);

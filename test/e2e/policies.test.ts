@@ -10,7 +10,9 @@ import { waitFor } from '../support/wait-for.ts';
 
 const ROOT = { tgt_type: 'root' };
 const SSHD = {
-  ...{ instances: 'one', path: 'techniques/system/sshd/1', files: { 'init.sls': '0'.repeat(64) } },
+  instances: 'one',
+  path: 'techniques/system/sshd/1',
+  files: { 'init.sls': '0'.repeat(64) },
   parameters: { type: 'object', properties: { port: { type: 'integer' } } },
 };
 

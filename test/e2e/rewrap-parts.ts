@@ -26,15 +26,15 @@ export function rewrapKeys(hex: readonly string[], known: 'all' | 'new' = 'all')
 export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<void> {
   const now = Date.now();
   const progress: RewrapProgress = {
-    ...{
-      key: 'pillars',
-      kid: NEW_KID,
-      by: 'test',
-      startedAtMs: now,
-      updatedAtMs: now,
-      finishedAtMs: undefined,
-    },
-    ...{ rewrapped: 0, failed: 0, left: 0 },
+    key: 'pillars',
+    kid: NEW_KID,
+    by: 'test',
+    startedAtMs: now,
+    updatedAtMs: now,
+    finishedAtMs: undefined,
+    rewrapped: 0,
+    failed: 0,
+    left: 0,
   };
   await using lease = await holdLease(store, { name: 'key-rewrap', holder: 'test', ttlMs: 10_000 });
   await rewrapAll([OLD_KID], progress, {
@@ -55,7 +55,9 @@ export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<vo
       }),
     },
     events: { rewrapped() {}, rewrapFaulty() {} },
-    ...{ lease, perSecond: 1_000_000, signal: new AbortController().signal },
+    lease,
+    perSecond: 1_000_000,
+    signal: new AbortController().signal,
   });
   await store.closeKids([OLD_KID]);
 }

@@ -17,15 +17,15 @@ const post = async (api: ApiClient, url: string, body: object) =>
   (await api.call('POST', `/shared-files${url}`, fromPlain(body))).value as { id: string; key: string };
 const begin = (name: string, more = {}) =>
   post(east, '', {
-    ...{
-      source: 'a',
-      target: 'b',
-      target_master: 'west',
-      name,
-      size: LIMITS.sharedFilePieceBytes,
-      ttl_s: 600,
-    },
-    ...{ signed_at_ms: Date.now(), fingerprint: String(Date.now()).padStart(64, '0'), ...more },
+    source: 'a',
+    target: 'b',
+    target_master: 'west',
+    name,
+    size: LIMITS.sharedFilePieceBytes,
+    ttl_s: 600,
+    signed_at_ms: Date.now(),
+    fingerprint: String(Date.now()).padStart(64, '0'),
+    ...more,
   });
 const put = (id: string, index = 0, more = {}) =>
   east.call('PUT', `/shared-files/${id}/pieces/${index}`, { source: 'a', data: PIECE, ...more });

@@ -104,7 +104,11 @@ describe('who has stolen', () => {
     await using reader = await openSqliteReader({ path: stack.stack.storePath });
     const scopes = [...new Set(Array.from(made.values(), ({ pillarenv }) => pillarenv))];
     const found = await reader.snapshot({
-      ...{ since: undefined, scopes, collections: false, masters: [], minions: [] },
+      since: undefined,
+      scopes,
+      collections: false,
+      masters: [],
+      minions: [],
     });
     const rows = [...found.scopes.values()].flat();
     return new Map(

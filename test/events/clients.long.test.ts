@@ -47,7 +47,8 @@ test('the commands of docs/events.md do what their comments say', async () => {
   const script = [`colonnade() { node "$CLI" "$@"; }`, codeIn('sh')].join('\n');
   const env = {
     ...environmentOf(world),
-    ...{ PATH: `${path.dirname(process.execPath)}:${process.env.PATH}`, HOME: stack.dir },
+    PATH: `${path.dirname(process.execPath)}:${process.env.PATH}`,
+    HOME: stack.dir,
     CLI,
   };
   const { stdout } = await run('bash', ['-eu', '-o', 'pipefail', '-c', script], { cwd: stack.dir, env });

@@ -27,7 +27,10 @@ const kindsOf = ({ violations }: History) => violations.map(({ kind }) => kind);
 
 const version = (tick: number, id: string): Version => ({ tick, id, pid: 'p1', op: 'update' });
 const event = (tick: number, pid = 'p1'): StreamedEvent => ({
-  ...{ id: `e.${tick}.0`, type: 'pillar.updated', tick, data: { pid } },
+  id: `e.${tick}.0`,
+  type: 'pillar.updated',
+  tick,
+  data: { pid },
 });
 
 function writesFound(outcome: Operation['outcome'], versions: readonly Version[]): string[] {
@@ -105,7 +108,10 @@ async function askedFor(reply: BridgeReply | Error): Promise<History> {
   const stop = new AbortController().signal;
   await askOnce(
     {
-      ...{ client: 1, master: 'm1', ttlMs: 2000, random: createRandom(1) },
+      client: 1,
+      master: 'm1',
+      ttlMs: 2000,
+      random: createRandom(1),
       ask,
       history,
       canary: CANARY,

@@ -81,7 +81,10 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
   const outcomes = (wanted: string) => history.operations.filter((o) => o.outcome === wanted).length;
   const merges = history.merges.length;
   return {
-    ...{ seed, store, ...done, checked },
+    seed,
+    store,
+    ...done,
+    checked,
     operations: { ok: outcomes('ok'), refused: outcomes('refused'), unknown: outcomes('unknown'), merges },
     refusals: Object.fromEntries([...history.refusals].sort()),
     seconds: Math.round((performance.now() - startedMs) / 1000),
@@ -112,7 +115,10 @@ export async function startClients(
   const next = () => ({ client: ++client, random: createRandom(seed * 1000 + client) });
   const writers = Array.from({ length: WRITERS }, () => runWriter({ ...shared, ...next(), send, fixed }));
   const asker = (at: number): MasterOptions => ({
-    ...{ ...shared, ...next(), ttlMs, master: MASTERS[at] as string },
+    ...shared,
+    ...next(),
+    ttlMs,
+    master: MASTERS[at] as string,
     ask: (bridges[at] as (typeof bridges)[number]).ask,
   });
   const askers = MASTERS.flatMap((_, at) =>

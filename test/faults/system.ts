@@ -108,8 +108,16 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
     return started.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
   };
   return {
-    ...{ dir: stack.dir, auditLog: stack.auditLog, services },
-    ...{ parts, links, targets, witness, addMaster, directApi, leaders: new Map() },
+    dir: stack.dir,
+    auditLog: stack.auditLog,
+    services,
+    parts,
+    links,
+    targets,
+    witness,
+    addMaster,
+    directApi,
+    leaders: new Map(),
     api: createApiClient(`http://127.0.0.1:${http.port}`, adminToken, { timeoutMs: HTTP_LIMIT_MS }),
     folders: [dir, ...(mongo?.members ?? []).map((member) => member.dir)],
   };

@@ -36,7 +36,9 @@ describe('the npm package of the command', { timeout: 900_000 }, () => {
     const env = {
       ...Object.fromEntries(inherited),
       PATH: `${path.dirname(process.execPath)}${path.delimiter}${process.env.PATH}`,
-      ...{ npm_config_cache: path.join(dir, 'cache'), npm_config_audit: 'false', ...more },
+      npm_config_cache: path.join(dir, 'cache'),
+      npm_config_audit: 'false',
+      ...more,
     };
     return (await promisify(execFile)(command, args, { cwd, env })).stdout;
   };

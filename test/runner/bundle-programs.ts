@@ -40,8 +40,15 @@ async function bundleServices(root: string, dir: string): Promise<void> {
   const mains = BUNDLED_SERVICES.map((name) => [name, `services/${name}/src/main.ts`]);
   const entryPoints: Record<string, string> = { ...Object.fromEntries(mains), ...WORKERS };
   await build({
-    ...{ absWorkingDir: root, entryPoints, outdir: dir, outExtension: { '.js': '.code.cjs' } },
-    ...{ bundle: true, platform: 'node', format: 'cjs', keepNames: true, logLevel: 'silent' },
+    absWorkingDir: root,
+    entryPoints,
+    outdir: dir,
+    outExtension: { '.js': '.code.cjs' },
+    bundle: true,
+    platform: 'node',
+    format: 'cjs',
+    keepNames: true,
+    logLevel: 'silent',
     supported: { 'dynamic-import': false },
     plugins: [asInCheckout(root, dir)],
   }).finally(stop);

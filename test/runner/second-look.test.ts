@@ -4,7 +4,11 @@ import { takeSecondLook } from './second-look.ts';
 import { type FileResult, failedCount, passedCount } from './tally.ts';
 
 const result = (file: string, passed: number, ...failed: string[]): FileResult => ({
-  ...{ file, passed, skips: [], output: '', durationMs: 1 },
+  file,
+  passed,
+  skips: [],
+  output: '',
+  durationMs: 1,
   failures: failed.map((name) => ({ name, error: new Error(name) })),
 });
 

@@ -47,7 +47,9 @@ describe('moving a pillar tree', () => {
     bundle = path.join(dir.path, 'colonnade.cjs');
     await run(process.execPath, [path.join(root, 'scripts', 'bundle-cli.ts'), bundle]);
     env = {
-      ...{ PATH: process.env.PATH ?? '', HOME: dir.path, TERM: 'dumb' },
+      PATH: process.env.PATH ?? '',
+      HOME: dir.path,
+      TERM: 'dumb',
       COLONNADE_URL: world.stack.api.url,
       COLONNADE_TOKEN_FILE: path.join(world.stack.dir, 'secrets', 'admin-token'),
     };

@@ -83,16 +83,17 @@ async function start(): Promise<void> {
   const { redisUser: username, redisPassword: password, token } = await world.addMaster('m1');
   const { api, redis, secrets } = world.stack;
   salt = await startSalt({
-    ...{ version: '3007', install: 'package', minion: RUNNING, states: {} },
+    version: '3007',
+    install: 'package',
+    minion: RUNNING,
+    states: {},
     secrets: { api: secrets.adminToken },
     colonnade: () => ({}),
     masterOptions: {
-      ...{
-        ext_pillar: [OTHER_SOURCE],
-        ext_pillar_first: true,
-        decrypt_pillar: ['late'],
-        minion_data_cache: true,
-      },
+      ext_pillar: [OTHER_SOURCE],
+      ext_pillar_first: true,
+      decrypt_pillar: ['late'],
+      minion_data_cache: true,
       nodegroups: { databases: 'db-* or G@roles:postgres' },
       colonnade: {
         master: 'm1',

@@ -55,25 +55,27 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
     const [send = '', receive = ''] = (await example('shared-files.md')).split(/^(?=\/)/mu);
     salt = owned.use(
       await startSalt({
-        ...{
-          version,
-          install: 'folder',
-          minion: 'web-1',
-          otherMinion: 'ca-1',
-          secrets: { password, identity },
-        },
+        version,
+        install: 'folder',
+        minion: 'web-1',
+        otherMinion: 'ca-1',
+        secrets: { password, identity },
         colonnade: (file) => ({
-          ...{ master: 'm1', host, port, username, password_file: file('password'), budget_ms: 10_000 },
-          ...{ identity_file: file('identity'), api_url: world.stack.api.url },
+          master: 'm1',
+          host,
+          port,
+          username,
+          password_file: file('password'),
+          budget_ms: 10_000,
+          identity_file: file('identity'),
+          api_url: world.stack.api.url,
         }),
         fileRoots: [path.join(home, 'policies')],
         masterOptions: { peer_run: { '.*': ['colonnade_files.relay'] }, fileserver_list_cache_time: 0 },
         states: {
-          ...{
-            'top.sls': "base: {'*': [colonnade.guard, colonnade.policies]}",
-            'send.sls': send,
-            'receive.sls': receive,
-          },
+          'top.sls': "base: {'*': [colonnade.guard, colonnade.policies]}",
+          'send.sls': send,
+          'receive.sls': receive,
           '_modules/bad_transfers.py': await read('bad_transfers.py'),
         },
       }),

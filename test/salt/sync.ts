@@ -21,13 +21,13 @@ export async function checkSyncWithoutMaster({ dir, minion, moduleFile, saltCall
   );
   const home = path.join(dir, 'alone');
   const config = {
-    ...{
-      root_dir: home,
-      id: minion,
-      file_client: 'local',
-      enable_fqdns_grains: false,
-    },
-    ...{ ext_pillar, file_roots, module_dirs },
+    root_dir: home,
+    id: minion,
+    file_client: 'local',
+    enable_fqdns_grains: false,
+    ext_pillar,
+    file_roots,
+    module_dirs,
     // As the README says for single files.
     ...(moduleFile.includes('extmods') ? { extension_modules: path.join(home, 'extmods') } : {}),
   };

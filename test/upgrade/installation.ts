@@ -35,7 +35,9 @@ export async function startInstallation(
   const clientOf = (id: string) => createApiClient(replicas.get(id)?.url ?? '', secrets.adminToken);
   const balancer = createBalancer(new Map(['pillar-api-1', 'pillar-api-2'].map((id) => [id, clientOf(id)])));
   const system: Observed = {
-    ...{ auditLog, api: balancer, directApi: clientOf('pillar-api-1') },
+    auditLog,
+    api: balancer,
+    directApi: clientOf('pillar-api-1'),
     witness: owner.adopt(await connectWitness(nats.url), (one) => one.close()),
     folders: ['logs', 'audit', 'hooks', 'kms'].map((name) => path.join(dir, name)),
     async addMaster(id) {
@@ -48,7 +50,10 @@ export async function startInstallation(
     },
   };
   return {
-    ...{ system, replicas, balancer, clientOf },
+    system,
+    replicas,
+    balancer,
+    clientOf,
     upgradeNats: () => upgradeNats(nats, secrets),
     /** A process that starts from now on is of the Colonnade in this folder. */
     async select(version: string): Promise<void> {

@@ -36,8 +36,13 @@ async function walkParts(
   const check = createAnchorCheck(anchors);
   const walk: Walk = { before: undefined, opened: undefined, gone: undefined, removals: new Set(), check };
   const result: Verification = {
-    ...{ lines: 0, anchors: 0, olderAnchors: 0, withoutLog: [] },
-    ...{ begins: undefined, ends: undefined, fault: undefined },
+    lines: 0,
+    anchors: 0,
+    olderAnchors: 0,
+    withoutLog: [],
+    begins: undefined,
+    ends: undefined,
+    fault: undefined,
   };
   for (const part of parts) {
     try {

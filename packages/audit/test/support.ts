@@ -160,7 +160,11 @@ function writeProblem(reply: FastifyReply, error: ColonnadeError, instance: stri
   const status = STATUS[error.code] ?? 500;
   reply.code(status).header('content-type', PROBLEM_MEDIA_TYPE);
   return encodeText(zProblem, {
-    ...{ type: 'urn:test', title: error.code, status, detail: error.message, code: error.code },
+    type: 'urn:test',
+    title: error.code,
+    status,
+    detail: error.message,
+    code: error.code,
     instance,
   });
 }

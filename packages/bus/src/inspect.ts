@@ -138,7 +138,11 @@ async function listServices(connection: NatsConnection): Promise<ServiceInstance
   const infoOf = new Map(infos.map((info) => [info.id, info]));
   return stats
     .map(({ id, name, version, started, endpoints = [] }) => ({
-      ...{ name, id, version, started, description: infoOf.get(id)?.description ?? '' },
+      name,
+      id,
+      version,
+      started,
+      description: infoOf.get(id)?.description ?? '',
       rttMs: heard.get(id) ?? WAIT_MS,
       requests: endpoints.reduce((sum, one) => sum + one.num_requests, 0),
       endpoints: endpoints.map((one) => ({

@@ -98,7 +98,9 @@ export function apiCommand<
       if (asks !== undefined) await confirm(asks(given.args, id), yes === true);
       const changed = etagRoute === undefined ? undefined : fillPath(etagRoute, ids);
       const { headers, before } = await readCondition(api, changed, {
-        ...{ etag, mayBeMissing, wantsState: effect !== undefined },
+        etag,
+        mayBeMissing,
+        wantsState: effect !== undefined,
       });
       await confirmLoss(session.out, effect?.(before, given, sent as BodyOf<Name>), yes === true);
       const call = () => api.call(method, url + queryOf(asked ?? {}), sent, headers);

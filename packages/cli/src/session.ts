@@ -33,7 +33,11 @@ export function createSession(
   const chosen = { profile: options.profile, url: options.url };
   let api: ApiClient | undefined;
   return {
-    ...{ out: createOutput({ csv: options.csv }), json: options.json, signal, env, chosen },
+    out: createOutput({ csv: options.csv }),
+    json: options.json,
+    signal,
+    env,
+    chosen,
     csv: options.csv ?? false,
     api() {
       if (api !== undefined) return api;

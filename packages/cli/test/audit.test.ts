@@ -22,11 +22,17 @@ function eventOf(seq: number): string {
   const verb = seq % 3 === 0 ? 'get' : 'create';
   const time = `2026-01-31T12:00:${String(seq).padStart(2, '0')}.000000Z`;
   const event = {
-    ...{ annotations: { 'colonnade/floor': seq === 12 ? 'true' : 'false' } },
-    ...{ apiVersion: 'audit.k8s.io/v1', auditID: `e${seq}`, kind: 'Event', level: 'Request' },
-    ...{ objectRef: { apiGroup: 'colonnade', resource: 'pillars', subresource: 'reveal' } },
-    ...{ requestObject: { name: `p${seq}` }, stage: 'ResponseComplete', stageTimestamp: time },
-    ...{ user: { username: 'ann' }, verb },
+    annotations: { 'colonnade/floor': seq === 12 ? 'true' : 'false' },
+    apiVersion: 'audit.k8s.io/v1',
+    auditID: `e${seq}`,
+    kind: 'Event',
+    level: 'Request',
+    objectRef: { apiGroup: 'colonnade', resource: 'pillars', subresource: 'reveal' },
+    requestObject: { name: `p${seq}` },
+    stage: 'ResponseComplete',
+    stageTimestamp: time,
+    user: { username: 'ann' },
+    verb,
     ...(seq === 7 ? { impersonatedUser: { username: 'jane' } } : {}),
   };
   return JSON.stringify(event);
@@ -43,8 +49,13 @@ async function writeLog(log: string): Promise<{ gz: string }> {
     [log, COUNT],
   ] as const) {
     const header = {
-      ...{ format: JOURNAL_FORMAT, stream: 'made', seq: part.seq, stored_at_ns: '0' },
-      ...{ head: part.head, inode: '1:1', previous: part.previous },
+      format: JOURNAL_FORMAT,
+      stream: 'made',
+      seq: part.seq,
+      stored_at_ns: '0',
+      head: part.head,
+      inode: '1:1',
+      previous: part.previous,
     };
     let journal = formatHeader(header);
     let text = '';

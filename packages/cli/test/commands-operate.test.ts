@@ -50,12 +50,17 @@ const POISON =
 /** As audit-sink writes one down. */
 async function writeDeadLetter({ stack }: TestStack): Promise<void> {
   await using sink = await connectBus({
-    ...{ servers: stack.nats.url, user: 'audit-sink', nkeySeed: stack.secrets.busNkeys['audit-sink'].seed },
-    ...{ name: 'test', logger: { info: () => {}, warn: () => {}, error: () => {} } },
+    servers: stack.nats.url,
+    user: 'audit-sink',
+    nkeySeed: stack.secrets.busNkeys['audit-sink'].seed,
+    name: 'test',
+    logger: { info: () => {}, warn: () => {}, error: () => {} },
   });
   const letter = {
     reason: 'refused_by_webhook',
-    ...{ detail: 'HTTP 422', seq: 7, subject: auditSubject('pillar-api') },
+    detail: 'HTTP 422',
+    seq: 7,
+    subject: auditSubject('pillar-api'),
     payload_b64: Buffer.from(POISON).toString('base64'),
   } as const;
   const message = {

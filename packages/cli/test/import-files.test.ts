@@ -39,8 +39,11 @@ async function folderOf(name: string, files: Readonly<Record<string, string>>): 
 
 test('a minion is read from a file with an ending in capital letters, and each skipped file is named', async () => {
   const folder = await folderOf('minions', {
-    ...{ 'web-1.example.YAML': 'a: 1', 'web-2.example.yaml': 'a: 1', 'notes.txt': '' },
-    ...{ 'old/web-3.example.yaml~': 'a: 1', '.git/config': '' },
+    'web-1.example.YAML': 'a: 1',
+    'web-2.example.yaml': 'a: 1',
+    'notes.txt': '',
+    'old/web-3.example.yaml~': 'a: 1',
+    '.git/config': '',
   });
   const words = ['import', '--master', 'salt', '--dry-run', '--minion-yaml'];
   const { thrown, notes, changes } = await runWithStub([...words, folder], DRY_RUN);
@@ -102,8 +105,12 @@ const LINES = '{"kind":"master","id":"a"}\n{"kind":"master","id":"b"}\n';
 test('a JSON list of records is imported as lines of records are', async () => {
   const list = LINES.trim().split('\n').join(',\n  ');
   const folder = await folderOf('json', {
-    ...{ 'list.json': `[ ${list} ]`, 'pretty.json': JSON.stringify(JSON.parse(`[${list}]`), null, 2) },
-    ...{ 'lines.json': LINES, 'lists.json': `[]\n${LINES}`, 'cut.json': `[ ${list}`, 'empty.json': '[]' },
+    'list.json': `[ ${list} ]`,
+    'pretty.json': JSON.stringify(JSON.parse(`[${list}]`), null, 2),
+    'lines.json': LINES,
+    'lists.json': `[]\n${LINES}`,
+    'cut.json': `[ ${list}`,
+    'empty.json': '[]',
     'objects.json': '{\n  "kind": "master",\n  "id": "a"\n}\n',
   });
   const run = (file: string) => runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);

@@ -79,7 +79,8 @@ function outputInto(ran: Ran): Output {
     ran.text += String(text);
   };
   return {
-    ...{ isTerminal: false, write },
+    isTerminal: false,
+    write,
     line: (text) => write(`${text}\n`),
     json: (value) => write(`${canonicalText(value)}\n`),
     fields: (rows) => write(rows.map(([name, text]) => `${name}  ${text}\n`).join('')),

@@ -64,8 +64,12 @@ export async function bundledCli(env: Record<string, string> = {}): Promise<Cli>
   const bundle = path.join(dir.path, 'colonnade.cjs');
   await writeCli(bundle);
   const own = {
-    ...{ PATH: process.env.PATH ?? '', HOME: dir.path, XDG_CONFIG_HOME: path.join(dir.path, 'config') },
-    ...{ TERM: 'xterm', LANG: 'C.UTF-8', NODE_COMPILE_CACHE: path.join(dir.path, 'compiled') },
+    PATH: process.env.PATH ?? '',
+    HOME: dir.path,
+    XDG_CONFIG_HOME: path.join(dir.path, 'config'),
+    TERM: 'xterm',
+    LANG: 'C.UTF-8',
+    NODE_COMPILE_CACHE: path.join(dir.path, 'compiled'),
     ...env,
   };
   const argv = (args: readonly string[]): [string, ...string[]] => [process.execPath, bundle, ...args];

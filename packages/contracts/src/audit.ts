@@ -120,8 +120,12 @@ export type AuditAlertKind = 'backlog' | 'backend_failing' | 'gap_refused' | 'ga
 /** An alert about one backend: `/audit/file`. */
 export function buildAuditAlert(alert: AuditAlertKind, backend: AuditBackend, details: Value): CloudEvent {
   return buildOwnEvent({
-    ...{ type: AUDIT_ALERT, id: randomUUID(), source: AUDIT_SOURCE, subject: `/audit/${backend}` },
-    ...{ incarnation: '', data: { alert, backend, details } },
+    type: AUDIT_ALERT,
+    id: randomUUID(),
+    source: AUDIT_SOURCE,
+    subject: `/audit/${backend}`,
+    incarnation: '',
+    data: { alert, backend, details },
   });
 }
 

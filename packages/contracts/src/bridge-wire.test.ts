@@ -24,7 +24,12 @@ const request = fc
   )
   .filter(({ minion_id }) => !minion_id.includes('\\'));
 const plain = {
-  ...{ v: 1, event: BRIDGE_EVENT, master: 'm1', minion_id: 'web-1', pillarenv: 'auto', token: 't' },
+  v: 1,
+  event: BRIDGE_EVENT,
+  master: 'm1',
+  minion_id: 'web-1',
+  pillarenv: 'auto',
+  token: 't',
   ttl_ms: 1000,
 };
 

@@ -122,7 +122,10 @@ export type OwnEvent = Pick<CloudEvent, 'id' | 'source' | 'type' | 'subject' | '
 /** An event that is not of the estate: its clock is 0, for it has no place in the order of the estate's changes. */
 export function buildOwnEvent({ time = new Date().toISOString(), type, ...event }: OwnEvent): CloudEvent {
   return {
-    ...{ specversion: '1.0', datacontenttype: 'application/json', clock: '0', time },
+    specversion: '1.0',
+    datacontenttype: 'application/json',
+    clock: '0',
+    time,
     ...event,
     type: `colonnade.${type}.v1`,
   };

@@ -212,16 +212,29 @@ export const kmsRevokeIdentity = defineGranted({
 
 export const zPublicJwk = z.union([
   z.strictObject({
-    ...{ kty: z.literal('OKP'), crv: z.literal('Ed25519'), x: z.string() },
-    ...{ kid: z.string(), use: z.literal('sig'), alg: z.literal('EdDSA') },
+    kty: z.literal('OKP'),
+    crv: z.literal('Ed25519'),
+    x: z.string(),
+    kid: z.string(),
+    use: z.literal('sig'),
+    alg: z.literal('EdDSA'),
   }),
   z.strictObject({
-    ...{ kty: z.literal('EC'), crv: z.literal('P-256'), x: z.string(), y: z.string() },
-    ...{ kid: z.string(), use: z.literal('sig'), alg: z.literal('ES256') },
+    kty: z.literal('EC'),
+    crv: z.literal('P-256'),
+    x: z.string(),
+    y: z.string(),
+    kid: z.string(),
+    use: z.literal('sig'),
+    alg: z.literal('ES256'),
   }),
   z.strictObject({
-    ...{ kty: z.literal('RSA'), n: z.string(), e: z.string() },
-    ...{ kid: z.string(), use: z.literal('sig'), alg: z.literal('RS256') },
+    kty: z.literal('RSA'),
+    n: z.string(),
+    e: z.string(),
+    kid: z.string(),
+    use: z.literal('sig'),
+    alg: z.literal('RS256'),
   }),
 ]);
 export type PublicJwk = z.output<typeof zPublicJwk>;

@@ -20,8 +20,13 @@ export function buildTlsEvent(
 ): CloudEvent {
   const { name, uid } = about;
   return buildOwnEvent({
-    ...{ type, id: randomUUID(), source: TLS_SOURCE },
-    ...{ subject: name, incarnation: uid, time, data },
+    type,
+    id: randomUUID(),
+    source: TLS_SOURCE,
+    subject: name,
+    incarnation: uid,
+    time,
+    data,
   });
 }
 

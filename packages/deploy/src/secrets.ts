@@ -39,7 +39,10 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     return name.endsWith('root-key') && bytes.length === 32 ? bytes.toString('base64') : String(bytes).trim();
   };
   return {
-    ...{ path: at, has, get, put },
+    path: at,
+    has,
+    get,
+    put,
     find: (name) => (has(name) ? get(name) : undefined),
     nkey: (user) => readUserNkey(get(`${user}.nk`, () => createUserNkey().seed)),
     adminToken: () =>

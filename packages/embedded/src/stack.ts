@@ -98,7 +98,8 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     const more =
       typeof options.env === 'function' ? await options.env({ name, index, nats, redis }) : options.env;
     return await startService({
-      ...{ name, report },
+      name,
+      report,
       portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
       logFile: path.join(logs, index === 0 ? `${name}.log` : `${name}-${index}.log`),
       env: { ...common(name, nats, secrets), ...policyEnv(options), ...env, ...more },
@@ -132,7 +133,19 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   // A merger that is started later must be stopped too, so it is kept apart from what has moved.
   const later = new AsyncDisposableStack();
   return {
-    ...{ dir, storePath, secrets, nats, redis, exchange, kms, sink, auditLog, hooks, hooksDir, api, mergers },
+    dir,
+    storePath,
+    secrets,
+    nats,
+    redis,
+    exchange,
+    kms,
+    sink,
+    auditLog,
+    hooks,
+    hooksDir,
+    api,
+    mergers,
     async startMerger() {
       const merger = await launch('pillar-merger', mergerEnv(storePath, redis, secrets), mergers.length + 1);
       mergers.push(later.use(merger));

@@ -26,8 +26,12 @@ test('a MongoDB is named by its hosts and database, with user and TLS beside', (
   const config = read({ ...env, STORE_CA_FILE: '/ca.pem' });
   assert.ok(!inspect(config).includes('hidden'));
   assert.deepEqual(placeOf(config), {
-    ...{ kind: 'mongodb', url: 'mongodb://a:1,b:2/?replicaSet=rs0', database: 'colonnade' },
-    ...{ user: 'api', password: 'hidden', authDatabase: undefined },
+    kind: 'mongodb',
+    url: 'mongodb://a:1,b:2/?replicaSet=rs0',
+    database: 'colonnade',
+    user: 'api',
+    password: 'hidden',
+    authDatabase: undefined,
     tls: { caFile: '/ca.pem', certificateKeyFile: undefined },
   });
   const bare = placeOf(read({ STORE_URL: 'mongodb+srv://h/db' }));

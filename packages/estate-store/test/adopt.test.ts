@@ -15,21 +15,25 @@ const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   });
 
 const root = (name: string, value: unknown = 1, more: object = {}): Document => ({
-  ...{
-    tgt_type: 'root',
-    tgt_id: 'root',
-    name,
-    pillarenv: 'base',
-    value,
-    is_secret: false,
-    created_by: 'eve',
-  },
+  tgt_type: 'root',
+  tgt_id: 'root',
+  name,
+  pillarenv: 'base',
+  value,
+  is_secret: false,
+  created_by: 'eve',
   ...more,
 });
 
 const $enc = {
-  ...{ v: 1, alg: 'A256GCM', kid: 'core-kek-v1', nonce_b64: 'A'.repeat(16), ct_b64: `${'A'.repeat(22)}==` },
-  ...{ dek_wrap_alg: 'A256GCM', dek_wrap_nonce_b64: 'A'.repeat(16), dek_wrapped_b64: 'A'.repeat(64) },
+  v: 1,
+  alg: 'A256GCM',
+  kid: 'core-kek-v1',
+  nonce_b64: 'A'.repeat(16),
+  ct_b64: `${'A'.repeat(22)}==`,
+  dek_wrap_alg: 'A256GCM',
+  dek_wrap_nonce_b64: 'A'.repeat(16),
+  dek_wrapped_b64: 'A'.repeat(64),
 };
 
 const web1 = { tgt_type: 'minion', tgt_id: 'web1', pillarenv: 'minion_id:web1;master:m1' };
@@ -99,7 +103,12 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     const { confirm, ...told } = plan;
     assert.match(confirm, /^[0-9a-f]{64}$/u);
     assert.deepEqual(told, {
-      ...{ inPlace: true, documents: 9, adopted: 0, fits: 6, otherRoots: 1, kids: { 'core-kek-v1': 1 } },
+      inPlace: true,
+      documents: 9,
+      adopted: 0,
+      fits: 6,
+      otherRoots: 1,
+      kids: { 'core-kek-v1': 1 },
       misfits: {
         count: 3,
         reasons: { value_type: 1, not_sealed: 1, name: 1 },

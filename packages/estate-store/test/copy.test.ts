@@ -60,13 +60,21 @@ const write = (store: EstateStore, ...mutations: Mutation[]) =>
 const ANSWER = { scope: 'ada POST k', fingerprint: 'f', response: parseValue('{"i":1,"f":1.0}') };
 
 const REWRAP = {
-  ...{ key: 'pillars', kid: 'k2', by: 'ada', startedAtMs: 1, updatedAtMs: 2, finishedAtMs: undefined },
-  ...{ rewrapped: 3, failed: 0, left: 4 },
+  key: 'pillars',
+  kid: 'k2',
+  by: 'ada',
+  startedAtMs: 1,
+  updatedAtMs: 2,
+  finishedAtMs: undefined,
+  rewrapped: 3,
+  failed: 0,
+  left: 4,
 };
 
 async function fill(store: EstateStore): Promise<void> {
   const collection = (id: string, parentId?: string): Mutation => ({
-    ...{ kind: 'collection.put', expect: 'absent' },
+    kind: 'collection.put',
+    expect: 'absent',
     record: { id, name: id, parentId, owner: 'ada' },
   });
   // The child's id sorts before its parent's.
@@ -74,8 +82,14 @@ async function fill(store: EstateStore): Promise<void> {
   const master = { id: 'm1', envs: ['prod', 'qa'], tokenIds: ['t'], onUnknownMinion: 'refuse' } as const;
   const minion = { master: 'm1', id: 'web1', collections: ['m', 'z'], registeredBy: 'ada' };
   const token = {
-    ...{ id: 't1', hash: 'ab', sub: 'ada', roles: ['admin'] as const, scopedRoles: [], createdAtMs: 7 },
-    ...{ expiresAtMs: undefined, lastUsedAtMs: undefined },
+    id: 't1',
+    hash: 'ab',
+    sub: 'ada',
+    roles: ['admin'] as const,
+    scopedRoles: [],
+    createdAtMs: 7,
+    expiresAtMs: undefined,
+    lastUsedAtMs: undefined,
   };
   await write(
     store,
@@ -87,9 +101,13 @@ async function fill(store: EstateStore): Promise<void> {
       return { kind: 'inventory.put', expect: 'absent', record: { master: 'm1', id, facts } };
     }),
     {
-      ...{ kind: 'token.put', expect: 'absent' },
+      kind: 'token.put',
+      expect: 'absent',
       record: {
-        ...{ ...token, id: 't2', expiresAtMs: 99, lastUsedAtMs: 98 },
+        ...token,
+        id: 't2',
+        expiresAtMs: 99,
+        lastUsedAtMs: 98,
         scopedRoles: [{ role: 'editor', collections: ['z'], name_prefixes: ['é'] }],
       },
     },

@@ -32,15 +32,13 @@ const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
 
 /** As another program writes it. */
 const foreign = (name: string, value: unknown) => ({
-  ...{
-    tgt_type: 'root',
-    tgt_id: 'root',
-    pillarenv: 'base',
-    name,
-    value,
-    is_secret: false,
-    created_by: 'eve',
-  },
+  tgt_type: 'root',
+  tgt_id: 'root',
+  pillarenv: 'base',
+  name,
+  value,
+  is_secret: false,
+  created_by: 'eve',
 });
 
 describe('the database of an estate', { skip: await skipWithoutMongo() }, () => {
@@ -78,9 +76,16 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     const { _id, created_at, updated_at, ...rest } = document;
     assert.ok(_id instanceof ObjectId && created_at instanceof Date && updated_at instanceof Date);
     assert.deepEqual(rest, {
-      ...{ tgt_type: 'root', tgt_id: 'root', name: 'p1', pillarenv: 'base' },
+      tgt_type: 'root',
+      tgt_id: 'root',
+      name: 'p1',
+      pillarenv: 'base',
       value: { $enc: { ...sealed, v: new Int32(1), ...wrapped } },
-      ...{ is_secret: true, created_by: 'ada', updated_by: 'ada', pid: 'p1', tick: Long.fromNumber(1) },
+      is_secret: true,
+      created_by: 'ada',
+      updated_by: 'ada',
+      pid: 'p1',
+      tick: Long.fromNumber(1),
       // Beside it, so that the uses of a key can be counted by an index.
       kid: 'core-kek-v1',
     });
@@ -100,7 +105,9 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
             isSecret: false,
           },
         ],
-        ...{ events: [], by: 'ada', atMs: 1 },
+        events: [],
+        by: 'ada',
+        atMs: 1,
       });
     await create(store, 'p1', parseValue('{"a\\u0000":1}'));
     assert.ok((await fieldsOf()).includes('value_json') && !(await fieldsOf()).includes('value'));

@@ -29,8 +29,14 @@ const verify = createWorkloadVerifier({
 
 const WORKLOAD = { kind: 'task', task: 't1', template: 'deploy', owner: 'ann' };
 const CLAIMS = {
-  ...{ iss: ISSUER, sub: 'task:t1', aud: WORKLOAD_AUDIENCE, jti: randomUUID() },
-  ...{ iat: NOW_S, nbf: NOW_S, exp: NOW_S + 60, colonnade: WORKLOAD },
+  iss: ISSUER,
+  sub: 'task:t1',
+  aud: WORKLOAD_AUDIENCE,
+  jti: randomUUID(),
+  iat: NOW_S,
+  nbf: NOW_S,
+  exp: NOW_S + 60,
+  colonnade: WORKLOAD,
 };
 const HEADER = { alg: 'EdDSA', kid: 'e1', typ: WORKLOAD_TOKEN_TYP };
 

@@ -57,11 +57,18 @@ export function createWorkloadCheck<K extends VerifyKey>({
   nowMs = Date.now,
 }: VerifyOptions<K>): (token: string) => Promise<Checked<K, WorkloadIdentity>> {
   const check = createTokenCheck<K, WorkloadIdentity>({
-    ...{ subject: 'the identity', not: 'is not a token of a workload', nowMs, read: identityOf },
+    subject: 'the identity',
+    not: 'is not a token of a workload',
+    nowMs,
+    read: identityOf,
     find: (kid) => keys.find(kid),
     options: async () => ({
-      ...{ algorithms: ['EdDSA', 'ES256'], typ: WORKLOAD_TOKEN_TYP, clockTolerance: WORKLOAD_SKEW_S },
-      ...{ issuer: await keys.issuer(), audience, requiredClaims: ['sub', 'iat', 'nbf', 'exp', 'jti'] },
+      algorithms: ['EdDSA', 'ES256'],
+      typ: WORKLOAD_TOKEN_TYP,
+      clockTolerance: WORKLOAD_SKEW_S,
+      issuer: await keys.issuer(),
+      audience,
+      requiredClaims: ['sub', 'iat', 'nbf', 'exp', 'jti'],
     }),
   });
   return async (token) => {
@@ -86,7 +93,9 @@ export function createMasterVerifier(parts: {
 }): (token: string) => Promise<MasterCredential> {
   const { findKey, verifyWorkload, nowMs = Date.now } = parts;
   const checkMade = createTokenCheck({
-    ...{ subject: "the master's token", not: 'is not a token of the KMS', nowMs },
+    subject: "the master's token",
+    not: 'is not a token of the KMS',
+    nowMs,
     find: findKey,
     options: () => masterTokenRules,
     read: ({ sub, jti, exp }, kid) => {

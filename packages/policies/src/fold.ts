@@ -33,7 +33,9 @@ function forSalt(policy: Policy): Value {
   }
   const { id: technique, path, files, digest } = policy.technique;
   const directives = uses.map((use) => ({
-    ...{ id: use.id, rule: use.rule.id, directive: use.directiveId },
+    id: use.id,
+    rule: use.rule.id,
+    directive: use.directiveId,
     parameters: use.directive?.parameters ?? {},
     digest: `${digest}${use.directive?.digest}`,
   }));

@@ -7,7 +7,10 @@ import { explainPolicies } from './view.ts';
 
 type Pillars = Record<string, unknown>;
 const technique = (instances: string, more = {}) => ({
-  ...{ instances, path: 'techniques/t', files: { 'init.sls': '0'.repeat(64) }, ...more },
+  instances,
+  path: 'techniques/t',
+  files: { 'init.sls': '0'.repeat(64) },
+  ...more,
 });
 const explain = (pillars: Pillars) =>
   explainPolicies(
@@ -49,8 +52,10 @@ test('a technique with one instance runs once over all its versions, and says wh
 test('a directive in two rules runs once, at the first', () => {
   for (const instances of ['one', 'merged', 'many']) {
     const found = explain({
-      ...{ 'technique/t/1': technique(instances), 'directive/d': { technique: 't/1' } },
-      ...{ 'rule/b': { directives: ['d'] }, 'rule/a': { directives: ['d', 'd'] } },
+      'technique/t/1': technique(instances),
+      'directive/d': { technique: 't/1' },
+      'rule/b': { directives: ['d'] },
+      'rule/a': { directives: ['d', 'd'] },
     });
     const rules = found.map((one) =>
       [one.directives, one.discarded].map((uses) => uses.map(({ rule }) => rule)),
@@ -67,8 +72,11 @@ test('what is disabled is left out, and what cannot run keeps its place', () => 
   };
   assert.deepEqual(order({ ...THREE_RULES, ...disabled }), ['A2', 'C2']);
   const errors = explain({
-    ...{ ...THREE_RULES, 'rule/R0': { directives: ['gone'] }, 'directive/C2': { technique: 'C/9' } },
-    ...{ 'technique/A/2': technique('merged'), 'directive/A2': { technique: 'A/2' } },
+    ...THREE_RULES,
+    'rule/R0': { directives: ['gone'] },
+    'directive/C2': { technique: 'C/9' },
+    'technique/A/2': technique('merged'),
+    'directive/A2': { technique: 'A/2' },
   }).map(({ error }) => error ?? 'runs');
   assert.match(errors.join('\n'), /^.*directive gone.*\nA\/1 and A\/2 cannot be merged.*\nruns\n.*C\/9.*$/);
 });
@@ -91,11 +99,11 @@ test('every permutation gives the same bytes, also where all names are equal', (
     const texts = permutations(['x', 'y', 'gone']).flatMap((directives) => {
       const pillars = Object.entries({
         'technique/t/1': technique(instances),
-        ...{
-          'directive/x': { name: 'same', technique: 't/1' },
-          'directive/y': { name: 'SAME', technique: 't/1' },
-        },
-        ...{ 'rule/a': { name: 'Same', directives }, 'rule/b': { name: 'same', directives } },
+
+        'directive/x': { name: 'same', technique: 't/1' },
+        'directive/y': { name: 'SAME', technique: 't/1' },
+        'rule/a': { name: 'Same', directives },
+        'rule/b': { name: 'same', directives },
       });
       return permutations(pillars).map((some) => orderedText(fold(Object.fromEntries(some))));
     });

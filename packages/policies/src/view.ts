@@ -29,8 +29,10 @@ export function explainPolicies(
 
 function viewUse({ rule, directiveId, directive }: Use) {
   return {
-    ...{ rule: rule.id, rule_name: rule.name },
-    ...{ directive: directiveId, directive_name: directive?.name ?? directiveId },
+    rule: rule.id,
+    rule_name: rule.name,
+    directive: directiveId,
+    directive_name: directive?.name ?? directiveId,
     ...(directive === undefined ? {} : { priority: directive.priority }),
   };
 }

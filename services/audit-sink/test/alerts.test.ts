@@ -46,7 +46,10 @@ describe('alerts on the bus', () => {
     const MIB = 1024 * 1024;
     const provisioner = await sink.bus.as('provisioner');
     await provisioner.provisionStreams({
-      ...{ maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB, replicas: 1, auditWebhook: true },
+      maxEventsBytes: 16 * MIB,
+      maxAuditBytes: 16 * MIB,
+      replicas: 1,
+      auditWebhook: true,
     });
     await untilTold('backend_failing /audit/webhook');
     await untilTold('backlog /audit/webhook');
@@ -87,7 +90,9 @@ describe('alerts on the bus', () => {
       LIMIT,
     );
     assert.deepEqual(toPlain(found.data), {
-      ...{ alert: 'backend_failing', backend: 'file', details: { code: 'ENOSPC' } },
+      alert: 'backend_failing',
+      backend: 'file',
+      details: { code: 'ENOSPC' },
     });
   });
 });

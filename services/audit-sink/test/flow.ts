@@ -87,7 +87,10 @@ export async function startFlowSink(changes: Record<string, string> = {}): Promi
   );
   const logPath = env.AUDIT_LOG_PATH ?? sink.logPath;
   return {
-    ...{ ...sink, logPath, service, webhook },
+    ...sink,
+    logPath,
+    service,
+    webhook,
     async expectAll(wanted, putBack = async () => {}) {
       const hasAll = (ids: readonly string[]) => {
         const there = new Set(ids);

@@ -148,8 +148,13 @@ test('while records flow, it is rotated every few milliseconds', { timeout: 120_
   // Each event fills a file; the setting of the service is in megabytes.
   const file = createFileBackend(
     {
-      ...{ path: sink.logPath, format: 'json', maxBytes: 4 * 1024, fsync: 'batch', acceptGapTo: 0 },
-      ...{ anchorMs: 200, keep: { maxBackups: 0, maxAgeDays: 0, compress: true } },
+      path: sink.logPath,
+      format: 'json',
+      maxBytes: 4 * 1024,
+      fsync: 'batch',
+      acceptGapTo: 0,
+      anchorMs: 200,
+      keep: { maxBackups: 0, maxAgeDays: 0, compress: true },
     },
     { bus, telemetry },
   );

@@ -52,7 +52,9 @@ describe('numbers of the stream', () => {
         const [first] = await readStream(sink.bus, EVENTS_STREAM);
         const { data } = decode(zCloudEvent, first ?? Buffer.alloc(0));
         assert.deepEqual(toPlain(data), {
-          ...{ alert: 'gap_refused', backend: 'file', details: { from: 21, to: 25 } },
+          alert: 'gap_refused',
+          backend: 'file',
+          details: { from: 21, to: 25 },
         });
         return true;
       });

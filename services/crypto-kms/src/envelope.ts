@@ -217,7 +217,9 @@ function readSealed(value: Value, find: (kid: string) => Kek | undefined): Seale
   if (enc.dek_wrap_alg !== 'A256GCM') throw malformed('dek_wrap_alg', 'must be "A256GCM"');
   const { kek, wrapNonce, wrappedDek } = readWrapping(enc, find);
   return {
-    ...{ kek, wrapNonce, wrappedDek },
+    kek,
+    wrapNonce,
+    wrappedDek,
     nonce: readBytes('nonce_b64', enc.nonce_b64 as Value, NONCE_BYTES),
     ciphertext: readBytes('ct_b64', enc.ct_b64 as Value),
   };

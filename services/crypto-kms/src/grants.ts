@@ -183,7 +183,8 @@ export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {
     );
     const span = trail.begin({
       verb: guarded.verb ?? act,
-      ...{ endpoint, call },
+      endpoint,
+      call,
       user:
         holder === undefined
           ? ANONYMOUS

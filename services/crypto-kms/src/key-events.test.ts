@@ -4,13 +4,14 @@ import { newsOf, type ToldKey } from './key-events.ts';
 import type { KeyVersion } from './keyring/keyring.ts';
 
 const version = (number: number, changes: Partial<KeyVersion> = {}): KeyVersion => ({
-  ...{
-    version: number,
-    kid: `pillars-v${number}`,
-    created_at_ms: number * 100,
-    active_from_ms: number * 100,
-  },
-  ...{ state: 'retired', destroyed_at_ms: null, erase_after_ms: null, encryptions: 0 },
+  version: number,
+  kid: `pillars-v${number}`,
+  created_at_ms: number * 100,
+  active_from_ms: number * 100,
+  state: 'retired',
+  destroyed_at_ms: null,
+  erase_after_ms: null,
+  encryptions: 0,
   ...changes,
 });
 const ringOf = (versions: readonly KeyVersion[], minVersion = 1) => ({

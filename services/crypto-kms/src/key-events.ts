@@ -195,11 +195,17 @@ function versionEvent(
   const ends = { 'key.destroyed': destroyed_at_ms, 'key.undestroyed': was?.destroyed_at_ms };
   const end = type === 'key.destroyed' || type === 'key.undestroyed' ? `.${ends[type]}` : '';
   return buildOwnEvent({
-    ...{ type, source: KEYS_SOURCE, subject: `/keys/${name}`, incarnation: incarnationOf(versions()) },
+    type,
+    source: KEYS_SOURCE,
+    subject: `/keys/${name}`,
+    incarnation: incarnationOf(versions()),
     id: `${name}.${version}.${created_at_ms}.${type}${end}`,
     time: timeOf(happened[type] ?? nowMs),
     data: {
-      ...{ key: name, version: BigInt(version), kid, active_from: timeOf(active_from_ms) },
+      key: name,
+      version: BigInt(version),
+      kid,
+      active_from: timeOf(active_from_ms),
       erase_after: erase_after_ms === null ? null : timeOf(erase_after_ms),
     },
   });
@@ -209,7 +215,9 @@ function minVersionEvent({ name, versions }: Seen, told: ToldKey, minVersion: nu
   const incarnation = incarnationOf(versions());
   return buildOwnEvent({
     type: minVersion > told.min_version ? 'key.barred' : 'key.unbarred',
-    ...{ source: KEYS_SOURCE, subject: `/keys/${name}`, incarnation },
+    source: KEYS_SOURCE,
+    subject: `/keys/${name}`,
+    incarnation,
     id: `${name}.${incarnation}.min-version.${told.number}.${minVersion}`,
     data: { key: name, min_version: BigInt(minVersion), before: BigInt(told.min_version) },
   });

@@ -105,7 +105,8 @@ export function openRoutes(keys: Keys, guard: GrantGuard): Route[] {
     return openValue(keys, aadOf(context), enc);
   };
   const what = ({ context }: { context: OpenContext }) => ({
-    ...{ reveals: [context], objectRef: pillarRef(context) },
+    reveals: [context],
+    objectRef: pillarRef(context),
   });
   return [
     route(kmsOpenForApi, async (message, call) => {

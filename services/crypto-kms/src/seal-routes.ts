@@ -35,7 +35,11 @@ export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Ro
     work: () => Promise<ItemResult<R>[]>,
   ) => {
     const span = trail.begin({
-      ...{ verb, endpoint, call, caller: 'pillar-api', objectRef: { resource: 'pillars' } },
+      verb,
+      endpoint,
+      call,
+      caller: 'pillar-api',
+      objectRef: { resource: 'pillars' },
       user: { username: 'pillar-api', groups: ['colonnade:services'] },
     });
     const items = await work();
@@ -122,7 +126,9 @@ export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry)
     const [first] = items;
     const isOne = items.length === 1 && first !== undefined;
     const what = {
-      ...{ endpoint: kmsReseal, message, call },
+      endpoint: kmsReseal,
+      message,
+      call,
       reveals: items.map(({ from }) => from),
       objectRef: isOne ? pillarRef(first.from) : { resource: 'pillars' },
     };

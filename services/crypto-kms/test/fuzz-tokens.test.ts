@@ -108,13 +108,12 @@ describe('grants of every act', () => {
   before(async () => {
     const readers = await openReaders(folderState(dir.path));
     await readers.put({
-      ...{
-        token_id: api.id,
-        sub: 'alice',
-        rights: ['reveal', 'admin', 'task'],
-        grant_key_hex: key.toString('hex'),
-      },
-      ...{ expires_at_ms: null, origin: 'api' },
+      token_id: api.id,
+      sub: 'alice',
+      rights: ['reveal', 'admin', 'task'],
+      grant_key_hex: key.toString('hex'),
+      expires_at_ms: null,
+      origin: 'api',
     });
     grants = createGrants(readers, openUsedGrants(dir.path), nowS);
   });

@@ -86,7 +86,11 @@ test('what becomes of a version is told, each once, by two replicas', async () =
   assert.deepEqual(
     { ...(activated?.data as object) },
     {
-      ...{ key: 'pillars', version: 2n, kid: 'pillars-v2', active_from: activated?.time, erase_after: null },
+      key: 'pillars',
+      version: 2n,
+      kid: 'pillars-v2',
+      active_from: activated?.time,
+      erase_after: null,
     },
   );
 });

@@ -15,7 +15,8 @@ const BATCH = 100;
 test('a key that has encrypted often is warned of long before its limit, and the count is a metric', async () => {
   await using kms = await prepareKms();
   const { url } = await kms.start({
-    ...{ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'), KMS_KEY_PREPUBLISH_S: '1' },
+    KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
+    KMS_KEY_PREPUBLISH_S: '1',
     KMS_KEY_WARN_ENCRYPTIONS: String(WARN_AT),
   });
   const api = await kms.bus.as('pillar-api');

@@ -87,8 +87,12 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
 
   type World = Awaited<ReturnType<typeof prepare>> & { root: string; oldRoot: string };
   const optionsOf = (world: World, stateDir: string) => ({
-    ...{ state: folderState(stateDir), name: 'pillars', prepublishMs: 1000, nowMs: () => world.nowMs },
-    ...{ root: rootKey(world.root), oldRoot: world.oldRoot === '' ? undefined : rootKey(world.oldRoot) },
+    state: folderState(stateDir),
+    name: 'pillars',
+    prepublishMs: 1000,
+    nowMs: () => world.nowMs,
+    root: rootKey(world.root),
+    oldRoot: world.oldRoot === '' ? undefined : rootKey(world.oldRoot),
   });
 
   /** Every version that may open does, at each replica, and what seals is the one that is active. */

@@ -30,7 +30,10 @@ after(() => kms[Symbol.asyncDispose]());
 
 const ROOT = { KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'), KMS_KEY_PREPUBLISH_S: '1' };
 const context = {
-  ...{ tgt_type: rootTarget.tgtType, tgt_id: rootTarget.tgtId, pillarenv: rootTarget.pillarenv, name: 'x' },
+  tgt_type: rootTarget.tgtType,
+  tgt_id: rootTarget.tgtId,
+  pillarenv: rootTarget.pillarenv,
+  name: 'x',
 };
 
 async function seal(): Promise<Enc> {
@@ -102,7 +105,10 @@ test('only an admin rotates, and only a key there is', async () => {
 
 test('the timer rotates by age and erases what was destroyed, on record as its own', async () => {
   await using _service = await kms.start({
-    ...{ ...ROOT, PILLARS_KEK_B64: undefined, KMS_KEY_MAX_AGE_S: '1', KMS_KEY_UNDO_S: '0' },
+    ...ROOT,
+    PILLARS_KEK_B64: undefined,
+    KMS_KEY_MAX_AGE_S: '1',
+    KMS_KEY_UNDO_S: '0',
   });
   const count = (await versions()).length;
   await waitFor('two more versions', async () => (await versions()).length >= count + 2, { limitMs: 20_000 });

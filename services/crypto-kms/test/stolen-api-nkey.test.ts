@@ -89,7 +89,11 @@ describe('a stolen nkey of pillar-api', () => {
   async function tokenOf(sub: string, rights: ('reveal' | 'task')[], reveal_scopes?: Scope[]) {
     const { token, id: token_id } = makeApiToken();
     const message = {
-      ...{ token_id, sub, rights, grant_key_hex: deriveGrantKey(token).toString('hex'), expires_at_ms: null },
+      token_id,
+      sub,
+      rights,
+      grant_key_hex: deriveGrantKey(token).toString('hex'),
+      expires_at_ms: null,
       ...(reveal_scopes === undefined ? {} : { reveal_scopes }),
     };
     await thief.request(kmsPutReader, await kms.granted(kmsPutReader, message), call());

@@ -114,7 +114,9 @@ describe('a stolen state folder without the root key and the KEK', () => {
     // Without any it starts as one that has no key; the grant is good, and opens nothing.
     await using alone = await prepareKms();
     await alone.start({
-      ...{ KMS_STATE_DIR: copy, PILLARS_KEK_B64: undefined, BOOTSTRAP_TOKEN_FILE: undefined },
+      KMS_STATE_DIR: copy,
+      PILLARS_KEK_B64: undefined,
+      BOOTSTRAP_TOKEN_FILE: undefined,
     });
     const thief = await alone.bus.as('pillar-api');
     const asked = await kms.granted(kmsOpenForApi, { context, enc });

@@ -70,7 +70,10 @@ const say = (task: string, live: boolean) =>
   api.putEntry(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms: null }));
 
 const contextOf = (target: ResolvedTarget, name = 's'): OpenContext => ({
-  ...{ tgt_type: target.tgtType, tgt_id: target.tgtId, pillarenv: target.pillarenv, name },
+  tgt_type: target.tgtType,
+  tgt_id: target.tgtId,
+  pillarenv: target.pillarenv,
+  name,
 });
 async function seal(target: ResolvedTarget, value: Value) {
   const context = contextOf(target);
@@ -247,7 +250,8 @@ test('without a root key there are no identities, and it says why', async () => 
 test('the key changes by age, is published before it signs, and what the one before signed goes on', async () => {
   await using own = await prepareKms();
   const { url } = await own.start({
-    ...{ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'), KMS_KEY_PREPUBLISH_S: '1' },
+    KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
+    KMS_KEY_PREPUBLISH_S: '1',
     KMS_IDENTITY_KEY_MAX_AGE_S: '1',
   });
   const bus = await own.bus.as('pillar-api');

@@ -80,7 +80,8 @@ export function planExternalRun(event: CloudEvent & { data_base64?: Value }): Pl
     data: event.data_base64 ?? event.data,
   });
   return {
-    ...{ id: `event:${eventMsgId(event)}`, event: 'external-event' },
+    id: `event:${eventMsgId(event)}`,
+    event: 'external-event',
     // Of two events about the same thing of a service the order is kept; of what it does not say, all of its own.
     subject: `${event.source}/${event.subject}`,
     parameters: { ...parameters, COLONNADE_EVENT_SOURCE: event.source },

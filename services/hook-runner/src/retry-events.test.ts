@@ -40,7 +40,9 @@ async function startWorld() {
   const owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('retries')).path;
   const config = readHookRunnerConfig({
-    ...{ HOOKS_DIR: path.join(dir, 'hooks.d'), HOOKS_STATE_DIR: dir, NATS_NKEY_SEED: 'unused' },
+    HOOKS_DIR: path.join(dir, 'hooks.d'),
+    HOOKS_STATE_DIR: dir,
+    NATS_NKEY_SEED: 'unused',
   });
   const folder = path.join(config.hooksDir, 'external-event');
   await mkdir(folder, { recursive: true });

@@ -97,17 +97,19 @@ async function bury(
 ): Promise<void> {
   const { id, type, subject: about, time } = event;
   const letter = {
-    ...{ reason: 'hook_failed' as const, detail: clipText(failureOf(result), DETAIL_CHARACTERS) },
-    ...{
-      seq,
-      subject,
-      payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
-    },
+    reason: 'hook_failed' as const,
+    detail: clipText(failureOf(result), DETAIL_CHARACTERS),
+
+    seq,
+    subject,
+    payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
   };
   const service = serviceOfSource(event.source) ?? '-';
   await bus.publishDurable(
     {
-      ...{ subject: eventsDeadSubject(service), msgId: `dead:${run}`, allowDuplicate: true },
+      subject: eventsDeadSubject(service),
+      msgId: `dead:${run}`,
+      allowDuplicate: true,
       payload: encode(zDeadLetter, letter),
     },
     startCall(BUDGET_MS),

@@ -101,7 +101,12 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
   const { generations, retries } = deps.store;
   const running = new Set<Progress>();
   await using generating = startGenerations(config, {
-    ...{ bus, store: generations, runner, telemetry, stop, running },
+    bus,
+    store: generations,
+    runner,
+    telemetry,
+    stop,
+    running,
   });
   const note = (touched: readonly Touch[], how: { rewrite?: boolean; gone?: boolean } = {}) => {
     generations.touch(touched, how);
@@ -130,12 +135,15 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
     await Promise.all([
       takeTouches(bus, checkSubject, note, telemetry, stop.taking),
       take({
-        ...{ consumer: hooksConsumer, check: checkSubject, plan: planRun },
+        consumer: hooksConsumer,
+        check: checkSubject,
+        plan: planRun,
         noteGone: (minion) =>
           note([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
       }),
       take({
-        ...{ consumer: serviceHooksConsumer, plan: planExternalRun },
+        consumer: serviceHooksConsumer,
+        plan: planExternalRun,
         hasHooks: () => runner.hasHooks('external-event'),
         noteFailed: ({ id: run }, { subject, seq, payload }) =>
           retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),

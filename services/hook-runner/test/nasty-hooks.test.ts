@@ -43,7 +43,9 @@ describe('a hook that', { concurrency: 4 }, () => {
     await hooks.add('10', 'sleep 600');
     let pid = 0;
     const ledger: RunLedger = {
-      ...{ known: () => undefined, begun() {}, ended() {} },
+      known: () => undefined,
+      begun() {},
+      ended() {},
       started(_, started) {
         pid = started;
         throw new Error('disk I/O error');

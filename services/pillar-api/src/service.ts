@@ -111,8 +111,22 @@ export async function createPillarApi(
     startSubscriptions(config, { store, bus, kms, schemas, rates, eventRates, events, health, logger }),
   );
   const routes = allRoutes({
-    ...{ estate, kms, bus, oidc, changes, config, idempotency, retention, rewrap },
-    ...{ rates, eventRates, events, schemas, lifecycle, identities, subscriptions },
+    estate,
+    kms,
+    bus,
+    oidc,
+    changes,
+    config,
+    idempotency,
+    retention,
+    rewrap,
+    rates,
+    eventRates,
+    events,
+    schemas,
+    lifecycle,
+    identities,
+    subscriptions,
   });
   const app = createApp({
     authenticator: { store, oidc, workloads: createWorkloads(store, keys), noteUse: createTokenUse(store) },

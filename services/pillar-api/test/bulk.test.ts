@@ -82,7 +82,10 @@ describe('import, export and search', () => {
       collections: { created: 1, updated: 0, unchanged: 0 },
       masters: { created: 1, updated: 0, unchanged: 0 },
       minions: { created: 1, updated: 0, unchanged: 0 },
-      ...{ inventories: NONE, templates: NONE, tasks: NONE, services: NONE },
+      inventories: NONE,
+      templates: NONE,
+      tasks: NONE,
+      services: NONE,
       pillars: { created: 5, updated: 0, unchanged: 0 },
     });
     assert.equal(dry.diff.length, 8);

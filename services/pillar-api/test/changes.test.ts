@@ -28,7 +28,9 @@ async function listen(url: string, token: string, lastEventId?: string): Promise
   };
   const ended = read().catch(() => {});
   return {
-    ...{ events, ended, auditId: response.headers.get('audit-id') },
+    events,
+    ended,
+    auditId: response.headers.get('audit-id'),
     async [Symbol.asyncDispose]() {
       stop.abort();
       await ended;

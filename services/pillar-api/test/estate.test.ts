@@ -457,7 +457,11 @@ describe('the estate over HTTP', () => {
     const merger = await world.bus.as('pillar-merger');
     const where = { pid: 'p', tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
     const keys = ['open', 'secret'].map((name) => ({
-      ...{ name, is_secret: name === 'secret', value: null, winner: where, overrode: [] },
+      name,
+      is_secret: name === 'secret',
+      value: null,
+      winner: where,
+      overrode: [],
     }));
     const tooLarge = route(mergerExplain, async ({ omit_values, pillarenv, ...asked }) => {
       if (omit_values !== true)

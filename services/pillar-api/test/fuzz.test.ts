@@ -105,7 +105,8 @@ describe('pillar-api, asked with mutants', () => {
     const bus = await world.bus.as('pillar-api');
     const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
     const asked = ['given', 'other'].map((name) => ({
-      ...{ context: { tgt_type, tgt_id, pillarenv, name }, value: SECRET },
+      context: { tgt_type, tgt_id, pillarenv, name },
+      value: SECRET,
     }));
     const { items } = await bus.request(kmsSeal, { items: asked }, startCall(5000));
     const sealed = items.map((item) => (item.ok ? encodeTree(zEnc, item.result) : assert.fail()));

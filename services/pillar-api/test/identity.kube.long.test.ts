@@ -63,7 +63,8 @@ test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and i
     jwt: [
       {
         issuer: {
-          ...{ url: issuer, audiences: ['kubernetes'] },
+          url: issuer,
+          audiences: ['kubernetes'],
           certificateAuthority: await readFile(authority.certFile, 'utf8'),
         },
         claimMappings: {

@@ -59,7 +59,8 @@ describe('identities of workloads', () => {
 
   const newTask = async (client = ann, more: object = {}) => {
     const answer = await sendPlain(client, 'POST', '/tasks', {
-      ...{ tpl_id: 'deploy', minions: MINIONS },
+      tpl_id: 'deploy',
+      minions: MINIONS,
       pillars: [
         { name: 'password', value: SECRET, is_secret: true },
         { name: 'port', value: 80 },
@@ -320,14 +321,12 @@ describe('identities of workloads', () => {
         ['m2', 'db-1'],
       ])
         await sendPlain(world.admin, 'POST', '/pillars', {
-          ...{
-            tgt_type: 'minion',
-            tgt_id: minion,
-            master,
-            name: 'key',
-            value: `of ${minion}`,
-            is_secret: true,
-          },
+          tgt_type: 'minion',
+          tgt_id: minion,
+          master,
+          name: 'key',
+          value: `of ${minion}`,
+          is_secret: true,
         });
       const listed = plain(await as(token).send('GET', '/identity/minions')).items;
       assert.deepEqual(listed, [{ id: 'web-1', collections: [] }]);

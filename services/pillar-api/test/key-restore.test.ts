@@ -62,9 +62,14 @@ test('on an empty machine, store, state folder and root key together give every 
   const startKms = async (key: Buffer, name: string) => {
     await writeFile(at(name), key, { mode: 0o600 });
     return startService({
-      ...{ name: 'crypto-kms', portVariable: 'OPS_PORT', logFile: at(`${name}.log`) },
+      name: 'crypto-kms',
+      portVariable: 'OPS_PORT',
+      logFile: at(`${name}.log`),
       env: {
-        ...{ KMS_ROOT_KEY_FILE: at(name), KMS_STATE_DIR: at('kms'), OPS_PORT: '0', NATS_URL: bus.nats.url },
+        KMS_ROOT_KEY_FILE: at(name),
+        KMS_STATE_DIR: at('kms'),
+        OPS_PORT: '0',
+        NATS_URL: bus.nats.url,
         NATS_NKEY_SEED: bus.nkeySeedOf('crypto-kms'),
       },
     });
@@ -75,10 +80,16 @@ test('on an empty machine, store, state folder and root key together give every 
   await using _kms = await startKms(rootKey, 'root-key');
   await cp(path.join(from, 'backup.db'), at('estate.sqlite'));
   await using api = await startService({
-    ...{ name: 'pillar-api', portVariable: 'HTTP_PORT', logFile: at('pillar-api.log') },
+    name: 'pillar-api',
+    portVariable: 'HTTP_PORT',
+    logFile: at('pillar-api.log'),
     env: {
-      ...{ STORE_PATH: at('estate.sqlite'), STORE_RESTORED: 'true', HTTP_PORT: '0', DELETION_HOOKS: 'off' },
-      ...{ NATS_URL: bus.nats.url, REWRAP_RUN_MS: '0' },
+      STORE_PATH: at('estate.sqlite'),
+      STORE_RESTORED: 'true',
+      HTTP_PORT: '0',
+      DELETION_HOOKS: 'off',
+      NATS_URL: bus.nats.url,
+      REWRAP_RUN_MS: '0',
       NATS_NKEY_SEED: bus.nkeySeedOf('pillar-api'),
     },
   });
@@ -93,7 +104,10 @@ test('on an empty machine, store, state folder and root key together give every 
     ],
   );
   const made = await sendPlain(admin, 'POST', '/pillars', {
-    ...{ tgt_type: 'root', name: 'after', value: 'new', is_secret: true },
+    tgt_type: 'root',
+    name: 'after',
+    value: 'new',
+    is_secret: true,
   });
   assert.equal(await reveal(String(plain(made).pid)), 'new');
 });

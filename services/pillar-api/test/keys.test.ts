@@ -66,7 +66,11 @@ async function everything(): Promise<string> {
   const { rows } = await store.listPillars({ tgtTypes }, all);
   const histories = await Promise.all(rows.map(({ pid }) => store.listVersions(pid)));
   const { clock } = await store.snapshot({
-    ...{ since: undefined, scopes: [], collections: false, masters: [], minions: [] },
+    since: undefined,
+    scopes: [],
+    collections: false,
+    masters: [],
+    minions: [],
   });
   const show = (_key: string, value: unknown) => (typeof value === 'bigint' ? String(value) : value);
   return JSON.stringify({ rows, histories, clock }, show).replaceAll(
@@ -216,7 +220,11 @@ test('a run that was killed goes on in another process, to the end', async () =>
   await using reader = await openSqliteReader({ path: world.storePath });
   await waitFor('a part to be rewrapped', async () => {
     const { scopes } = await reader.snapshot({
-      ...{ since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] },
+      since: undefined,
+      scopes: ['base'],
+      collections: false,
+      masters: [],
+      minions: [],
     });
     const kids = (scopes.get('base') ?? []).map(
       ({ value }) => (value as { $enc?: { kid: string } }).$enc?.kid,

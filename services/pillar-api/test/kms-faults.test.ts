@@ -66,7 +66,8 @@ describe('a key service that answers wrongly', () => {
   const call = () => startCall(10_000);
   const by = () => ({
     granted: granter({
-      ...{ token: world.adminToken, sub: 'bootstrap-admin' },
+      token: world.adminToken,
+      sub: 'bootstrap-admin',
       tokenId: world.adminToken.split('_')[1] ?? '',
     }),
   });
@@ -89,7 +90,9 @@ describe('a key service that answers wrongly', () => {
       const values = ['a', 'b'].map((name) => ({ context: place(name), value: `of ${name}` }));
       const sealed = await sound.sealAll(values, call());
       const moves = values.map(({ context }, i) => ({
-        ...{ from: context, to: place(`${context.name}2`), value: sealed[i] as Value },
+        from: context,
+        to: place(`${context.name}2`),
+        value: sealed[i] as Value,
       }));
       await refuses(faulty(kmsReseal.subject, fault).reseal(by(), moves, call()));
     });
@@ -126,7 +129,10 @@ describe('a key service that answers wrongly', () => {
     const value = await sound.seal(place('x'), 'x', call());
     const { result } = flipped({ ok: true, result: value as Record<string, unknown> }, 'ct_b64');
     const rows = [value, result as Value].map((one, i) => ({
-      ...{ ...rootTarget, pid: `p${i}`, name: 'x', value: one },
+      ...rootTarget,
+      pid: `p${i}`,
+      name: 'x',
+      value: one,
     }));
     const swaps: string[] = [];
     const store = {

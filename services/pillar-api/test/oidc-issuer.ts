@@ -27,7 +27,9 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
   let port = 0;
   let newest = '';
   const issuer: OidcIssuer = {
-    ...{ url: '', asked, answer: undefined },
+    url: '',
+    asked,
+    answer: undefined,
     async addKey(alg = 'RS256') {
       const { privateKey, publicKey } = await generateKeyPair(alg, { extractable: true });
       newest = `key-${keys.size + 1}`;

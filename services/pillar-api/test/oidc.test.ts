@@ -31,9 +31,12 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     await writeFile(file, JSON.stringify(ROLES));
     world = await startWorld({
       env: {
-        ...{ OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: AUDIENCE, OIDC_ROLES_FILE: file },
+        OIDC_ISSUER: issuer.url,
+        OIDC_AUDIENCE: AUDIENCE,
+        OIDC_ROLES_FILE: file,
         DENIALS_PER_MINUTE: '1000',
-        ...{ OIDC_GROUPS_CLAIM: 'realm.groups', OIDC_ALGORITHMS: 'RS256' },
+        OIDC_GROUPS_CLAIM: 'realm.groups',
+        OIDC_ALGORITHMS: 'RS256',
       },
     });
   });

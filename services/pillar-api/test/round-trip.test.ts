@@ -161,7 +161,9 @@ async function fillTasks(world: ApiWorld): Promise<void> {
   const more: Record<string, object> = {
     created: { expires_in_s: 3600, save_as_defaults: true },
     running: { collections: ['web'] },
-    ...{ succeeded: {}, failed: {}, cancelled: {} },
+    succeeded: {},
+    failed: {},
+    cancelled: {},
   };
   for (const [state, extra] of Object.entries(more)) {
     const { id } = await made(sendPlain(admin, 'POST', '/tasks', { ...task, ...extra }));

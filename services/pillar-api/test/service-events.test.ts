@@ -79,7 +79,9 @@ describe('services outside', () => {
     }));
   const letters = async (service: string) => {
     await using inspector = await connectInspector({
-      ...{ servers: world.bus.nats.url, nkeySeed: world.bus.nkeySeedOf('operator'), name: 'test' },
+      servers: world.bus.nats.url,
+      nkeySeed: world.bus.nkeySeedOf('operator'),
+      name: 'test',
       logger: { info: () => {}, warn: () => {}, error: () => {} },
     });
     const all = await Array.fromAsync(inspector.deadLetters(EVENTS_DEAD_STREAM));
@@ -128,8 +130,14 @@ describe('services outside', () => {
     assert.deepEqual(
       { ...stored, data: { ...(stored.data as object) } },
       {
-        ...{ specversion: '1.0', id: 'o-1', source: 'urn:colonnade:service:shop', type: 'order.placed' },
-        ...{ subject: '/orders/1', datacontenttype: 'application/json', clock: '0', incarnation: enrolled },
+        specversion: '1.0',
+        id: 'o-1',
+        source: 'urn:colonnade:service:shop',
+        type: 'order.placed',
+        subject: '/orders/1',
+        datacontenttype: 'application/json',
+        clock: '0',
+        incarnation: enrolled,
         data: { total: 42n },
       },
     );

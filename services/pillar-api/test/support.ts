@@ -98,7 +98,15 @@ export async function startWorld(
   };
   const owned = stack.move();
   return {
-    ...{ bus, dir, storePath, kms, api, adminToken, admin, startApi, tokenOf },
+    bus,
+    dir,
+    storePath,
+    kms,
+    api,
+    adminToken,
+    admin,
+    startApi,
+    tokenOf,
     scoped: async (scopedRoles, sub = 'scoped') => {
       const body = fromPlain({ sub, scoped_roles: [...scopedRoles] });
       const { token } = plain(await admin.call('POST', '/tokens', body)) as { token: string };

@@ -8,8 +8,14 @@ import { createCollectionTree, type EstateView } from './estate-view.ts';
 const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
 const by = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
 const secret: PillarRecord = {
-  ...{ pid: 'p', tgtType: 'minion', tgtId: 'web-1', pillarenv: minionEnv('web-1', 'm1') },
-  ...{ name: 'password', value: { $enc: { ct_b64: 'x' } }, isSecret: true, ...by },
+  pid: 'p',
+  tgtType: 'minion',
+  tgtId: 'web-1',
+  pillarenv: minionEnv('web-1', 'm1'),
+  name: 'password',
+  value: { $enc: { ct_b64: 'x' } },
+  isSecret: true,
+  ...by,
 };
 const view: EstateView = {
   master: () => ({ id: 'm1', envs: [], tokenIds: ['jti'], onUnknownMinion: 'refuse', ...by }),

@@ -27,7 +27,9 @@ test('a merge whose cached secrets stand under a key that is gone is made again 
         record: { ...pillar, pid: 'p2', name: 'own', ...minionTarget('web-1', 'm1'), value: sealed('k1') },
       },
     ],
-    ...{ events: [], by: 't', atMs: 1 },
+    events: [],
+    by: 't',
+    atMs: 1,
   });
   await using reader = await openSqliteReader(place);
   const estate = createEstateCache({ reader, mode: 'on', maxBytes: 1e6, readTimeoutMs: 5000 });

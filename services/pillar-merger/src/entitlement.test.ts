@@ -152,16 +152,19 @@ test("a task is a minion's only while it lives, and only when it is for that min
   ];
   const forest: Forest = { collections, member: ['web'], envs: [] };
   const task = (more: Partial<TaskRecord>): TaskRecord => ({
-    ...{
-      id: 't',
-      templateId: 'p',
-      state: 'created',
-      minions: [],
-      collections: [],
-      createdBy: 'ann',
-      updatedBy: 'ann',
-    },
-    ...{ createdAtMs: 1, updatedAtMs: 1, expiresAtMs: undefined, endedAtMs: undefined, tick: 1, ...more },
+    id: 't',
+    templateId: 'p',
+    state: 'created',
+    minions: [],
+    collections: [],
+    createdBy: 'ann',
+    updatedBy: 'ann',
+    createdAtMs: 1,
+    updatedAtMs: 1,
+    expiresAtMs: undefined,
+    endedAtMs: undefined,
+    tick: 1,
+    ...more,
   });
   const allowed = (more: Partial<TaskRecord>) =>
     ask(forest, 'base,task:t', { t: task(more) }).forbidden === undefined;

@@ -47,7 +47,8 @@ export function secretSources(merged: Merged): SecretSources {
     .filter(({ layers }) => layers.some(({ isSecret }) => isSecret))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, strategy, layers }) => ({
-      ...{ name, strategy },
+      name,
+      strategy,
       layers: layers.map(({ tgtType, tgtId, pillarenv, value }) => ({
         tgt_type: tgtType,
         tgt_id: tgtId,

@@ -68,7 +68,10 @@ test('each key tells the scope that won and those it overrode, and no secret', a
   assert.equal(pillarenv, 'base,collection:web;user:ann');
   assert.ok(clock > 0);
   const short = keys.map(({ name, value, is_secret, winner, overrode }) => ({
-    ...{ name, value: toPlain(value), is_secret, winner: winner.pillarenv },
+    name,
+    value: toPlain(value),
+    is_secret,
+    winner: winner.pillarenv,
     overrode: overrode.map((origin) => origin.pillarenv),
   }));
   assert.deepEqual(short, [

@@ -175,7 +175,11 @@ test('poison: the third delivery is answered internal once its last owner is dea
   const text = JSON.stringify({
     v: 1,
     event: 'master_get_pillar_data',
-    ...{ master: 'salt-2', minion_id: 'x', pillarenv: 'auto', token: 'x', ttl_ms: 10_000 },
+    master: 'salt-2',
+    minion_id: 'x',
+    pillarenv: 'auto',
+    token: 'x',
+    ttl_ms: 10_000,
   });
   // The frozen merger's own read gets what is added while it waits; after that it reads no more.
   await waitFor('its read to end', async () => {

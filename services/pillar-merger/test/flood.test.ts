@@ -36,8 +36,14 @@ async function assertGoodIsServed(): Promise<void> {
 function connectHostile(): Redis {
   const { host, port } = world.redis;
   const redis = new Redis({
-    ...{ host, port, username: masterRedisUser(HOSTILE), password: world.masterPassword },
-    ...{ enableReadyCheck: false, disableClientInfo: true, protocol: 2, maxRetriesPerRequest: 0 },
+    host,
+    port,
+    username: masterRedisUser(HOSTILE),
+    password: world.masterPassword,
+    enableReadyCheck: false,
+    disableClientInfo: true,
+    protocol: 2,
+    maxRetriesPerRequest: 0,
     retryStrategy: () => null,
   });
   redis.on('error', () => {});

@@ -89,12 +89,21 @@ async function buildWorld(owned: AsyncDisposableStack, extraConfig: string): Pro
   };
   const env = {
     STORE_PATH: storePath,
-    ...{ REDIS_URL: redis.url, REDIS_USER, REDIS_PASSWORD: mergerPassword },
-    ...{ NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf('pillar-merger') },
+    REDIS_URL: redis.url,
+    REDIS_USER,
+    REDIS_PASSWORD: mergerPassword,
+    NATS_URL: bus.nats.url,
+    NATS_NKEY_SEED: bus.nkeySeedOf('pillar-merger'),
     OPS_PORT: '0',
   };
   return {
-    ...{ bus, redis, kms, store, storePath, admin, ...estate },
+    bus,
+    redis,
+    kms,
+    store,
+    storePath,
+    admin,
+    ...estate,
     ...createMasters({ redis, admin, estate, issueToken, owned }),
     startMerger: createMergerStarter(dir, env, owned),
     records: () => readRecords(bus),

@@ -14,12 +14,16 @@ const ssh = { keySecretRef: { name: 'k' }, knownHostsSecretRef: { name: 'h' } };
 const ingress = (apiServerOIDC: object, generation = 1, more: object = {}): IngressTls => ({
   metadata: { name: 'common', uid: 'u', resourceVersion: '1', generation },
   spec: {
-    ...{ sourceSecretRef: { namespace: 'ingress', name: 'tls' }, namespaces: ['*'], apiServerOIDC },
+    sourceSecretRef: { namespace: 'ingress', name: 'tls' },
+    namespaces: ['*'],
+    apiServerOIDC,
     ...more,
   },
 });
 const row = (startedAt?: string, finishedAt?: string): NodeStatus => ({
-  ...{ name: 'n', address: 'a', phase: 'Unreachable' },
+  name: 'n',
+  address: 'a',
+  phase: 'Unreachable',
   ...(startedAt === undefined ? {} : { startedAt }),
   ...(finishedAt === undefined ? {} : { finishedAt }),
 });

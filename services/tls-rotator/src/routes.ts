@@ -48,7 +48,8 @@ const NOTHING: Found = { blocked: null, steps: [], nodes_done: 0, targets: {}, f
 async function planPass(ingress: IngressTls, deps: PlanDeps): Promise<TlsPlan> {
   const { steps, ...found } = await planAll(ingress, deps);
   return {
-    ...{ name: ingress.metadata.name, ...found },
+    name: ingress.metadata.name,
+    ...found,
     steps: steps.slice(0, TLS_PLAN_STEPS),
     steps_left_off: Math.max(0, steps.length - TLS_PLAN_STEPS),
   };
@@ -151,23 +152,31 @@ function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
     observedGeneration = 0,
   } = status as Status;
   return {
-    ...{
-      name: metadata.name,
-      paused,
-      generation: metadata.generation ?? 0,
-      observed_generation: observedGeneration,
-    },
+    name: metadata.name,
+    paused,
+    generation: metadata.generation ?? 0,
+    observed_generation: observedGeneration,
     source: {
-      ...{ namespace: sourceSecretRef.namespace, name: sourceSecretRef.name },
+      namespace: sourceSecretRef.namespace,
+      name: sourceSecretRef.name,
       ...(source === undefined ? {} : { fingerprint: source.fingerprint, not_after: source.notAfter }),
     },
     conditions: conditions.map(({ type, status: is, reason, message, lastTransitionTime }) => ({
-      ...{ type, status: is, reason, message, since: lastTransitionTime },
+      type,
+      status: is,
+      reason,
+      message,
+      since: lastTransitionTime,
     })),
     targets: { ...targets },
     failures: [...failures],
     nodes: nodes.map(({ name, address, phase, message = '', caHash = '', finishedAt = '' }) => ({
-      ...{ name, address, phase, message, ca_hash: caHash, finished_at: finishedAt },
+      name,
+      address,
+      phase,
+      message,
+      ca_hash: caHash,
+      finished_at: finishedAt,
     })),
     ...(trust?.dropOldAt === undefined ? {} : { drop_old_at: trust.dropOldAt }),
   };

@@ -75,7 +75,15 @@ export async function createTlsRotator(
   const sync = createSecretSync(client, telemetry, config.writers);
   controller = started.use(
     startController({
-      ...{ client, allowed, telemetry, recorder, roller, isLeader, resyncMs, sync, namespace },
+      client,
+      allowed,
+      telemetry,
+      recorder,
+      roller,
+      isLeader,
+      resyncMs,
+      sync,
+      namespace,
       silenceMs: config.watchSilenceMs,
     }),
   );

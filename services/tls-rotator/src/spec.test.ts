@@ -16,7 +16,8 @@ const read = (oidc: object, namespace = 'ingress') =>
     {
       metadata: { name: 'x', uid: 'u', resourceVersion: '1' },
       spec: {
-        ...{ sourceSecretRef: { namespace, name: 'tls' }, namespaces: ['*'] },
+        sourceSecretRef: { namespace, name: 'tls' },
+        namespaces: ['*'],
         apiServerOIDC: { enabled: true, ssh, ...oidc },
       },
     },

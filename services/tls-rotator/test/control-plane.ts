@@ -131,7 +131,13 @@ async function finish(
   const kubeconfig = await restrictedKubeconfig({ call, url, ca: plane.ca }, dir);
   const owned = started.move();
   return {
-    ...{ plane, call, cluster, issuer, kubeconfig, first, isReady },
+    plane,
+    call,
+    cluster,
+    issuer,
+    kubeconfig,
+    first,
+    isReady,
     newMaterial: (name, serial) => materialOf(makeCa(dir, name, serial)),
     env: { ALLOWED_NODE_ADDRESSES: `${plane.network.gateway}/24`, WATCH_SILENCE_MS: '70000' },
     spec: (oidc = {}, more = {}) => specFor(oidc, more),

@@ -60,7 +60,11 @@ describe('a node whose rotator dies', {
     };
     const stop = new AbortController();
     return driveNode({
-      ...{ session: mortal, access, pollMs: 100, stop: stop.signal, mayBegin: () => true },
+      session: mortal,
+      access,
+      pollMs: 100,
+      stop: stop.signal,
+      mayBegin: () => true,
       isOutdated: () => false,
       oidc: { restart } as OidcSpec,
       plan: {

@@ -73,7 +73,10 @@ describe('a node that is known by the authority of its host certificate', { skip
   };
   const authority = async (name = 'authority') => `@cert-authority [${HOST}]:* ${await text(`${name}.pub`)}`;
   const target = async (pins?: string, key?: string): Promise<SshTarget> => ({
-    ...{ host: HOST, port, user: 'root', privateKey: key ?? (await text('user')) },
+    host: HOST,
+    port,
+    user: 'root',
+    privateKey: key ?? (await text('user')),
     knownHosts: parseKnownHosts(pins ?? (await authority())),
   });
 

@@ -46,8 +46,11 @@ export const auditFile: Figure = {
     return [
       against(
         {
-          ...{ what: 'audit, stream to file, 2 KB', unit: 'records/s', better: 'higher' },
-          ...{ ours: found.ours.perSecond, floor: found.floor.perSecond },
+          what: 'audit, stream to file, 2 KB',
+          unit: 'records/s',
+          better: 'higher',
+          ours: found.ours.perSecond,
+          floor: found.floor.perSecond,
           floorIs: 'a bare JetStream consumer that appends each batch and calls fdatasync',
           reason: REASON,
         },

@@ -18,7 +18,8 @@ export const auditHttp: Figure = {
     const publisher = await bus.as('pillar-api');
     const start = (mode: 'batch' | 'blocking-strict') =>
       startApp({
-        ...{ bus: publisher, mode },
+        bus: publisher,
+        mode,
         addRoutes: (app) => app.get('/thing', async () => ({ ok: true })),
       });
     await using strict = await start('blocking-strict');
@@ -46,12 +47,12 @@ export const auditHttp: Figure = {
     const floor = { min: times('min'), median: times('median'), max: times('max'), runs: repeats };
     return [
       {
-        ...{
-          what: 'audit middleware, blocking-strict: a request waits longer by',
-          unit: 'ms',
-          better: 'lower',
-        },
-        ...{ ours, floor, floorIs: 'two bare publishes, one for each stage' },
+        what: 'audit middleware, blocking-strict: a request waits longer by',
+        unit: 'ms',
+        better: 'lower',
+        ours,
+        floor,
+        floorIs: 'two bare publishes, one for each stage',
         note: `p50 of the request ${found.strict.p50Ms.median.toFixed(2)} ms; in batch mode ${found.batch.p50Ms.median.toFixed(2)} ms`,
       },
     ];

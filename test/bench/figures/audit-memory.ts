@@ -29,10 +29,15 @@ export const auditMemory: Figure = {
     const webhook = path.join(dir.path, 'webhook.json');
     await writeFile(webhook, kubeconfig(await freePort()), { mode: 0o600 });
     await using sink = await startService({
-      ...{ name: 'audit-sink', portVariable: 'OPS_PORT', logFile: path.join(dir.path, 'sink.log') },
+      name: 'audit-sink',
+      portVariable: 'OPS_PORT',
+      logFile: path.join(dir.path, 'sink.log'),
       env: {
-        ...{ AUDIT_LOG_PATH: path.join(dir.path, 'audit.log'), AUDIT_WEBHOOK_CONFIG_FILE: webhook },
-        ...{ NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf('audit-sink'), OPS_PORT: '0' },
+        AUDIT_LOG_PATH: path.join(dir.path, 'audit.log'),
+        AUDIT_WEBHOOK_CONFIG_FILE: webhook,
+        NATS_URL: bus.nats.url,
+        NATS_NKEY_SEED: bus.nkeySeedOf('audit-sink'),
+        OPS_PORT: '0',
         AUDIT_WEBHOOK_MAX_BACKLOG: String(2 * LARGE),
       },
     });
@@ -59,12 +64,12 @@ export const auditMemory: Figure = {
     const [, half = 0, whole = 0] = peaks;
     return [
       {
-        ...{
-          what: `audit-sink, webhook down, ${waiting.toLocaleString('en')} waiting`,
-          unit: 'MiB',
-          better: 'lower',
-        },
-        ...{ ours: spreadOf([whole]), floor: spreadOf([half]), floorIs: 'with half as many waiting' },
+        what: `audit-sink, webhook down, ${waiting.toLocaleString('en')} waiting`,
+        unit: 'MiB',
+        better: 'lower',
+        ours: spreadOf([whole]),
+        floor: spreadOf([half]),
+        floorIs: 'with half as many waiting',
         goal: { text: 'flat: ≤ 1.2 ×', met: whole <= 1.2 * half },
       },
     ];
@@ -74,7 +79,10 @@ export const auditMemory: Figure = {
 /** Names a server that is not there. */
 function kubeconfig(port: number): string {
   return JSON.stringify({
-    ...{ apiVersion: 'v1', kind: 'Config', 'current-context': 'c', users: [{ name: 'u', user: {} }] },
+    apiVersion: 'v1',
+    kind: 'Config',
+    'current-context': 'c',
+    users: [{ name: 'u', user: {} }],
     clusters: [{ name: 'k', cluster: { server: `http://127.0.0.1:${port}/audit` } }],
     contexts: [{ name: 'c', context: { cluster: 'k', user: 'u' } }],
   });

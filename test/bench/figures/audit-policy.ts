@@ -11,7 +11,9 @@ export const auditPolicy: Figure = {
   about: 'evaluations a second of an audit policy of 100 rules, on one core',
   async measure({ repeats, trialMs }) {
     const rules = Array.from({ length: RULES - 1 }, (_, i) => ({
-      ...{ level: 'Request', userGroups: ['everybody'], verbs: ['get'] },
+      level: 'Request',
+      userGroups: ['everybody'],
+      verbs: ['get'],
       resources: [{ group: 'colonnade', resources: ['pillars'], resourceNames: [`name-${i}`] }],
     }));
     const text = JSON.stringify({
@@ -21,13 +23,15 @@ export const auditPolicy: Figure = {
     });
     const { evaluate } = compilePolicy(loadPolicy(text, { strict: true }).policy);
     const request = {
-      ...{
-        user: { name: 'alice', groups: ['everybody'] },
-        verb: 'get',
-        isResource: true,
-        path: '/pillars/1',
-      },
-      ...{ apiGroup: 'colonnade', resource: 'pillars', subresource: '', namespace: 'root', name: 'another' },
+      user: { name: 'alice', groups: ['everybody'] },
+      verb: 'get',
+      isResource: true,
+      path: '/pillars/1',
+      apiGroup: 'colonnade',
+      resource: 'pillars',
+      subresource: '',
+      namespace: 'root',
+      name: 'another',
     };
     if (evaluate(request).level !== 'Metadata') throw new Error('another rule matched');
     const once = () => {

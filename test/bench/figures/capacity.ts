@@ -46,7 +46,10 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
   const merged = await residentMiB(merger.pid);
   const per = pillars / USUAL;
   const one = (name: string, unit: string, value: number, note?: string): Row => ({
-    ...{ what: `${kind}, ${count} pillars: ${name}`, unit, better: 'lower', ours: spreadOf([value]) },
+    what: `${kind}, ${count} pillars: ${name}`,
+    unit,
+    better: 'lower',
+    ours: spreadOf([value]),
     ...(note === undefined ? {} : { note }),
   });
   return [

@@ -102,8 +102,12 @@ async function measureOne(bench: BenchStack, bridge: BridgeClient, options: Benc
   const [row, merge, hook] = [spreadOf(ours), spreadOf(merges), spreadOf(hooks)];
   return [
     {
-      ...{ what: "generation, one minion's change among 10,000", unit: 'ms', better: 'lower', ours: row },
-      ...{ floor: merge, floorIs: 'one merge of that minion over the bridge' },
+      what: "generation, one minion's change among 10,000",
+      unit: 'ms',
+      better: 'lower',
+      ours: row,
+      floor: merge,
+      floorIs: 'one merge of that minion over the bridge',
       goal: { text: '≤ 3 × + hooks', met: row.median <= 3 * merge.median + hook.median },
       note: `from its beginning to its end; its hooks take ${hook.median.toFixed(0)} ms of that`,
     },
@@ -145,7 +149,9 @@ async function measureAll(bench: BenchStack, pid: string, { repeats, report }: B
   return [
     against(
       {
-        ...{ what: 'generation, a root change for 10,000', ...common, floor: spreadOf(synced) },
+        what: 'generation, a root change for 10,000',
+        ...common,
+        floor: spreadOf(synced),
         floorIs: 'a loop that writes, syncs and renames the same files, four at a time',
         reason: ROOT_REASON,
         note: 'two mergers and no hooks. hook-runner has one thread, and shares two cores with the mergers',
@@ -153,7 +159,9 @@ async function measureAll(bench: BenchStack, pid: string, { repeats, report }: B
       { atLeast: 0.5 },
     ),
     {
-      ...{ what: 'generation, beside unsynced files', ...common, floor: spreadOf(bare) },
+      what: 'generation, beside unsynced files',
+      ...common,
+      floor: spreadOf(bare),
       floorIs: 'the same loop without syncing them',
     },
   ];

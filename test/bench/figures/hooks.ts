@@ -35,19 +35,28 @@ export const hooks: Figure = {
     return [
       against(
         {
-          ...{ what: 'hooks, 100 trivial ones', ...common, ours: found.ours.ms, floor: found.floor.ms },
+          what: 'hooks, 100 trivial ones',
+          ...common,
+          ours: found.ours.ms,
+          floor: found.floor.ms,
           floorIs: 'a bare spawn with pipes, and wait',
         },
         { atMost: 1.3 },
       ),
       {
-        ...{ what: 'hooks, each noted before and after', ...common },
-        ...{ ours: found.noted.ms, floor: found.ours.ms, floorIs: 'without the notes' },
+        what: 'hooks, each noted before and after',
+        ...common,
+        ours: found.noted.ms,
+        floor: found.ours.ms,
+        floorIs: 'without the notes',
         note: 'three SQLite transactions for each hook, two of them synced, so that none runs twice',
       },
       {
-        ...{ what: 'hooks, beside run-parts', ...common, ours: found.ours.ms },
-        ...{ floor: found.runParts.ms, floorIs: 'run-parts of Debian, a C program with vfork' },
+        what: 'hooks, beside run-parts',
+        ...common,
+        ours: found.ours.ms,
+        floor: found.runParts.ms,
+        floorIs: 'run-parts of Debian, a C program with vfork',
       },
     ];
   },

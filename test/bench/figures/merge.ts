@@ -101,13 +101,19 @@ function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
   return [
     against(
       {
-        ...{ ...row, what: `merge, ${store}, p50 at 1`, ours: ours.p50Ms, floor: floor.p50Ms },
+        ...row,
+        what: `merge, ${store}, p50 at 1`,
+        ours: ours.p50Ms,
+        floor: floor.p50Ms,
         reason: ONE_REASON,
       },
       { atMost: 1.5 },
     ),
     {
-      ...{ ...row, what: `merge, ${store}, p99 at 1`, ours: ours.p99Ms, floor: floor.p99Ms },
+      ...row,
+      what: `merge, ${store}, p99 at 1`,
+      ours: ours.p99Ms,
+      floor: floor.p99Ms,
       goal: { text: '≤ 4 × p50', met: tail <= 4 },
       note: `p99 is ${tail.toFixed(1)} × p50`,
     },
@@ -120,8 +126,12 @@ function rowsAtMany(store: BenchStore, { ours, floor }: Found): Row[] {
   return [
     against({ ...row, what, ours: ours.perSecond, reason: MANY_REASON }, { atLeast: 0.6 }),
     {
-      ...{ what: `merge, ${store}, p99 at ${MANY}`, unit: 'ms', better: 'lower', ours: ours.p99Ms },
-      ...{ floor: floor.p99Ms, floorIs: FLOOR_IS },
+      what: `merge, ${store}, p99 at ${MANY}`,
+      unit: 'ms',
+      better: 'lower',
+      ours: ours.p99Ms,
+      floor: floor.p99Ms,
+      floorIs: FLOOR_IS,
     },
   ];
 }

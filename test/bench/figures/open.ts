@@ -81,7 +81,10 @@ async function prepareOurs(
   const { token } = await addMaster(master);
   const as = (user: 'pillar-api' | 'pillar-merger') =>
     connectBus({
-      ...{ servers: stack.nats.url, user, nkeySeed: stack.secrets.busNkeys[user].seed, name: 'bench' },
+      servers: stack.nats.url,
+      user,
+      nkeySeed: stack.secrets.busNkeys[user].seed,
+      name: 'bench',
       logger: { info: () => {}, warn: () => {}, error: () => {} },
     });
   const contexts = Array.from({ length: size }, (_, i) => ({
@@ -99,7 +102,10 @@ async function prepareOurs(
   const bus = await as('pillar-merger');
   const fromBundles = createBundleOpener(bus, BUNDLE_BYTES);
   const records = items.map(({ context: { tgt_type, tgt_id, ...place }, enc }) => ({
-    ...{ ...place, tgtType: tgt_type, tgtId: tgt_id, value: enc },
+    ...place,
+    tgtType: tgt_type,
+    tgtId: tgt_id,
+    value: enc,
   })) as PillarRecord[];
   const merge = { token, master, minionId: MINION, pillarenv: 'auto', clock: 1 };
   return {

@@ -60,8 +60,13 @@ export const peers: Figure = {
     await secretFile(path.join(dir, 'token'), token);
     const { host, port } = bench.stack.redis;
     const colonnade = {
-      ...{ master: 'm1', host, port, username: redisUser, allow_pillar_cache: false },
-      ...{ password_file: path.join(dir, 'password'), token_file: path.join(dir, 'token') },
+      master: 'm1',
+      host,
+      port,
+      username: redisUser,
+      allow_pillar_cache: false,
+      password_file: path.join(dir, 'password'),
+      token_file: path.join(dir, 'token'),
     };
     await writeMasterConfig(dir, Object.values(salts.peers));
     const entries = {
@@ -93,7 +98,8 @@ function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
   const row = { unit: 'ms', better: 'lower', ours } as const;
   const rows: Row[] = [
     {
-      ...{ ...row, what: 'time in ext_pillar, 20 pillars, 5 secrets opened' },
+      ...row,
+      what: 'time in ext_pillar, 20 pillars, 5 secrets opened',
       goal: { text: `≤ ${GOAL_MS} ms`, met: ours.median <= GOAL_MS },
       reason: REASON,
       ...(without.length === 0 ? {} : { note: `not to be had here: ${without.join('; ')}` }),
@@ -124,8 +130,11 @@ async function afterPause({ first }: Found, repeats: number): Promise<Row> {
     medians.push(spreadOf(times).median);
   }
   return {
-    ...{ what: 'time in ext_pillar, the first after seconds of nothing', unit: 'ms', better: 'lower' },
-    ...{ ours: spreadOf(first), floor: spreadOf(medians) },
+    what: 'time in ext_pillar, the first after seconds of nothing',
+    unit: 'ms',
+    better: 'lower',
+    ours: spreadOf(first),
+    floor: spreadOf(medians),
     floorIs: 'without Salt: the two processes of `merge`, after three idle seconds',
     note: 'on this machine, the first access to memory is slow after a second without one',
   };
@@ -141,8 +150,13 @@ async function timeOnce(
   const script = path.join(import.meta.dirname, '..', 'parts', 'time_pillars.py');
   const child = spawn(command, [script], { env, stdio: ['pipe', 'pipe', 'pipe'] });
   const order = {
-    ...{ config: path.join(dir, 'master'), dir, minion: BENCH_MINION, least: PILLARS, entries },
-    ...{ rounds: ROUNDS, row: ROW },
+    config: path.join(dir, 'master'),
+    dir,
+    minion: BENCH_MINION,
+    least: PILLARS,
+    entries,
+    rounds: ROUNDS,
+    row: ROW,
   };
   child.stdin.end(JSON.stringify(order));
   const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
@@ -184,9 +198,13 @@ async function prepareSalt(
 
 async function writeMasterConfig(dir: string, peers: readonly Peer[]): Promise<void> {
   const config = {
-    ...{ root_dir: dir, cachedir: path.join(dir, 'cache'), pki_dir: path.join(dir, 'pki') },
-    ...{ log_file: path.join(dir, 'log'), extension_modules: path.join(dir, 'extmods') },
-    ...{ log_level_logfile: 'quiet', user: 'root' },
+    root_dir: dir,
+    cachedir: path.join(dir, 'cache'),
+    pki_dir: path.join(dir, 'pki'),
+    log_file: path.join(dir, 'log'),
+    extension_modules: path.join(dir, 'extmods'),
+    log_level_logfile: 'quiet',
+    user: 'root',
     ...Object.assign({}, ...peers.map(({ config: own = {} }) => own)),
   };
   await writeFile(path.join(dir, 'master'), JSON.stringify(config));

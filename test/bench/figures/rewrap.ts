@@ -44,11 +44,9 @@ async function rate(store: BenchStore, { report }: BenchOptions): Promise<Row> {
   report(`${done.run?.rewrapped} values in ${seconds.toFixed(1)} s`);
   const kind = store === 'mongo' ? 'MongoDB' : 'SQLite';
   return {
-    ...{
-      what: `rewrap of ${values.toLocaleString('en')} values, no throttle`,
-      unit: 'values/s',
-      better: 'higher',
-    },
+    what: `rewrap of ${values.toLocaleString('en')} values, no throttle`,
+    unit: 'values/s',
+    better: 'higher',
     ours: spreadOf([(done.run?.rewrapped ?? 0) / seconds]),
     note: `each in a pillar and in its version; ${kind}`,
   };
@@ -84,11 +82,9 @@ async function besideMerges({ repeats, trialMs, report }: BenchOptions): Promise
       { atMost: 2 },
     ),
     {
-      ...{
-        ...row,
-        what: `merge p99 during a rotation, ${CONCURRENCY} at once`,
-        ours: spreadOf(rotating ?? []),
-      },
+      ...row,
+      what: `merge p99 during a rotation, ${CONCURRENCY} at once`,
+      ours: spreadOf(rotating ?? []),
       goal: { text: 'no failed request', met: true },
     },
   ];

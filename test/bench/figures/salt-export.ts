@@ -40,8 +40,11 @@ export const saltExport: Figure = {
     await copyLibrary(file('lib'));
     const bridge = { master: 'm1', port: redis.port, username, password, token };
     const config = {
-      ...{ root_dir: folder.path, module_dirs: [file('modules')], pillar_roots: { base: [file('pillars')] } },
-      ...{ interface: '127.0.0.1', enable_fqdns_grains: false },
+      root_dir: folder.path,
+      module_dirs: [file('modules')],
+      pillar_roots: { base: [file('pillars')] },
+      interface: '127.0.0.1',
+      enable_fqdns_grains: false,
       nodegroups: { databases: 'db-*' },
       colonnade: { ...bridge, api_url: api.url, inventory_grains: ['site'] },
     };

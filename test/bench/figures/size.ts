@@ -24,7 +24,9 @@ export const size: Figure = {
       for (let i = 0; i < repeats; i++) times.push((await drive({ concurrency: 1, ms: trialMs }, ask)).p50Ms);
       const [first] = rows;
       const row: Row = {
-        ...{ what: `merge among ${pillars.toLocaleString('en')} pillars, p50`, unit: 'ms', better: 'lower' },
+        what: `merge among ${pillars.toLocaleString('en')} pillars, p50`,
+        unit: 'ms',
+        better: 'lower',
         ours: spreadOf(times),
       };
       if (first === undefined) rows.push(row);

@@ -86,13 +86,11 @@ async function storms(
   return [
     against(
       {
-        ...{
-          what,
-          unit: 's',
-          better: 'lower',
-          ours: spreadOf(times ?? []),
-          floor: spreadOf(floorTimes ?? []),
-        },
+        what,
+        unit: 's',
+        better: 'lower',
+        ours: spreadOf(times ?? []),
+        floor: spreadOf(floorTimes ?? []),
         floorIs: 'as many requests to the two processes of `merge`, 250 at once',
         note: 'every minion got its own pillar',
         reason: REASON,
@@ -100,8 +98,12 @@ async function storms(
       { atMost: 1.67 },
     ),
     {
-      ...{ what: `${what}: memory afterwards`, unit: 'MiB', better: 'lower', ours: after },
-      ...{ floor: spreadOf([first]), floorIs: 'memory after the first storm' },
+      what: `${what}: memory afterwards`,
+      unit: 'MiB',
+      better: 'lower',
+      ours: after,
+      floor: spreadOf([first]),
+      floorIs: 'memory after the first storm',
       goal: { text: 'flat: ≤ 1.2 ×', met: after.max <= 1.2 * first },
     },
     ...costs,
@@ -127,13 +129,13 @@ async function putMinions(place: string, masters: readonly Master[]): Promise<vo
         ids.map((id) => ({
           kind: 'pillar.create',
           record: {
-            ...{
-              pid: `own-${id}`,
-              tgtType: 'minion',
-              tgtId: id,
-              pillarenv: `minion_id:${id};master:${master}`,
-            },
-            ...{ name: 'own', value: id, isSecret: false },
+            pid: `own-${id}`,
+            tgtType: 'minion',
+            tgtId: id,
+            pillarenv: `minion_id:${id};master:${master}`,
+            name: 'own',
+            value: id,
+            isSecret: false,
           },
         })),
       );

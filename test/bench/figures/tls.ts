@@ -59,7 +59,10 @@ export const tls: Figure = {
     return [
       against(
         {
-          ...{ what: '1,000 Secrets written', ...common, ours: found.ours.ms, floor: found.floor.ms },
+          what: '1,000 Secrets written',
+          ...common,
+          ours: found.ours.ms,
+          floor: found.floor.ms,
           floorIs: `the same PATCHes, ${WRITERS} at a time`,
         },
         { atMost: 1.5 },
@@ -109,7 +112,11 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
     async sync(data: TargetData): Promise<{ ms: number }> {
       const startedMs = performance.now();
       const { counts } = await sync.run({
-        ...{ owner: 'bench', secretName: SECRET, createIfMissing: false, data, rivalIn: () => undefined },
+        owner: 'bench',
+        secretName: SECRET,
+        createIfMissing: false,
+        data,
+        rivalIn: () => undefined,
         selection: { targets: names, terminating: [], absent: [] },
         targets: {
           get: (namespace) => views.get(namespace),

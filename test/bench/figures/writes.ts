@@ -31,8 +31,12 @@ export const writes: Figure = {
         floor: () => drive({ concurrency, ms: trialMs }, floor.write),
       });
       rows.push({
-        ...{ what: `writes over HTTP, ${concurrency} at once`, unit: '/s', better: 'higher' },
-        ...{ ours: found.ours.perSecond, floor: found.floor.perSecond, floorIs: FLOOR_IS },
+        what: `writes over HTTP, ${concurrency} at once`,
+        unit: '/s',
+        better: 'higher',
+        ours: found.ours.perSecond,
+        floor: found.floor.perSecond,
+        floorIs: FLOOR_IS,
       });
     }
     return rows;

@@ -35,13 +35,12 @@ export async function startMergeFloor(replyBytes: number, { recorded = false } =
       makeEnvelope(kek, `aad-${i}`, `"secret number ${i}"`),
     );
     const env = {
-      ...{
-        FLOOR_NATS: nats.url,
-        FLOOR_REDIS: redisUrl,
-        FLOOR_KEK: kekText,
-        FLOOR_RECORDED: String(recorded),
-      },
-      ...{ FLOOR_ENVELOPES: JSON.stringify(envelopes), FLOOR_REPLY_BYTES: String(replyBytes) },
+      FLOOR_NATS: nats.url,
+      FLOOR_REDIS: redisUrl,
+      FLOOR_KEK: kekText,
+      FLOOR_RECORDED: String(recorded),
+      FLOOR_ENVELOPES: JSON.stringify(envelopes),
+      FLOOR_REPLY_BYTES: String(replyBytes),
     };
     const kms = started.use(await startPart(dir, 'echo-kms', env));
     const merger = started.use(await startPart(dir, 'echo-merger', env));

@@ -66,7 +66,9 @@ function createPillar(master: string, n: number): Mutation {
   const tgtId = filledMinion(Math.floor(n / PILLARS_PER_MINION));
   const record = {
     ...({ pid: randomUUID(), tgtType: 'minion', tgtId, pillarenv: minionEnv(tgtId, master) } as const),
-    ...{ name: `pillar_${n % PILLARS_PER_MINION}`, value: VALUE, isSecret: false },
+    name: `pillar_${n % PILLARS_PER_MINION}`,
+    value: VALUE,
+    isSecret: false,
   };
   return { kind: 'pillar.create', record };
 }

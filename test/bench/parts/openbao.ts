@@ -59,7 +59,10 @@ export async function startOpenBao(): Promise<OpenBao> {
       return batch_results.map((one) => one[to] ?? '');
     };
     return {
-      ...{ version: PACKAGE, url: `http://${address}`, token, call },
+      version: PACKAGE,
+      url: `http://${address}`,
+      token,
+      call,
       seal: (texts) => batch('encrypt', 'plaintext', 'ciphertext', texts),
       open: (sealed) => batch('decrypt', 'ciphertext', 'plaintext', sealed),
       [Symbol.asyncDispose]: () => started.disposeAsync(),

@@ -49,7 +49,13 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
   const parts = new Map([...servers, ...replicas]);
   const serverFolders = servers.map(([, { logFile }]) => path.dirname(logFile));
   return {
-    ...{ dir, auditLog, parts, links, leaders, witness, directApi },
+    dir,
+    auditLog,
+    parts,
+    links,
+    leaders,
+    witness,
+    directApi,
     services: [...replicas.values()],
     targets: {
       parts: [...parts.keys()],
@@ -66,7 +72,10 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
 async function startServers(dir: string, secrets: InstallationSecrets, owner: AsyncDisposableStack) {
   const mongo = owner.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }));
   const natsConfig = renderNatsConfig({
-    ...{ host: '127.0.0.1', port: -1, syncAlways: true, maxFileBytes: 4 * 1024 ** 3 },
+    host: '127.0.0.1',
+    port: -1,
+    syncAlways: true,
+    maxFileBytes: 4 * 1024 ** 3,
     publicKeys: publicKeysOf(secrets.busNkeys),
   });
   const nats = owner.use(await startNatsCluster(withWitness(natsConfig)));

@@ -63,7 +63,8 @@ export function valueNamed(id: ValueId, canary: string | undefined): Value {
   return {
     ...(fromPlain(rest) as Record<string, Value>),
     // As a Value the first is the float 1.0, the second an integer.
-    ...{ float: 1.0, whole: 1n },
+    float: 1.0,
+    whole: 1n,
     ...(canary === undefined ? {} : { secret: `${canary} ${id}` }),
   };
 }

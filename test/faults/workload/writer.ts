@@ -51,7 +51,12 @@ function createActs({ client, random, send, history, canary, fixed }: WriterOpti
   ) => {
     const tick = sent.outcome === 'ok' ? tickOf(sent) : undefined;
     history.operations.push({
-      ...{ client, key, outcome: sent.outcome, call: sent.call, return: sent.return, auditId: sent.auditId },
+      client,
+      key,
+      outcome: sent.outcome,
+      call: sent.call,
+      return: sent.return,
+      auditId: sent.auditId,
       ...change,
       ...(pid === undefined ? {} : { pid }),
       ...(tick === undefined ? {} : { tick }),

@@ -103,7 +103,12 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
   const owned = started.move();
   const knownHosts = nodes.flatMap((n) => n.hostKeys.map((key) => `${n.address} ${key}\n`)).join('');
   return {
-    ...{ dir: temp.path, nodes, network, ca: shared.ca, sshKey: shared.sshKey, knownHosts },
+    dir: temp.path,
+    nodes,
+    network,
+    ca: shared.ca,
+    sshKey: shared.sshKey,
+    knownHosts,
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
 }
@@ -138,7 +143,10 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Pla
   const script = path.join(import.meta.dirname, 'node-init.sh');
   const kubelet = path.join(import.meta.dirname, 'kubelet.ts');
   return {
-    ...{ name, address, dir, hostKeys },
+    name,
+    address,
+    dir,
+    hostKeys,
     file: (onNode) => path.join(dir, onNode),
     async start() {
       const own = ['--uts', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc'];

@@ -113,7 +113,8 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
   // Nobody waits for these, and each message costs a write to disk on the server and again in the log.
   const untilStored = createBatcher({
     send: (batch) => sendUntilStored({ publishBatch }, batch),
-    ...{ lingerMs: UNTIL_STORED_LINGER_MS, enough: UNTIL_STORED_ENOUGH },
+    lingerMs: UNTIL_STORED_LINGER_MS,
+    enough: UNTIL_STORED_ENOUGH,
   });
   return {
     begin: (request) =>

@@ -6,14 +6,16 @@ import { type Batch, createBatcher } from './batcher.ts';
 
 function eventOf(auditID: string): Uint8Array {
   return encode(zAuditEvent, {
-    ...{
-      kind: 'Event',
-      apiVersion: 'audit.k8s.io/v1',
-      level: 'Metadata',
-      stage: 'ResponseComplete',
-      auditID,
-    },
-    ...{ requestURI: '/', verb: 'get', user: {}, requestReceivedTimestamp: 'r', stageTimestamp: 's' },
+    kind: 'Event',
+    apiVersion: 'audit.k8s.io/v1',
+    level: 'Metadata',
+    stage: 'ResponseComplete',
+    auditID,
+    requestURI: '/',
+    verb: 'get',
+    user: {},
+    requestReceivedTimestamp: 'r',
+    stageTimestamp: 's',
   });
 }
 

@@ -62,7 +62,9 @@ describe('an event', () => {
       [jwt, '*******'],
     ] as const) {
       const request = {
-        ...{ verb: 'delete', requestURI: `/tokens/${shown}?token=${shown}`, userAgent: `curl ${shown}` },
+        verb: 'delete',
+        requestURI: `/tokens/${shown}?token=${shown}`,
+        userAgent: `curl ${shown}`,
         user: { username: 'alice', groups: [] },
         objectRef: { resource: 'tokens', name: shown, uid: shown },
       };
@@ -95,7 +97,8 @@ describe('an event', () => {
     const bare = buildEvent(
       { verb: 'get', requestURI: '/', user: { username: 'a', groups: [] } },
       {
-        ...{ ...facts, outcome: { code: 200, annotations: { 10: 'a', 9: 'b', __proto__: 'c' } } },
+        ...facts,
+        outcome: { code: 200, annotations: { 10: 'a', 9: 'b', __proto__: 'c' } },
       },
     );
     assert.deepEqual(Buffer.from(encodeEvent(bare)), Buffer.from(encode(zAuditEvent, bare)));

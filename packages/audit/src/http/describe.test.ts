@@ -95,7 +95,10 @@ describe('what a request of our API is to a policy', () => {
   test('a preview is about the minion its body names', () => {
     const ref = explainRefOfBody({ master: 'M', minion_id: 'W', changes: [] });
     assert.deepEqual(defined(ref), {
-      ...{ resource: 'minions', subresource: 'explain', namespace: 'M', name: 'W' },
+      resource: 'minions',
+      subresource: 'explain',
+      namespace: 'M',
+      name: 'W',
     });
     assert.deepEqual(defined(explainRefOfBody([7])), { resource: 'minions', subresource: 'explain' });
   });
@@ -116,8 +119,14 @@ describe('what a request of our API is to a policy', () => {
     const merge = attributesOf({ verb: 'get', requestURI: '/x', user, objectRef: mergeRef('m1', 'web-1') });
     assert.deepEqual(merge, {
       user: { name: 'a', groups: ['g'] },
-      ...{ verb: 'get', isResource: true, apiGroup: 'colonnade', resource: 'minions', subresource: 'pillar' },
-      ...{ namespace: 'm1', name: 'web-1', path: '/x' },
+      verb: 'get',
+      isResource: true,
+      apiGroup: 'colonnade',
+      resource: 'minions',
+      subresource: 'pillar',
+      namespace: 'm1',
+      name: 'web-1',
+      path: '/x',
     });
     const url = attributesOf({ verb: 'get', requestURI: '/metrics?a=1#b', user });
     assert.deepEqual([url.isResource, url.apiGroup, url.path], [false, '', '/metrics']);

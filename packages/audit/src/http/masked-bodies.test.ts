@@ -59,16 +59,29 @@ describe('secrets of our own bodies', () => {
   test('a secret that is none from now on: its record stays as long as the log does', () => {
     const time = '2024-01-01T00:00:00.000Z';
     const view = {
-      ...{ pid: 'p', tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name: 'n', value: 'was secret' },
-      ...{ is_secret: false, created_by: 'a', updated_by: 'a', created_at: time, updated_at: time },
-      ...{ clock: 1, etag: 'e' },
+      pid: 'p',
+      tgt_type: 'root',
+      tgt_id: 'root',
+      pillarenv: 'base',
+      name: 'n',
+      value: 'was secret',
+      is_secret: false,
+      created_by: 'a',
+      updated_by: 'a',
+      created_at: time,
+      updated_at: time,
+      clock: 1,
+      etag: 'e',
     };
     assert.deepEqual(shown(zPillarUnsealed, view), { ...view, value: MASK });
   });
 
   test('what is shown once: revealed values, tokens, passwords', () => {
     assert.deepEqual(shown(zPillarReveal, { pid: 'p', name: 'n', value: { a: 1 }, clock: 1 }), {
-      ...{ pid: 'p', name: 'n', value: MASK, clock: 1 },
+      pid: 'p',
+      name: 'n',
+      value: MASK,
+      clock: 1,
     });
     const time = '2024-01-01T00:00:00.000Z';
     const token = {
@@ -83,7 +96,12 @@ describe('secrets of our own bodies', () => {
     };
     assert.deepEqual(shown(zTokenCreated, token), { ...token, token: MASK });
     const master = {
-      ...{ id: 'm', envs: [], on_unknown_minion: 'refuse', token_ids: ['j'], clock: 1, etag: 'e' },
+      id: 'm',
+      envs: [],
+      on_unknown_minion: 'refuse',
+      token_ids: ['j'],
+      clock: 1,
+      etag: 'e',
       token: { jti: 'j', token: 'SECRET', expires_at: time },
       bridge: { redis_user: 'u', redis_password: 'SECRET', redis_acl_rules: ['#SECRET'] },
     };
@@ -97,7 +115,9 @@ describe('secrets of our own bodies', () => {
   test('rows of a list and of a history, each by its own mark', () => {
     const row = (is_secret: boolean) => ({
       op: 'create',
-      ...{ tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' },
+      tgt_type: 'root',
+      tgt_id: 'root',
+      pillarenv: 'base',
       name: 'n',
       value: 'v',
       is_secret,
@@ -144,7 +164,12 @@ test('what stands under free keys, behind a default or in what this does not kno
 test('what a hook wrote, what is looked for, and what is only supposed', () => {
   const result = { hook: 'h', status: 'ok', reason: 'exit code 0', duration_ms: 1, message: 'hunter2' };
   const tried = {
-    ...{ event: 'e', run: 'r', status: 'ok', environment: { A: 'b' }, folder: '/f', not_run: [] },
+    event: 'e',
+    run: 'r',
+    status: 'ok',
+    environment: { A: 'b' },
+    folder: '/f',
+    not_run: [],
   };
   assert.deepEqual(shown(zHookTried, { ...tried, results: [result] }), {
     ...tried,
@@ -154,7 +179,10 @@ test('what a hook wrote, what is looked for, and what is only supposed', () => {
   assert.deepEqual(shown(zProblem, { ...problem, said: 'hunter2' }, false), { ...problem, said: MASK });
   assert.deepEqual(shown(zPillarSearch, { name: 'n', value: 'hunter2' }), { name: 'n', value: MASK });
   const key = (change: object) => ({
-    ...{ name: 'n', is_secret: false, value: 'v', overrode: [] },
+    name: 'n',
+    is_secret: false,
+    value: 'v',
+    overrode: [],
     winner: { pid: null, tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', ...change },
   });
   const explained = { clock: 1, master: 'm', minion_id: 'i', pillarenv: 'base', scopes: ['base'] };

@@ -4,9 +4,19 @@ const texts = list(text);
 
 /** metav1.ObjectMeta: nothing of it is used, but what does not fit it is refused, as Kubernetes does. */
 const objectMeta = struct({
-  ...{ name: text, generateName: text, namespace: text, selfLink: text, uid: text, resourceVersion: text },
-  ...{ generation: int64, creationTimestamp: time, deletionTimestamp: time },
-  ...{ deletionGracePeriodSeconds: int64, labels: mapOf(text), annotations: mapOf(text), finalizers: texts },
+  name: text,
+  generateName: text,
+  namespace: text,
+  selfLink: text,
+  uid: text,
+  resourceVersion: text,
+  generation: int64,
+  creationTimestamp: time,
+  deletionTimestamp: time,
+  deletionGracePeriodSeconds: int64,
+  labels: mapOf(text),
+  annotations: mapOf(text),
+  finalizers: texts,
   ownerReferences: list(
     struct({
       apiVersion: text,
@@ -19,20 +29,33 @@ const objectMeta = struct({
   ),
   managedFields: list(
     struct({
-      ...{ manager: text, operation: text, apiVersion: text, time, fieldsType: text },
-      ...{ fieldsV1: anything, subresource: text },
+      manager: text,
+      operation: text,
+      apiVersion: text,
+      time,
+      fieldsType: text,
+      fieldsV1: anything,
+      subresource: text,
     }),
   ),
 });
 
 /** audit.k8s.io/v1 Policy. */
 export const policyType = struct({
-  ...{ kind: text, apiVersion: text, metadata: objectMeta },
+  kind: text,
+  apiVersion: text,
+  metadata: objectMeta,
   rules: list(
     struct({
-      ...{ level: text, users: texts, userGroups: texts, verbs: texts },
+      level: text,
+      users: texts,
+      userGroups: texts,
+      verbs: texts,
       resources: list(struct({ group: text, resources: texts, resourceNames: texts })),
-      ...{ namespaces: texts, nonResourceURLs: texts, omitStages: texts, omitManagedFields: optional(flag) },
+      namespaces: texts,
+      nonResourceURLs: texts,
+      omitStages: texts,
+      omitManagedFields: optional(flag),
     }),
   ),
   omitStages: texts,

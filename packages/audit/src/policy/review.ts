@@ -13,8 +13,14 @@ export function reviewPolicy({ rules }: AuditPolicy): string[] {
     const decidesSecret = (verb: string) =>
       findRule({
         user: { name: rule.users[0] ?? '', groups: ['system:authenticated', ...rule.userGroups] },
-        ...{ verb, isResource: true, apiGroup: '', resource: 'secrets', subresource: '' },
-        ...{ namespace: rule.namespaces[0] ?? 'default', name: '', path: '' },
+        verb,
+        isResource: true,
+        apiGroup: '',
+        resource: 'secrets',
+        subresource: '',
+        namespace: rule.namespaces[0] ?? 'default',
+        name: '',
+        path: '',
       }) === at;
     const verbs = ['create', 'update', 'patch', ...(rule.level === 'RequestResponse' ? ['get', 'list'] : [])];
     if (!isAtLeast(rule.level, 'Request') || !verbs.some(decidesSecret)) return [];

@@ -9,8 +9,15 @@ import { openPolicySource, type PolicySource } from './source.ts';
 
 const policy = (level: string) => `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`;
 const request = {
-  ...{ user: undefined, verb: 'get', isResource: false, apiGroup: '', resource: '', subresource: '' },
-  ...{ namespace: '', name: '', path: '/' },
+  user: undefined,
+  verb: 'get',
+  isResource: false,
+  apiGroup: '',
+  resource: '',
+  subresource: '',
+  namespace: '',
+  name: '',
+  path: '/',
 };
 const levelOf = (source: PolicySource) => source.evaluate(request).level;
 

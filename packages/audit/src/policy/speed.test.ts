@@ -20,8 +20,15 @@ function hundredRules(): string {
 
 const user = { name: 'alice', groups: ['everybody', 'group-7', 'viewer'] };
 const pillar: AuditAttributes = {
-  ...{ user, verb: 'get', isResource: true, apiGroup: 'colonnade', resource: 'pillars', subresource: '' },
-  ...{ namespace: 'root', name: 'no-such-name', path: '/pillars/1' },
+  user,
+  verb: 'get',
+  isResource: true,
+  apiGroup: 'colonnade',
+  resource: 'pillars',
+  subresource: '',
+  namespace: 'root',
+  name: 'no-such-name',
+  path: '/pillars/1',
 };
 const requests: readonly AuditAttributes[] = [
   pillar,

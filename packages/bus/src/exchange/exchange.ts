@@ -47,7 +47,9 @@ export async function connectExchange(options: ExchangeOptions) {
     inboxOf(service: string) {
       const place = placeOfInbox(connection, manager, service);
       return {
-        ...{ ...inboxWriter(place), ...inboxReader(place), ...inboxLetters(place) },
+        ...inboxWriter(place),
+        ...inboxReader(place),
+        ...inboxLetters(place),
         prepare: (subscription: string) => prepareInbox(place, subscription, options),
         delete: () => manager.streams.delete(place.stream),
       };

@@ -143,15 +143,16 @@ function describedRequest(options: Options<typeof REQUEST_OPTIONS>): AuditAttrib
   const [qualified = '', subresource = ''] = (options.resource ?? '').toLowerCase().split('/');
   const [resource = '', ...apiGroup] = qualified.split('.');
   return {
-    ...{ user: { name: user, groups }, verb: verb.toLowerCase(), isResource: path === undefined },
-    ...{
-      apiGroup: apiGroup.join('.'),
-      resource,
-      subresource,
-      namespace,
-      name,
-      path: path?.split('?', 1)[0] ?? '',
-    },
+    user: { name: user, groups },
+    verb: verb.toLowerCase(),
+    isResource: path === undefined,
+
+    apiGroup: apiGroup.join('.'),
+    resource,
+    subresource,
+    namespace,
+    name,
+    path: path?.split('?', 1)[0] ?? '',
   };
 }
 

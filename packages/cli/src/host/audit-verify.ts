@@ -39,9 +39,13 @@ export const auditVerify = defineCommand({
     if (session.json) {
       await session.out.json(
         fromPlain({
-          ...{ lines, anchors: checked, older_anchors: checked === null ? null : olderAnchors },
-          ...{ begins_after: begins ?? null, ends_with: ends ?? null },
-          ...{ without_log: withoutLog, fault: fault ?? null },
+          lines,
+          anchors: checked,
+          older_anchors: checked === null ? null : olderAnchors,
+          begins_after: begins ?? null,
+          ends_with: ends ?? null,
+          without_log: withoutLog,
+          fault: fault ?? null,
         }),
       );
     } else {

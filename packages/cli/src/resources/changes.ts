@@ -137,7 +137,8 @@ function readEvent(part: string): ServerEvent | undefined {
   const data = fields.get('data');
   if (data === undefined) return undefined;
   return {
-    ...{ name: fields.get('event') ?? 'message', id: fields.get('id') ?? '' },
+    name: fields.get('event') ?? 'message',
+    id: fields.get('id') ?? '',
     data: asObject(parseValue(data)),
   };
 }

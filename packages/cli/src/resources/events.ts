@@ -9,8 +9,11 @@ const attribute = (name: string) => (row: ValueObject) => textOf(asObject(row.ev
 
 /** The table of stored events and of dead letters. */
 export const EVENT_COLUMNS: Columns = {
-  ...{ NUMBER: { right: 'number' }, STORED: 'stored_at' },
-  ...{ SOURCE: attribute('source'), TYPE: attribute('type'), ID: attribute('id') },
+  NUMBER: { right: 'number' },
+  STORED: 'stored_at',
+  SOURCE: attribute('source'),
+  TYPE: attribute('type'),
+  ID: attribute('id'),
 };
 
 const ONE_LETTER = {

@@ -5,7 +5,12 @@ import { explanationLines } from './explain.ts';
 
 const found = (more: object) =>
   fromPlain({
-    ...{ minion_id: 'web-1', master: 'east', pillarenv: 'base', clock: 7, keys: [], scopes: [] },
+    minion_id: 'web-1',
+    master: 'east',
+    pillarenv: 'base',
+    clock: 7,
+    keys: [],
+    scopes: [],
     ...more,
   }) as ValueObject;
 

@@ -6,8 +6,11 @@ import { generationFields } from './generations.ts';
 const shown = (names_left_out: number) =>
   generationFields(
     fromPlain({
-      ...{ id: '2026-01-31T12:00:00.000Z', updated_count: 2 + names_left_out, names_left_out },
-      ...{ updated: [{ master: 'east', minion_id: 'web-1' }], failed: [] },
+      id: '2026-01-31T12:00:00.000Z',
+      updated_count: 2 + names_left_out,
+      names_left_out,
+      updated: [{ master: 'east', minion_id: 'web-1' }],
+      failed: [],
     }) as ValueObject,
   );
 

@@ -23,8 +23,12 @@ export const GENERATIONS = [
     examples: [['generation list --limit 10', 'the last ten']],
     calls: 'GET /generations',
     columns: {
-      ...{ ID: 'id', ENDED: 'ended_at', STATUS: 'status', UPDATED: { right: 'updated_count' } },
-      ...{ FAILED: { right: 'failed_count' }, REASON: 'reason' },
+      ID: 'id',
+      ENDED: 'ended_at',
+      STATUS: 'status',
+      UPDATED: { right: 'updated_count' },
+      FAILED: { right: 'failed_count' },
+      REASON: 'reason',
     },
   }),
   apiCommand('generation run', {

@@ -17,7 +17,11 @@ import {
 import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, pillarPath, TARGET_OPTIONS } from './target.ts';
 
 const COLUMNS: Columns = {
-  ...{ CLOCK: { right: 'clock' }, AT: 'at', BY: 'by', WHAT: 'op', NAME: 'name' },
+  CLOCK: { right: 'clock' },
+  AT: 'at',
+  BY: 'by',
+  WHAT: 'op',
+  NAME: 'name',
   VALUE: versionValue,
 };
 

@@ -51,7 +51,10 @@ export const MASTERS = [
     ],
     async run(session, { args: { id }, options: { env, save, ...more } }) {
       const body = given({
-        ...{ id, envs: [...env], on_unknown_minion: more['on-unknown-minion'], serve: more.serve },
+        id,
+        envs: [...env],
+        on_unknown_minion: more['on-unknown-minion'],
+        serve: more.serve,
         token_lifetime_s: secondsIfGiven('token-lifetime', more['token-lifetime']),
       });
       const api = session.api();

@@ -47,7 +47,11 @@ export const MINIONS = [
     examples: [['inventory list --state pending', 'the minions that wait for acceptance']],
     calls: 'GET /inventories',
     columns: {
-      ...{ MASTER: 'master', MINION: 'minion_id', STATE: 'state', RECEIVED: 'received_at', FACTS: 'facts' },
+      MASTER: 'master',
+      MINION: 'minion_id',
+      STATE: 'state',
+      RECEIVED: 'received_at',
+      FACTS: 'facts',
     },
   }),
   apiCommand('inventory send', {

@@ -172,9 +172,13 @@ export const PILLARS = [
     ],
     async run(session, { options: { name, value, scope, since, until, limit, ...more } }) {
       const filter = given({
-        ...{ name, name_prefix: more['name-prefix'], value },
-        ...{ scopes: listIfGiven(scope), tgt_type: more['tgt-type'] },
-        ...{ created_by: more['created-by'], updated_by: more['updated-by'] },
+        name,
+        name_prefix: more['name-prefix'],
+        value,
+        scopes: listIfGiven(scope),
+        tgt_type: more['tgt-type'],
+        created_by: more['created-by'],
+        updated_by: more['updated-by'],
         since: timeOf('since', since, Date.now()),
         until: timeOf('until', until, Date.now()),
       });

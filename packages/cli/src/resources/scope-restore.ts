@@ -32,7 +32,8 @@ export const scopeRestore = defineCommand({
   async run(session, { args, options }) {
     const at = momentOf('at', options.at);
     const body: ValueObject = {
-      ...{ pillarenv: args.pillarenv, at },
+      pillarenv: args.pillarenv,
+      at,
       ...(options.pid.length === 0 ? {} : { pids: [...options.pid] }),
     };
     const preview = await readPreview(session, body);

@@ -102,8 +102,13 @@ export const TASKS = [
     calls: 'GET /tasks',
     query: ({ options: { state, template } }) => ({ state, tpl_id: template }),
     columns: {
-      ...{ ID: 'id', TEMPLATE: 'tpl_id', STATE: 'state', LIVE: 'live', BY: 'created_by' },
-      ...{ CREATED: 'created_at', ENDED: 'ended_at' },
+      ID: 'id',
+      TEMPLATE: 'tpl_id',
+      STATE: 'state',
+      LIVE: 'live',
+      BY: 'created_by',
+      CREATED: 'created_at',
+      ENDED: 'ended_at',
     },
   }),
   apiCommand('task state', {

@@ -20,7 +20,9 @@ export const TEMPLATES = [
     examples: [['template create deploy --name "Deploy a version" --schema deploy.json', 'from a file']],
     calls: 'POST /tasks/templates',
     body: async ({ args: { id }, options: { name = id, schema } }) => ({
-      ...{ id, name, schema: await readDocument(schema) },
+      id,
+      name,
+      schema: await readDocument(schema),
     }),
   }),
   defineCommand({

@@ -75,7 +75,9 @@ export const TOKENS = [
     ],
     calls: 'POST /tokens',
     body: ({ args: { user }, options: { role, scope, 'expires-in': expires } }) => ({
-      ...{ sub: user, roles: [...role], scoped_roles: scope.length === 0 ? undefined : scope.map(readScope) },
+      sub: user,
+      roles: [...role],
+      scoped_roles: scope.length === 0 ? undefined : scope.map(readScope),
       expires_in_s: secondsIfGiven('expires-in', expires),
     }),
     makesToken: true,
@@ -92,8 +94,12 @@ export const TOKENS = [
     examples: [['token list', 'all of them']],
     calls: 'GET /tokens',
     columns: {
-      ...{ ID: 'id', USER: 'sub', ROLES: 'roles', 'FOR A PART': 'scoped_roles' },
-      ...{ 'LAST USED': 'last_used_at', EXPIRES: 'expires_at' },
+      ID: 'id',
+      USER: 'sub',
+      ROLES: 'roles',
+      'FOR A PART': 'scoped_roles',
+      'LAST USED': 'last_used_at',
+      EXPIRES: 'expires_at',
     },
   }),
   apiCommand('whoami', {

@@ -47,8 +47,13 @@ export function secretText({ is_secret }: ValueObject): string {
 }
 
 export const PILLAR_COLUMNS: Columns = {
-  ...{ PID: 'pid', TARGET: targetText, NAME: 'name', SECRET: secretText, VALUE: valueText },
-  ...{ BY: 'updated_by', CHANGED: 'updated_at' },
+  PID: 'pid',
+  TARGET: targetText,
+  NAME: 'name',
+  SECRET: secretText,
+  VALUE: valueText,
+  BY: 'updated_by',
+  CHANGED: 'updated_at',
 };
 
 export function targetText({ tgt_type, tgt_id, pillarenv }: ValueObject): string {

@@ -75,7 +75,10 @@ function openReader(shown: NodeJS.WritableStream | undefined) {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   // From here on the terminal shows nothing by itself, so the question comes after this.
   const reader = createInterface({
-    ...{ input: process.stdin, output: shown ?? nowhere, terminal: true, historySize: 0 },
+    input: process.stdin,
+    output: shown ?? nowhere,
+    terminal: true,
+    historySize: 0,
   });
   return {
     async ask(question: string): Promise<string> {

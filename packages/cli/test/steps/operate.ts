@@ -7,7 +7,9 @@ const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
 /** Profiles of the mode's own, and none of the variables that beat them. */
 const OWN_HOME = ({ dir }: Memory) => ({
-  ...{ XDG_CONFIG_HOME: path.join(dir, 'config'), COLONNADE_URL: '', COLONNADE_TOKEN_FILE: '' },
+  XDG_CONFIG_HOME: path.join(dir, 'config'),
+  COLONNADE_URL: '',
+  COLONNADE_TOKEN_FILE: '',
 });
 
 /** What an operator does beside the estate: profiles, status, the audit log, the stores. */

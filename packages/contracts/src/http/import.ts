@@ -136,8 +136,14 @@ export const zImportReport = z.strictObject({
   /** Of the estate: compared with; of a real import: made by it. */
   clock: int(),
   counts: z.strictObject({
-    ...{ collections: zCounts, masters: zCounts, minions: zCounts, inventories: zCounts },
-    ...{ templates: zCounts, tasks: zCounts, services: zCounts, pillars: zCounts },
+    collections: zCounts,
+    masters: zCounts,
+    minions: zCounts,
+    inventories: zCounts,
+    templates: zCounts,
+    tasks: zCounts,
+    services: zCounts,
+    pillars: zCounts,
   }),
   /** The first changes, in the order of the file. Of secrets no value is shown. */
   diff: z.array(

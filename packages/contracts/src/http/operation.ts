@@ -125,6 +125,8 @@ export function operation<
     status: answer === undefined && answers === undefined ? 204 : 200,
     ...description,
     answer: answer ?? (zNothing as z.ZodType as A),
-    ...{ name, method, path },
+    name,
+    method,
+    path,
   };
 }

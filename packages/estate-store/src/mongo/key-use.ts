@@ -73,7 +73,9 @@ export async function listSealed(
   const collection = tables[table] as unknown as Collection<Document>;
   // By the range the index finds the place, by the rest it is exact.
   const which = {
-    ...{ is_secret: true, kid, pid: { $gte: pid } },
+    is_secret: true,
+    kid,
+    pid: { $gte: pid },
     $or: [{ pid: { $gt: pid } }, { pid, tick: { $gt: Long.fromNumber(tick) } }],
   };
   const sort = { pid: 1, tick: 1 } as const;

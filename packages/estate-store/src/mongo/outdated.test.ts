@@ -18,7 +18,11 @@ function staleConnection({
   inTransactions: number[];
 }): Connection {
   const clockAt = (tick: number) => ({
-    ...{ _id: 'clock', schema_version: SCHEMA_VERSION, incarnation: 'one', tick, changes_floor: 0 },
+    _id: 'clock',
+    schema_version: SCHEMA_VERSION,
+    incarnation: 'one',
+    tick,
+    changes_floor: 0,
   });
   const session = {
     id: { id: { buffer: new Uint8Array(16) } },

@@ -18,15 +18,27 @@ const KEEP = ['find', 'insert', 'update'];
 
 const API: Actions = {
   ...ofEach(RECORD_TABLES, () => ALL),
-  ...{ pillars: ALL, versions: ALL, imports: ALL, writers: ALL },
-  ...{ outbox: QUEUE, changes: QUEUE, answers: KEEP, leases: KEEP, meta: KEEP },
+  pillars: ALL,
+  versions: ALL,
+  imports: ALL,
+  writers: ALL,
+  outbox: QUEUE,
+  changes: QUEUE,
+  answers: KEEP,
+  leases: KEEP,
+  meta: KEEP,
 };
 
 const READ = ['find'];
 
 /** No API tokens, no history, no outbox. */
 const MERGER: Actions = {
-  ...{ pillars: READ, collections: READ, masters: READ, minions: READ, changes: READ, meta: READ },
+  pillars: READ,
+  collections: READ,
+  masters: READ,
+  minions: READ,
+  changes: READ,
+  meta: READ,
   tasks: READ,
 };
 

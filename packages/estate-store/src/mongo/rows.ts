@@ -25,7 +25,8 @@ const ROWS_AT_ONCE = 1000;
 type Keys = Readonly<Record<string, 1>>;
 
 const READ: { readonly [K in Kind]?: (found: never) => unknown } = {
-  ...{ number: toNumber, count: toNumber },
+  number: toNumber,
+  count: toNumber,
   time: (date: Date) => date.getTime(),
   minions: (keys: readonly string[]) => keys.map(readMinionCursor),
   json: readText,
@@ -54,7 +55,9 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
   inventories: { accepted: INDEX.inventoryState },
   tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
   pillars: {
-    ...{ pillarenv: INDEX.pillarEnv, tgtId: INDEX.pillarKey, ofMaster: INDEX.pillarMaster },
+    pillarenv: INDEX.pillarEnv,
+    tgtId: INDEX.pillarKey,
+    ofMaster: INDEX.pillarMaster,
     name: INDEX.pillarName,
   },
   versions: { pid: INDEX.version },
@@ -106,7 +109,12 @@ function fieldsOf(table: Table, row: object, isWanted: (name: string) => boolean
 }
 
 const OPERATORS: { readonly [O in keyof Range]-?: string } = {
-  ...{ above: '$gt', from: '$gte', upTo: '$lte', below: '$lt', begins: '$regex', contains: '' },
+  above: '$gt',
+  from: '$gte',
+  upTo: '$lte',
+  below: '$lt',
+  begins: '$regex',
+  contains: '',
   like: '$regex',
 };
 
@@ -201,7 +209,10 @@ export function createRows(tables: Tables, within: object) {
       const wanted = after === undefined ? filter : addAfter(table, filter, after);
       const sort = Object.keys(ownIndex(table)).map((name) => [name, order === 'first' ? 1 : -1] as const);
       const options = {
-        ...{ ...within, sort: new Map(sort), limit, skip },
+        ...within,
+        sort: new Map(sort),
+        limit,
+        skip,
         // Without a filter the order finds the index, and MongoDB would log a warning for each hint.
         ...(Object.keys(wanted).length === 0 ? {} : { hint: indexFor(table, where) }),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),

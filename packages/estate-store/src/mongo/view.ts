@@ -26,7 +26,9 @@ export async function openView(connection: Connection): Promise<EstateView> {
       clock: { incarnation, tick },
       pages: (table) =>
         readPages(connection, table, {
-          ...{ session, ...connection.limit, batchSize: PAGE_ROWS },
+          session,
+          ...connection.limit,
+          batchSize: PAGE_ROWS,
           ...(table === 'pillars' ? { key: INDEX.pillarKey } : {}),
         }),
       [Symbol.asyncDispose]: () => end(session),

@@ -63,7 +63,10 @@ export function packEvents(events: readonly OutboxDraft[]): BatchHead['events'] 
 export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknown): PackedBatch {
   const { mutations, events, by, atMs, idempotency } = batch;
   return {
-    ...{ by, atMs, events: packEvents(events), kids: kidsOf(mutations.map(pillarValueOf)) },
+    by,
+    atMs,
+    events: packEvents(events),
+    kids: kidsOf(mutations.map(pillarValueOf)),
     mutations: mutations.map((mutation) => packMutation(mutation, packValue)),
     answer: idempotency && { ...idempotency, response: packText(idempotency.response) },
   };

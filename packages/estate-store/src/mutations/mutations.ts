@@ -10,7 +10,10 @@ export type Mutation = PillarMutation | CollectionMutation | FleetMutation | Tas
 export type PackedMutation = Packed<Mutation>;
 
 const HANDLERS: Handlers<Mutation> = {
-  ...{ ...pillarMutations, ...collectionMutations, ...fleetMutations, ...taskMutations },
+  ...pillarMutations,
+  ...collectionMutations,
+  ...fleetMutations,
+  ...taskMutations,
 };
 
 /** @throws ColonnadeError what the mutation says of itself; what it has changed by then is for the caller to undo */

@@ -87,9 +87,13 @@ async function searchPillars(
   checkLimit(limit);
   const { tgtTypes, pillarenvs, name, namePrefix, value, createdBy, updatedBy, sinceMs, untilMs } = search;
   const where: Where = {
-    ...{ tgtType: tgtTypes, pillarenv: pillarenvs, createdBy, updatedBy },
-    ...{ name: { from: name, upTo: name, begins: namePrefix } },
-    ...{ updatedAtMs: { from: sinceMs, below: untilMs }, value: { contains: value } },
+    tgtType: tgtTypes,
+    pillarenv: pillarenvs,
+    createdBy,
+    updatedBy,
+    name: { from: name, upTo: name, begins: namePrefix },
+    updatedAtMs: { from: sinceMs, below: untilMs },
+    value: { contains: value },
     ...(value === undefined ? {} : { isSecret: false }),
   };
   const found = await rows.search(where, { after, limit, among: SEARCH_SLICE });

@@ -11,7 +11,10 @@ export function testCollections(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       const made = await h.writeTick(store, h.putCollection('web'));
       const set = (rule: string | undefined, expect?: number): Mutation => ({
-        ...{ kind: 'collection.rule', id: 'web', expect, rule },
+        kind: 'collection.rule',
+        id: 'web',
+        expect,
+        rule,
       });
       const ruled = await h.writeTick(store, set('{"op":"exists"}', made));
       const record = { id: 'web', name: 'web', parentId: undefined, owner: 'ada', rule: '{"op":"exists"}' };
@@ -30,7 +33,8 @@ export function testCollections(create: h.CreateHarness): void {
   test('a collection is made and changed with its rule in one piece; left out it stays', async () => {
     await h.withStore(create, async (store) => {
       const put = (expect: number | 'absent', rule?: string | null): Mutation => ({
-        ...{ ...h.putCollection('web'), expect },
+        ...h.putCollection('web'),
+        expect,
         ...(rule === undefined ? {} : { rule }),
       });
       const ruleNow = async () => (await store.getCollection('web'))?.rule;

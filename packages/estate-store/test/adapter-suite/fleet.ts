@@ -78,7 +78,11 @@ export function testFleet(create: h.CreateHarness): void {
         h.putMinion('m1', 'web1', ['z', 'a']),
       );
       const ruled = (collections: string[], expect?: number): Mutation => ({
-        ...{ kind: 'minion.ruled', master: 'm1', id: 'web1', expect, collections },
+        kind: 'minion.ruled',
+        master: 'm1',
+        id: 'web1',
+        expect,
+        collections,
       });
       const look = async (id = 'web1') => {
         const { collections, byRule, tick } = (await store.getMinion('m1', id)) ?? assert.fail();
@@ -209,7 +213,9 @@ export function testFleet(create: h.CreateHarness): void {
         { role: 'viewer', collections: ['web'] },
       ] as const;
       const more = {
-        ...{ roles, expiresAtMs: h.NOW_MS + 1, lastUsedAtMs: h.NOW_MS },
+        roles,
+        expiresAtMs: h.NOW_MS + 1,
+        lastUsedAtMs: h.NOW_MS,
         scopedRoles: structuredClone(scopedRoles) as unknown as ApiTokenRecord['scopedRoles'],
       };
       const next = await h.writeTick(store, { ...h.putToken('t1', more), expect: tick });

@@ -220,8 +220,16 @@ export function testHistory(create: h.CreateHarness): void {
       const { clock, historyFloor, marks } = await store.readScopeHistory('base', { pids: ['p2'], limit: 9 });
       assert.deepEqual([clock, historyFloor.tick], [(await h.look(store)).clock, 0]);
       assert.deepEqual(marks?.[1], {
-        ...{ pid: 'p2', tick: 4, op: 'delete', purged: false, pillarenv: 'base', name: 'p2' },
-        ...{ tgtType: 'root', tgtId: 'root', isSecret: false, updatedAtMs: h.NOW_MS },
+        pid: 'p2',
+        tick: 4,
+        op: 'delete',
+        purged: false,
+        pillarenv: 'base',
+        name: 'p2',
+        tgtType: 'root',
+        tgtId: 'root',
+        isSecret: false,
+        updatedAtMs: h.NOW_MS,
       });
     });
   });

@@ -20,7 +20,9 @@ const copy = (id: string, more: Partial<Copy['record']> = {}): Copy => {
   };
 };
 const facts = (id: string): ImportChange => ({
-  ...{ kind: 'inventory.put', expect: 'absent', record: { master: 'm1', id, facts: FACTS } },
+  kind: 'inventory.put',
+  expect: 'absent',
+  record: { master: 'm1', id, facts: FACTS },
 });
 const pillarOf = (pid: string, id: string) =>
   h.createPillar(pid, { tgtType: 'task', tgtId: id, pillarenv: `task:${id}` });

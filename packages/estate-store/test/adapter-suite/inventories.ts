@@ -9,10 +9,15 @@ const EVERYTHING = { after: undefined, limit: 500 };
 
 type Put = Extract<Mutation, { kind: 'inventory.put' }>;
 const put = (id: string, expect: Put['expect'] = 'absent', master = 'm1', facts = FACTS): Put => ({
-  ...{ kind: 'inventory.put', expect, record: { master, id, facts } },
+  kind: 'inventory.put',
+  expect,
+  record: { master, id, facts },
 });
 const drop = (id: string, expect?: number): Mutation => ({
-  ...{ kind: 'inventory.delete', master: 'm1', id, expect },
+  kind: 'inventory.delete',
+  master: 'm1',
+  id,
+  expect,
 });
 
 async function ids(store: EstateStore, filter: Parameters<EstateStore['listInventories']>[0]) {
@@ -26,8 +31,13 @@ export function testInventories(create: h.CreateHarness): void {
       await h.writeTick(store, h.putMaster('m1'));
       const tick = await h.writeTick(store, put('web1'));
       const first = {
-        ...{ master: 'm1', id: 'web1', facts: FACTS, receivedBy: 'ada', receivedAtMs: h.NOW_MS },
-        ...{ accepted: false, tick },
+        master: 'm1',
+        id: 'web1',
+        facts: FACTS,
+        receivedBy: 'ada',
+        receivedAtMs: h.NOW_MS,
+        accepted: false,
+        tick,
       };
       assert.deepEqual(await store.getInventory('m1', 'web1'), first);
       const again = put('web1', tick, 'm1', null);

@@ -10,9 +10,18 @@ export function testPillars(create: h.CreateHarness): void {
       const { incarnation, tick } = first.clock;
       assert.equal(tick, 1);
       const expected = {
-        ...{ pid: 'p1', tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: 'p1', isSecret: true },
-        ...{ value: fromPlain({ of: 'p1' }), createdBy: 'ada', updatedBy: 'ada', tick },
-        ...{ createdAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS },
+        pid: 'p1',
+        tgtType: 'root',
+        tgtId: 'root',
+        pillarenv: 'base',
+        name: 'p1',
+        isSecret: true,
+        value: fromPlain({ of: 'p1' }),
+        createdBy: 'ada',
+        updatedBy: 'ada',
+        tick,
+        createdAtMs: h.NOW_MS,
+        updatedAtMs: h.NOW_MS,
       };
       assert.deepEqual(await store.getPillar('p1'), expected);
       assert.deepEqual(await store.findPillar('root', 'root', 'p1', 'base'), expected);

@@ -8,7 +8,9 @@ const TYPES = parseValue('[{"type":"order.placed","schema":{"$ref":"#/$defs/a","
 
 type Put = Extract<Mutation, { kind: 'service.put' }>;
 const put = (id: string, expect: Put['expect'] = 'absent', more: Partial<Put['record']> = {}): Put => ({
-  ...{ kind: 'service.put', expect, record: { id, types: TYPES, enrolmentIds: ['b', 'a'], ...more } },
+  kind: 'service.put',
+  expect,
+  record: { id, types: TYPES, enrolmentIds: ['b', 'a'], ...more },
 });
 const drop = (id: string, expect?: number): Mutation => ({ kind: 'service.delete', id, expect });
 
@@ -21,7 +23,10 @@ export function testServices(create: h.CreateHarness): void {
       const change = put('shop', tick, { types: [], enrolmentIds: [] });
       const next = await h.writeTick(store, change);
       assert.deepEqual(await store.getService('shop'), {
-        ...{ id: 'shop', types: [], enrolmentIds: [], tick: next },
+        id: 'shop',
+        types: [],
+        enrolmentIds: [],
+        tick: next,
       });
       for (const [code, refused] of [
         ['precondition_failed', change],

@@ -11,7 +11,10 @@ const EVERYTHING = { after: undefined, limit: 500 };
 const del = (id: string): Mutation => ({ kind: 'task.delete', id, expectTick: undefined });
 const dropTemplate = (id: string): Mutation => ({ kind: 'template.delete', id, expect: undefined });
 const state = (id: string, to: 'created' | 'running' | 'succeeded' | 'failed' | 'cancelled'): Mutation => ({
-  ...{ kind: 'task.setState', id, expectTick: undefined, state: to },
+  kind: 'task.setState',
+  id,
+  expectTick: undefined,
+  state: to,
 });
 const taskPillar = (pid: string, id: string, env = `task:${id}`) =>
   h.createPillar(pid, { tgtType: 'task', tgtId: id, pillarenv: env });
@@ -41,8 +44,14 @@ export function testTasks(create: h.CreateHarness): void {
     await withFleet(create, async (store) => {
       const first = await store.getTemplate('t1');
       assert.deepEqual(first, {
-        ...{ id: 't1', name: 't1', schema: SCHEMA, createdBy: 'ada', updatedBy: 'ada' },
-        ...{ createdAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS, tick: 3 },
+        id: 't1',
+        name: 't1',
+        schema: SCHEMA,
+        createdBy: 'ada',
+        updatedBy: 'ada',
+        createdAtMs: h.NOW_MS,
+        updatedAtMs: h.NOW_MS,
+        tick: 3,
       });
       const change = { ...h.putTemplate('t1', { name: 'two', schema: 1n }), expect: 3 };
       await store.write(h.batch([change], [], { by: 'bob', atMs: h.NOW_MS + 7 }));
@@ -64,9 +73,18 @@ export function testTasks(create: h.CreateHarness): void {
       const draft = h.createTask('k1', { collections: ['c1'], expiresAtMs: h.NOW_MS + 60_000 });
       const tick = await h.writeTick(store, draft, taskPillar('p1', 'k1'), tplPillar('p2', 't1'));
       const made = {
-        ...{ id: 'k1', templateId: 't1', state: 'created', minions: [{ master: 'm1', id: 'web1' }] },
-        ...{ collections: ['c1'], createdBy: 'ada', updatedBy: 'ada', createdAtMs: h.NOW_MS },
-        ...{ updatedAtMs: h.NOW_MS, expiresAtMs: h.NOW_MS + 60_000, endedAtMs: undefined, tick },
+        id: 'k1',
+        templateId: 't1',
+        state: 'created',
+        minions: [{ master: 'm1', id: 'web1' }],
+        collections: ['c1'],
+        createdBy: 'ada',
+        updatedBy: 'ada',
+        createdAtMs: h.NOW_MS,
+        updatedAtMs: h.NOW_MS,
+        expiresAtMs: h.NOW_MS + 60_000,
+        endedAtMs: undefined,
+        tick,
       };
       assert.deepEqual(await store.getTask('k1'), made);
       const seen = await h.look(reader, { since: clock, scopes: ['task:k1'], tasks: ['k1', 'k2'] });

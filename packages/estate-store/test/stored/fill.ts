@@ -12,8 +12,14 @@ type Draft = Put<'pillar.create'>['record'];
 const sealed = (kid: string, text = 'x'): Value => fromPlain({ $enc: { kid, v: 1n, text } });
 
 const pillar = (pid: string, text: string, more: Partial<Draft> = {}): Draft => ({
-  ...{ pid, tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: pid },
-  ...{ value: parseValue(text), isSecret: false, ...more },
+  pid,
+  tgtType: 'root',
+  tgtId: 'root',
+  pillarenv: 'base',
+  name: pid,
+  value: parseValue(text),
+  isSecret: false,
+  ...more,
 });
 const ofMinion = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
 const ofCollection = { tgtType: 'collection', tgtId: 'web', pillarenv: 'collection:web;user:ada' } as const;
@@ -23,11 +29,15 @@ const collection = (
   parentId?: string,
   more: Partial<Put<'collection.put'>> = {},
 ): Put<'collection.put'> => ({
-  ...{ kind: 'collection.put', expect: 'absent', record: { id, name: `The ${id}`, parentId, owner: 'ada' } },
+  kind: 'collection.put',
+  expect: 'absent',
+  record: { id, name: `The ${id}`, parentId, owner: 'ada' },
   ...more,
 });
 const minion = (id: string, collections: readonly string[], expect?: 'absent'): Mutation => ({
-  ...{ kind: 'minion.put', expect, record: { master: 'm1', id, collections, registeredBy: 'm1' } },
+  kind: 'minion.put',
+  expect,
+  record: { master: 'm1', id, collections, registeredBy: 'm1' },
 });
 const task = (id: string, more: Partial<Put<'task.create'>['record']> = {}): Mutation => {
   const record = { id, templateId: 'deploy', minions: [{ master: 'm1', id: 'web1' }], collections: ['web'] };
@@ -161,8 +171,15 @@ export async function fill(store: EstateStore): Promise<void> {
   await store.trimHistory({ keep: undefined, beforeMs: FAR_MS }, { after: 'd' });
   await store.closeKids(['k3']);
   await store.writeRewrap({
-    ...{ key: 'pillars', kid: 'k2', by: 'ada', startedAtMs: 1, updatedAtMs: 2, finishedAtMs: undefined },
-    ...{ rewrapped: 3, failed: 0, left: 4 },
+    key: 'pillars',
+    kid: 'k2',
+    by: 'ada',
+    startedAtMs: 1,
+    updatedAtMs: 2,
+    finishedAtMs: undefined,
+    rewrapped: 3,
+    failed: 0,
+    left: 4,
   });
 }
 
@@ -196,18 +213,30 @@ export async function dump(store: EstateStore): Promise<string> {
   const pids = [...pillars.map(({ pid }) => pid), 'deleted', 'purged'];
   const scopes = ['base', ofMinion.pillarenv];
   const snapshot = await store.snapshot({
-    ...{ since: undefined, scopes, collections: true, masters: ['m1', 'm9'], tasks: ['t-1', 'none'] },
+    since: undefined,
+    scopes,
+    collections: true,
+    masters: ['m1', 'm9'],
+    tasks: ['t-1', 'none'],
     minions: [{ master: 'm1', id: 'web1' }],
   });
   const all = {
-    ...{ pillars, versions: await Promise.all(pids.map((pid) => store.listVersions(pid))) },
-    ...{ collections: await store.listCollections(), masters: await store.listMasters() },
-    ...{ minions: await store.listMinions({}, page), tokens: await store.listTokens() },
-    ...{ templates: await store.listTemplates(page), tasks: await store.listTasks({}, page) },
-    ...{ inventories: await store.listInventories({}, page), services: await store.listServices(page) },
-    ...{ outbox: await store.readOutbox(1000), answer: await store.findIdempotent('ada POST k') },
-    ...{ closed: await store.readClosedKids(), rewrap: await store.readRewrap() },
-    ...{ keys: await store.countKeyUse(), sealed: await store.listSealed('k2', page) },
+    pillars,
+    versions: await Promise.all(pids.map((pid) => store.listVersions(pid))),
+    collections: await store.listCollections(),
+    masters: await store.listMasters(),
+    minions: await store.listMinions({}, page),
+    tokens: await store.listTokens(),
+    templates: await store.listTemplates(page),
+    tasks: await store.listTasks({}, page),
+    inventories: await store.listInventories({}, page),
+    services: await store.listServices(page),
+    outbox: await store.readOutbox(1000),
+    answer: await store.findIdempotent('ada POST k'),
+    closed: await store.readClosedKids(),
+    rewrap: await store.readRewrap(),
+    keys: await store.countKeyUse(),
+    sealed: await store.listSealed('k2', page),
     scopes: await Promise.all(
       scopes.map((scope) => store.readScopeHistory(scope, { pids: undefined, limit: 500 })),
     ),

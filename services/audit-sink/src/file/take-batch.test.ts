@@ -37,8 +37,13 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
   const names = namesOf(log);
   const { files } = await recover(log, names, { stream: 'made', seq: 20, storedAtNs: 20n });
   const writer = createWriter(files, {
-    ...{ path: log, names, maxBytes: 1_000_000, sync: false },
-    ...{ onRotated: () => {}, onReplaced: () => {}, describeLoss: async () => [] },
+    path: log,
+    names,
+    maxBytes: 1_000_000,
+    sync: false,
+    onRotated: () => {},
+    onReplaced: () => {},
+    describeLoss: async () => [],
   });
   const telemetry = createTelemetry(
     createLogger({ service: 'test', level: 'silent' }),

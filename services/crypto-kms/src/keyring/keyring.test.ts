@@ -16,7 +16,11 @@ async function prepare() {
   const dir = await tempDir('keyring');
   const clock = { ms: 1_700_000_000_000 };
   const options = (more: Partial<KeyringOptions> = {}): KeyringOptions => ({
-    ...{ state: folderState(dir.path), name: 'pillars', root, prepublishMs: 1000, nowMs: () => clock.ms },
+    state: folderState(dir.path),
+    name: 'pillars',
+    root,
+    prepublishMs: 1000,
+    nowMs: () => clock.ms,
     ...more,
   });
   return {

@@ -27,7 +27,10 @@ async function prepare() {
   await ring.rotate();
   clock.ms += 1000;
   return {
-    ...{ clock, ring, open, folder: path.join(dir.path, 'keyring') },
+    clock,
+    ring,
+    open,
+    folder: path.join(dir.path, 'keyring'),
     [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose](),
   };
 }

@@ -71,7 +71,12 @@ test('nothing happens by itself that cannot be put on record', async () => {
   const faults: string[] = [];
   const onFault = (error: Error) => void faults.push(error.message);
   await using _rotation = startRotation({
-    ...{ ...silent, keyring, maxAgeMs: 1, pollMs: 10, onFault, record: recorded },
+    ...silent,
+    keyring,
+    maxAgeMs: 1,
+    pollMs: 10,
+    onFault,
+    record: recorded,
   });
   await waitFor('two turns', () => faults.length >= 2);
   assert.deepEqual(

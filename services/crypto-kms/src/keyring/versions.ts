@@ -152,7 +152,9 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
       try {
         return await state.create(path.join(dir, fileName(version)), zVersionFile, {
           format: 'colonnade-key-version/1',
-          ...{ name, version, kid },
+          name,
+          version,
+          kid,
           created_at_ms: nowMs,
           active_from_ms: activeFromMs,
           sealed: sealKey(root, contextOf(name, version, kid), bytes),

@@ -65,7 +65,9 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
   return route(kmsIssueTask, (message, call) => {
     const { task, template } = message;
     const what = {
-      ...{ endpoint: kmsIssueTask, message, call },
+      endpoint: kmsIssueTask,
+      message,
+      call,
       // It opens whatever is a secret of the task.
       reveals: [{ tgt_type: 'task' as const }],
       objectRef: { resource: 'tasks', name: task, subresource: 'token' },
@@ -79,7 +81,11 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
   return route(kmsRenewWorkload, async ({ token, audience, algorithm, minion }, call) => {
     const begin = (user: Parameters<Trail['begin']>[0]['user'], objectRef?: ObjectRef) =>
       trail.begin({
-        ...{ verb: 'renew', endpoint: kmsRenewWorkload, call, user, caller: 'pillar-api' },
+        verb: 'renew',
+        endpoint: kmsRenewWorkload,
+        call,
+        user,
+        caller: 'pillar-api',
         ...(objectRef === undefined ? {} : { objectRef }),
       });
     const identity = await verifyOnRecord(begin, () => tokens.verify(token));
@@ -88,7 +94,10 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
       if (workload.kind === 'task') await tasks.requireLive(workload.task);
       checkAudience({ audience, algorithm }, audiences);
       return tokens.issue(minion === undefined ? workload : minionOf(workload, minion), {
-        ...{ sid, audience, algorithm, gen },
+        sid,
+        audience,
+        algorithm,
+        gen,
       });
     });
   });
@@ -117,7 +126,9 @@ function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Rout
     if (workload.kind !== 'master' && workload.kind !== 'service')
       throw new ColonnadeError('bad_request', 'only masters and services enrol', { field: 'workload' });
     const what = {
-      ...{ endpoint: kmsMakeEnrolment, message, call },
+      endpoint: kmsMakeEnrolment,
+      message,
+      call,
       objectRef: { ...refOf(workload), subresource: 'enrolments' },
     };
     return guard(what, changeOnRecord, async () =>

@@ -28,7 +28,9 @@ async function prepare() {
     const keyring = await openKeyring(options);
     const keys = createSigningKeys(keyring, () => clock.ms);
     const tokens = createWorkloadTokens({
-      ...{ keys, issuer: 'https://colonnade.example', nowS: () => Math.floor(clock.ms / 1000) },
+      keys,
+      issuer: 'https://colonnade.example',
+      nowS: () => Math.floor(clock.ms / 1000),
       revocations: { isRevoked: async (sid) => sid.startsWith('revoked') },
     });
     return { keyring, keys, tokens };

@@ -127,7 +127,9 @@ export async function openEnrolments(state: State, nowMs: () => number): Promise
       const expires_at_ms = nowMs() + lifetimeS * 1000;
       const made = await state.create(fileOf(sid), zEnrolment, {
         format: 'colonnade-enrolment/1',
-        ...{ workload, secret_sha256: hash(secret).toString('hex'), expires_at_ms },
+        workload,
+        secret_sha256: hash(secret).toString('hex'),
+        expires_at_ms,
       });
       if (!made) throw new ColonnadeError('conflict', 'an enrolment with this id already exists');
       return { token: `cole_${sid}_${secret}`, expires_at_ms };

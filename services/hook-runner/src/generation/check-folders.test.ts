@@ -17,7 +17,11 @@ test('whose folder does not hold what is noted is generated anew, whatever happe
   const store = runs.generations;
   const ids = ['same', 'changed', 'gone', 'cut', 'back'];
   const minions = ids.map((id) => ({
-    ...{ master: 'east', id, hostname: id, agent_type: 'salt', roles: [] },
+    master: 'east',
+    id,
+    hostname: id,
+    agent_type: 'salt',
+    roles: [],
   }));
   const foldersOf = (id: string) => policyFolders(dir.path, 'east', id);
   const [before, now] = [0, 1].map((v) => policyOf({ pillar: fromPlain({ v }), secrets: [] }));

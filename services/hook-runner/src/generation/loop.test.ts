@@ -27,8 +27,10 @@ async function startLoop(
   const owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('loop')).path;
   const config = readHookRunnerConfig({
-    ...{ HOOKS_DIR: path.join(dir, 'hooks.d'), HOOKS_STATE_DIR: dir, GENERATION_DEBOUNCE_MS: '7' },
-    ...{ NATS_NKEY_SEED: 'unused' },
+    HOOKS_DIR: path.join(dir, 'hooks.d'),
+    HOOKS_STATE_DIR: dir,
+    GENERATION_DEBOUNCE_MS: '7',
+    NATS_NKEY_SEED: 'unused',
   });
   let nowMs = Date.now();
   const file = path.join(dir, 'hooks.sqlite');

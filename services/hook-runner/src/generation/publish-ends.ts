@@ -44,14 +44,12 @@ export async function publishGenerationEnds(
 function messageOf({ id, endedAt, status, updated, failed }: GenerationRecord) {
   const type = `generation.${status}` as const;
   const event = buildOwnEvent({
-    ...{
-      id,
-      type,
-      source: 'urn:colonnade:generations',
-      subject: `/generations/${id}`,
-      time: endedAt,
-      incarnation: id,
-    },
+    id,
+    type,
+    source: 'urn:colonnade:generations',
+    subject: `/generations/${id}`,
+    time: endedAt,
+    incarnation: id,
     data: fromPlain({ id, updated_count: updated.length, failed_count: failed.length }),
   });
   return {

@@ -17,7 +17,11 @@ import { createStopwatch } from './step-times.ts';
 
 const IDS = ['a', 'b', 'c'];
 const minionOf = (id: string): TouchedMinion => ({
-  ...{ master: 'east', id, hostname: id, agent_type: 'salt', roles: [] },
+  master: 'east',
+  id,
+  hostname: id,
+  agent_type: 'salt',
+  roles: [],
 });
 const SEALED = { $enc: { v: 1, alg: 'A', kid: 'k', nonce_b64: 'n', ct_b64: 'c', dek_wrapped_b64: 'w' } };
 
@@ -61,7 +65,12 @@ async function startWorld() {
     return (JSON.parse(text) as { v?: unknown } | null)?.v;
   };
   return {
-    ...{ ran, announced, open, stepOf, foldersOf, read },
+    ran,
+    announced,
+    open,
+    stepOf,
+    foldersOf,
+    read,
     readAll: () => Promise.all(IDS.map((id) => read(id))),
     /** What the next leader does before anything else. */
     repair: async () => {

@@ -26,7 +26,9 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   await using owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('refresh')).path;
   const config = readHookRunnerConfig({
-    ...{ HOOKS_DIR: path.join(dir, 'hooks.d'), HOOKS_STATE_DIR: dir, NATS_NKEY_SEED: 'unused' },
+    HOOKS_DIR: path.join(dir, 'hooks.d'),
+    HOOKS_STATE_DIR: dir,
+    NATS_NKEY_SEED: 'unused',
   });
   await prepareFolders(config.hooksDir);
   await mkdir(refreshFolder(dir));

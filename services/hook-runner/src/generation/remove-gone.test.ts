@@ -23,7 +23,8 @@ async function startWorld() {
   }
   const store: GenerationStore = runs.generations;
   return {
-    ...{ store, stateDir },
+    store,
+    stateDir,
     remove: async () => {
       const pending = store.pending();
       assert.ok(pending !== undefined);

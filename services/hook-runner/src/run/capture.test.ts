@@ -15,7 +15,8 @@ for (const chunkBytes of [1, 7, 64, 1000]) {
   test(`in chunks of ${chunkBytes} bytes: what fits is kept whole, of more the beginning and the end`, () => {
     const short = 'é\n'.repeat(21);
     assert.deepEqual(capture(short, 64, chunkBytes), {
-      ...{ text: short, droppedBytes: 0 },
+      text: short,
+      droppedBytes: 0,
       lines: Array.from({ length: 21 }, () => 'é'),
     });
     const long = `begin\n${'noise\n'.repeat(100)}FATAL: still has 3 volumes\n`;

@@ -10,7 +10,11 @@ import { viewGenerationDetail, viewRuns } from './history.ts';
 const ID = '2026-01-31T12:00:00.000Z';
 const viewOf = (updated: readonly string[], failed: GenerationRecord['failed']) => {
   const record: GenerationRecord = {
-    ...{ id: ID, endedAt: ID, status: 'failed', updated, failed },
+    id: ID,
+    endedAt: ID,
+    status: 'failed',
+    updated,
+    failed,
     reason: 'some minions keep their old policies',
   };
   return viewGenerationDetail({ id: ID }, { find: () => record });

@@ -41,7 +41,10 @@ function placeOf(after: string | undefined): number | undefined {
 
 function viewRun({ id, event, subject, begunMs, endedMs, status, fault, results, notRun }: RunRecord) {
   return {
-    ...{ run: id, event, subject, begun_at: new Date(begunMs).toISOString() },
+    run: id,
+    event,
+    subject,
+    begun_at: new Date(begunMs).toISOString(),
     ended_at: endedMs === undefined ? null : new Date(endedMs).toISOString(),
     status: status ?? null,
     ...(fault === undefined ? {} : { fault }),
@@ -81,11 +84,14 @@ export function viewGenerationDetail(
   return {
     ...viewGeneration({
       ...record,
-      ...{ updatedCount: record.updated.length, failedCount: record.failed.length },
+      updatedCount: record.updated.length,
+      failedCount: record.failed.length,
     }),
     ...(record.refresh === undefined ? {} : { refresh: record.refresh }),
     ...(explained ? { causes: record.causes, timing: record.timing } : {}),
-    ...{ updated, failed, names_left_out: all - updated.length - failed.length },
+    updated,
+    failed,
+    names_left_out: all - updated.length - failed.length,
   };
 }
 
@@ -100,7 +106,9 @@ function fitting<T>(items: readonly T[], least = 0): T[] {
 
 function viewGeneration({ id, endedAt, status, reason, updatedCount, failedCount }: GenerationSummary) {
   return {
-    ...{ id, ended_at: endedAt, status },
+    id,
+    ended_at: endedAt,
+    status,
     ...(reason === undefined ? {} : { reason: clipText(reason, REASON_CHARACTERS) }),
     updated_count: updatedCount,
     failed_count: failedCount,

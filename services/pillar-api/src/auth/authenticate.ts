@@ -127,8 +127,13 @@ function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Princi
   const sub = isFirst ? 'enrolment' : workload.identity.sub;
   const permissions = new Set(RIGHTS_OF[isFirst ? 'enrolment' : workload.identity.workload.kind]);
   return {
-    ...{ sub, workload, permissions, tokenId: undefined, rateKey: `workload:${sub}` },
-    ...{ roles: [], wholeRoles: [] },
+    sub,
+    workload,
+    permissions,
+    tokenId: undefined,
+    rateKey: `workload:${sub}`,
+    roles: [],
+    wholeRoles: [],
     access: { whole: permissions, scoped: [], checks: { count: 0 }, tree: store },
     granted: async () => {
       throw new ColonnadeError('forbidden', 'this needs an API token, not the identity of a workload');

@@ -129,11 +129,13 @@ export function readOidc(config: OidcSettings): Oidc | undefined {
     throw new ColonnadeError('misconfigured', why);
   }
   return createOidc({
-    ...{ issuer, audience, algorithms: config.oidcAlgorithms, groupRoles: readGroupRoles(rolesFile) },
-    ...{
-      subClaim: config.oidcSubClaim,
-      groupsClaim: config.oidcGroupsClaim,
-      maxAgeS: config.oidcMaxTokenAgeS,
-    },
+    issuer,
+    audience,
+    algorithms: config.oidcAlgorithms,
+    groupRoles: readGroupRoles(rolesFile),
+
+    subClaim: config.oidcSubClaim,
+    groupsClaim: config.oidcGroupsClaim,
+    maxAgeS: config.oidcMaxTokenAgeS,
   });
 }

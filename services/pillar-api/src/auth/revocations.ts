@@ -20,8 +20,14 @@ export function revocationRecord(
 ): Omit<ApiTokenRecord, 'tick'> {
   const [kind, text] = 'sub' in what ? (['sub', what.sub] as const) : (['jti', what.jti] as const);
   return {
-    ...{ id: revocationId(kind, text), hash: '', sub: text, roles: [], scopedRoles: [] },
-    ...{ createdAtMs: nowMs, expiresAtMs: nowMs + (maxAgeS + 60) * 1000, lastUsedAtMs: undefined },
+    id: revocationId(kind, text),
+    hash: '',
+    sub: text,
+    roles: [],
+    scopedRoles: [],
+    createdAtMs: nowMs,
+    expiresAtMs: nowMs + (maxAgeS + 60) * 1000,
+    lastUsedAtMs: undefined,
   };
 }
 

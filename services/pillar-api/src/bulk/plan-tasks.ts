@@ -83,7 +83,11 @@ function copyOf(asked: Of<'task'>, found: TaskRecord | undefined): TaskCopy {
   const isOver = isEndState(state);
   if (ended !== undefined && !isOver) throw refuse('ended_at', `a task that is ${state} has not ended`);
   return {
-    ...{ id, templateId, state, minions: targets, collections },
+    id,
+    templateId,
+    state,
+    minions: targets,
+    collections,
     ...storeDelivery(asked.delivery),
     expiresAtMs: readTime(asked.expires_at),
     endedAtMs: isOver ? (ended ?? found?.endedAtMs ?? Date.now()) : undefined,

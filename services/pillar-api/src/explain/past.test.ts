@@ -6,8 +6,15 @@ import { openPast } from './past.ts';
 type Draft = Partial<VersionMark> & Pick<VersionMark, 'op' | 'tick'>;
 const marksOf = (pid: string, ...versions: Draft[]): VersionMark[] =>
   versions.map((version) => ({
-    ...{ pid, name: pid, tgtType: 'root', tgtId: 'root', pillarenv: 'base', isSecret: false, purged: false },
-    ...{ updatedAtMs: version.tick * 1000, ...version },
+    pid,
+    name: pid,
+    tgtType: 'root',
+    tgtId: 'root',
+    pillarenv: 'base',
+    isSecret: false,
+    purged: false,
+    updatedAtMs: version.tick * 1000,
+    ...version,
   }));
 
 const FLOOR = { tick: 2, atMs: 2000 };

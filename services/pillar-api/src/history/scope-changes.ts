@@ -48,7 +48,9 @@ export async function loadPart(deps: Deps, asked: z.output<typeof zScopeRestore>
   const start: PartStart =
     cursor === undefined
       ? {
-          ...{ phase: 'delete', since: undefined, after: undefined },
+          phase: 'delete',
+          since: undefined,
+          after: undefined,
           at: await findClock(deps.store, pillarenv, { at: asked.at, pids }),
         }
       : readStart(cursor);

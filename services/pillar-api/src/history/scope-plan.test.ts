@@ -6,16 +6,14 @@ import { planScope, tickAt } from './scope-plan.ts';
 type Draft = Partial<VersionMark> & Pick<VersionMark, 'op' | 'tick'>;
 const history = (pid: string, ...versions: Draft[]): VersionMark[] =>
   versions.map((version) => ({
-    ...{
-      pid,
-      name: pid,
-      tgtType: 'root',
-      tgtId: 'root',
-      pillarenv: 'base',
-      isSecret: false,
-      purged: false,
-      updatedAtMs: version.tick * 1000,
-    },
+    pid,
+    name: pid,
+    tgtType: 'root',
+    tgtId: 'root',
+    pillarenv: 'base',
+    isSecret: false,
+    purged: false,
+    updatedAtMs: version.tick * 1000,
     ...version,
   }));
 

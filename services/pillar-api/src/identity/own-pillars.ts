@@ -32,7 +32,11 @@ export async function readOwnPillars(
 ): Promise<z.output<typeof zOwnPillars>> {
   const pillarenvs = scopes.map(({ pillarenv }) => pillarenv);
   const snapshot = await deps.estate.store.snapshot({
-    ...{ since: undefined, scopes: pillarenvs, collections: false, masters: [], minions: [] },
+    since: undefined,
+    scopes: pillarenvs,
+    collections: false,
+    masters: [],
+    minions: [],
     ...(workload.kind === 'task' ? { tasks: [workload.task] } : {}),
   });
   // A pillarenv can hold records of another target of the same name, from before ids were bounded.
@@ -47,7 +51,9 @@ export async function readOwnPillars(
     call,
   );
   const items = rows.map((row) => ({
-    ...{ name: row.name, tgt_type: row.tgtType, is_secret: row.isSecret },
+    name: row.name,
+    tgt_type: row.tgtType,
+    is_secret: row.isSecret,
     value: row.isSecret ? openedOf(opened, row) : row.value,
   }));
   return { items, clock: snapshot.clock.tick };

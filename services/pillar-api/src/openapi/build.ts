@@ -93,7 +93,10 @@ function parametersOf(operation: Operation): Json[] {
   const { path, query, idempotency, answers, example = {} } = operation;
   const sampleOf = (text: string | undefined) => (text === undefined ? {} : { example: shownSample(text) });
   const inPath = [...path.matchAll(/:(\w+)/gu)].map(([, name = '']) => ({
-    ...{ name, in: 'path', required: true, schema: { type: 'string', minLength: 1 } },
+    name,
+    in: 'path',
+    required: true,
+    schema: { type: 'string', minLength: 1 },
     ...sampleOf(example.params?.[name]),
   }));
   const { properties = {}, required } = schemaOf(query) as {
@@ -101,7 +104,10 @@ function parametersOf(operation: Operation): Json[] {
     required?: string[];
   };
   const inQuery = Object.entries(properties).map(([name, schema]) => ({
-    ...{ name, in: 'query', required: required?.includes(name) === true, schema },
+    name,
+    in: 'query',
+    required: required?.includes(name) === true,
+    schema,
     description: fieldText(operation, name),
     ...sampleOf(example.query?.[name]),
   }));

@@ -34,14 +34,20 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
         const report = await importEstate(
           // It takes longer than a request may wait for other services: each of those calls has the time to itself.
           {
-            ...{ store: estate.store, kms, schemas: { ...schemas, check: checkStored }, subscriptions },
+            store: estate.store,
+            kms,
+            schemas: { ...schemas, check: checkStored },
+            subscriptions,
             newCall: () => restartCall(config.requestBudgetMs, call),
             maxMib: config.store.kind === 'mongodb' ? config.mongodbImportMaxMib : undefined,
           },
           {
             // Not destroyed when the rest is not read: the answer goes over the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
-            ...{ format, principal, confirm: query.confirm, signal: body.left },
+            format,
+            principal,
+            confirm: query.confirm,
+            signal: body.left,
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
           },

@@ -101,11 +101,17 @@ function answerWith(
   clock: Clock,
 ) {
   const body: z.output<typeof zScopeRestored> = {
-    ...{ pillarenv, at, clock: clock.tick, dry_run: dryRun },
+    pillarenv,
+    at,
+    clock: clock.tick,
+    dry_run: dryRun,
     etag: etagOf(pillarenv, clock.incarnation, clock.tick),
     create: changes.create.map(({ past }) => ({ pid: past.pid, name: past.name, version: past.tick })),
     update: changes.update.map(({ past, now }) => ({
-      ...{ pid: past.pid, name: past.name, version: past.tick, now: now.tick },
+      pid: past.pid,
+      name: past.name,
+      version: past.tick,
+      now: now.tick,
     })),
     delete: changes.remove.map((now) => ({ pid: now.pid, name: now.name, now: now.tick })),
     unchanged: changes.unchanged,

@@ -11,7 +11,9 @@ export function selfRoutes({ changes, config }: Parts): readonly Route[] {
     implement('GET /whoami', async ({ principal }) => {
       const { sub, tokenId, wholeRoles, access, permissions } = principal;
       const body = {
-        ...{ sub, token_id: tokenId ?? null, roles: [...wholeRoles] },
+        sub,
+        token_id: tokenId ?? null,
+        roles: [...wholeRoles],
         scoped_roles: [...access.scoped],
         permissions: [...permissions].sort(),
       };

@@ -147,8 +147,12 @@ export function viewKeyVersion(
 ): z.output<typeof zKeyVersionView> {
   const { version, kid, state, encryptions } = one;
   return {
-    ...{ name: key.name, purpose: key.name === IDENTITY_KEY ? 'sign' : 'seal' },
-    ...{ version, kid, state, encryptions },
+    name: key.name,
+    purpose: key.name === IDENTITY_KEY ? 'sign' : 'seal',
+    version,
+    kid,
+    state,
+    encryptions,
     opens: version >= key.min_version && state !== 'destroyed',
     values: use.get(kid) ?? 0,
     created_at: viewTime(one.created_at_ms),
@@ -161,12 +165,18 @@ export function viewKeyVersion(
 export function viewRewrap({ key, kid, left, run }: RewrapStatus): z.output<typeof zRewrapView> {
   const isRunning = run !== undefined && run.finishedAtMs === undefined;
   return {
-    ...{ name: key.name, state: isRunning ? 'running' : 'idle', kid, left },
+    name: key.name,
+    state: isRunning ? 'running' : 'idle',
+    kid,
+    left,
     run:
       run === undefined
         ? null
         : {
-            ...{ by: run.by, kid: run.kid, rewrapped: run.rewrapped, failed: run.failed },
+            by: run.by,
+            kid: run.kid,
+            rewrapped: run.rewrapped,
+            failed: run.failed,
             started_at: viewTime(run.startedAtMs),
             updated_at: viewTime(run.updatedAtMs),
             finished_at: viewOptionalTime(run.finishedAtMs),
@@ -191,7 +201,9 @@ export function viewTemplate(template: TemplateRecord, incarnation: string): z.o
 export function viewTask(task: TaskRecord, incarnation: string, nowMs: number): z.output<typeof zTaskView> {
   const { id, state, expiresAtMs, endedAtMs, tick } = task;
   return {
-    ...{ id, tpl_id: task.templateId, state },
+    id,
+    tpl_id: task.templateId,
+    state,
     live: isLiveTask(task, nowMs),
     minions: task.minions.map((minion) => ({ master: minion.master, minion_id: minion.id })),
     collections: [...task.collections],

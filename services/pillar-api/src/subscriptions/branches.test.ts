@@ -7,7 +7,9 @@ import { readBranches } from './branches.ts';
 
 const deletion = {
   ...collectionEvent('collection.deleted', { id: 'shop', name: 'shop', parentId: 'web', owner: 'admin' }),
-  ...{ tick: 9, index: 0, timeMs: 0 },
+  tick: 9,
+  index: 0,
+  timeMs: 0,
 };
 
 function withOutbox(rows: readonly OutboxRow[]) {

@@ -130,8 +130,11 @@ async function keepServing(
     try {
       if (link.exchange === undefined) {
         link.connecting = connectExchange({
-          ...{ ...access, caFile: config.exchangeCaFile, logger },
-          ...{ replicas: config.exchangeReplicas, attemptsS: config.deliveryAttemptsS },
+          ...access,
+          caFile: config.exchangeCaFile,
+          logger,
+          replicas: config.exchangeReplicas,
+          attemptsS: config.deliveryAttemptsS,
           admit: (...login) => admit(parts, ...login),
           take: createIntake(parts, config.requestBudgetMs),
         });

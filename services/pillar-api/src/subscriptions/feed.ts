@@ -105,8 +105,12 @@ async function openPosition(inbox: Inbox, start: Position, incarnation: string |
 /** @param missed events of any type that are gone; null if the whole stream was replaced */
 function gapEvent(id: string, stream: Source, missed: number | null) {
   const event = {
-    ...{ specversion: '1.0', id, source: 'urn:colonnade:exchange', type: 'colonnade.subscription.gap.v1' },
-    ...{ time: new Date().toISOString(), datacontenttype: 'application/json' },
+    specversion: '1.0',
+    id,
+    source: 'urn:colonnade:exchange',
+    type: 'colonnade.subscription.gap.v1',
+    time: new Date().toISOString(),
+    datacontenttype: 'application/json',
     data: { stream, missed_at_most: missed },
   };
   return { id, payload: JSON.stringify(event) };

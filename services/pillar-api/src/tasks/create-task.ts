@@ -44,7 +44,9 @@ export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: numbe
   const delivery = await permitDelivery(deps.kms, asked, template, target.tgtId);
   const drafts: TaskDrafts = {
     record: { ...draftOf(body, target.tgtId, nowMs), ...storeDelivery(delivery) },
-    ...{ pillars: [], mutations: [], events: [] },
+    pillars: [],
+    mutations: [],
+    events: [],
   };
   drafts.mutations.push({ kind: 'task.create', record: drafts.record });
   drafts.events.push(taskEvent('task.created', { ...drafts.record, state: 'created' }));
@@ -87,7 +89,9 @@ async function permitDelivery(
 function draftOf(body: TaskCreate, id: string, nowMs: number): TaskDraft {
   const { tpl_id: templateId, minions = [], collections = [], expires_in_s: expiresInS } = body;
   return {
-    ...{ id, templateId, collections },
+    id,
+    templateId,
+    collections,
     minions: minions.map((one) => ({ master: one.master, id: one.minion_id })),
     expiresAtMs: expiresInS === undefined ? undefined : nowMs + expiresInS * 1000,
   };

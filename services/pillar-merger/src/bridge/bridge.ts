@@ -62,7 +62,9 @@ export function createBridge(options: BridgeOptions): Bridge {
   const onEntry = (entry: Entry) => backlog.noteAge(session.nowMs() - startOf(entry.id));
   const readLoop = startReadLoop({ ...shared, reader, onEntry });
   const recovery = startRecovery({
-    ...{ ...shared, commands, claimIdleMs: options.claimIdleMs },
+    ...shared,
+    commands,
+    claimIdleMs: options.claimIdleMs,
     isDraining: () => draining,
     onClaimed: events.claimed,
   });

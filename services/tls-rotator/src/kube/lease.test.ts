@@ -44,7 +44,10 @@ test('a leadership that lapsed while an answer was slow is told as lost and gain
   const server = createSlowServer();
   const told: string[] = [];
   await using leadership = startLease(server.client, {
-    ...{ namespace: 'n', name: 'l', identity: 'me', durationMs: 200 },
+    namespace: 'n',
+    name: 'l',
+    identity: 'me',
+    durationMs: 200,
     onGained: () => void told.push('gained'),
     onLost: () => void told.push('lost'),
     onError: ({ code }) => void told.push(code),

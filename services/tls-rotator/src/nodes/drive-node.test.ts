@@ -7,7 +7,12 @@ import { type DriveJob, driveNode, restoreMs } from './drive-node.ts';
 import type { NodeSession } from './session.ts';
 
 const JOURNAL: Journal = {
-  ...{ version: 1, phase: 'forward', target: 'new', previous: 'old', oldProcesses: ['p'], parks: 1 },
+  version: 1,
+  phase: 'forward',
+  target: 'new',
+  previous: 'old',
+  oldProcesses: ['p'],
+  parks: 1,
   apply: 'restart',
 };
 const OIDC = {
@@ -47,10 +52,17 @@ describe('work on a node', () => {
       run: async (_: unknown, { verb }: { verb: string }) => void steps.push(verb),
     } as unknown as NodeSession;
     const base: DriveJob = {
-      ...{ session, access: {} as never, oidc: OIDC, pollMs: 0, stop: tooLong.signal },
+      session,
+      access: {} as never,
+      oidc: OIDC,
+      pollMs: 0,
+      stop: tooLong.signal,
       plan: {
-        ...{ target: 'new', keyTarget: undefined },
-        ...{ minWaitMs: 20_000, goneTimeoutMs: 120_000, readyTimeoutMs: 300_000 },
+        target: 'new',
+        keyTarget: undefined,
+        minWaitMs: 20_000,
+        goneTimeoutMs: 120_000,
+        readyTimeoutMs: 300_000,
       },
       payload: { bundle: '', key: undefined },
       gate: async () => ({ gate: undefined, gateReload: undefined }),
@@ -122,7 +134,9 @@ describe('work on a node', () => {
       throw new ColonnadeError('unprocessable', 'unpark: exit code 1: mv: Read-only file system');
     };
     assert.deepEqual(await driveNode(parked.job), {
-      ...{ end: 'stopped', step: 'unpark', unfinished: true },
+      end: 'stopped',
+      step: 'unpark',
+      unfinished: true,
       output: 'unpark: exit code 1: mv: Read-only file system',
     });
   });

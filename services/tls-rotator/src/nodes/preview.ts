@@ -44,7 +44,8 @@ function stepOf(look: NodeLook, looks: readonly NodeLook[], oidc: OidcSpec): Nod
   if (isUnfinished(facts)) return step('finish', 'work on it has begun and is not finished');
   const views = looks.map((l) => ({ name: l.node.name, ready: l.ready }));
   const action = nextAction(facts, plan, {
-    ...{ ready, loaded },
+    ready,
+    loaded,
     gate: gateFor(node.name, views, oidc.restart.allowDowntime),
     gateReload: gateFor(node.name, views, true),
   });

@@ -192,7 +192,12 @@ function driveJob(deps: RollerDeps, work: Work, look: NodeLook): DriveJob {
   const told = (failure?: string) => (act: string) =>
     deps.recorder.nodeChanged(ingress, { node: name, act, ...(failure === undefined ? {} : { failure }) });
   return {
-    ...{ session: look.session, access, oidc, plan, pollMs: deps.pollMs, stop: work.stop },
+    session: look.session,
+    access,
+    oidc,
+    plan,
+    pollMs: deps.pollMs,
+    stop: work.stop,
     payload: { bundle: plan.bundle, key: work.source?.caKey },
     mayBegin: () => deps.isLeader() && !work.finishOnly,
     isOutdated: work.isOutdated,

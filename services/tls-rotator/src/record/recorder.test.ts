@@ -4,7 +4,12 @@ import type { Condition, ConditionType, NodePhase, Status } from '../status.ts';
 import { notesOf } from './recorder.ts';
 
 const condition = (type: ConditionType, status: 'True' | 'False', reason: string): Condition => ({
-  ...{ type, status, reason, message: '', observedGeneration: 1, lastTransitionTime: '' },
+  type,
+  status,
+  reason,
+  message: '',
+  observedGeneration: 1,
+  lastTransitionTime: '',
 });
 const statusOf = (degraded: string, phase: NodePhase, updated = 0): Status => ({
   targets: { updated, unchanged: 0, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 },

@@ -56,7 +56,10 @@ export async function checkHosts(client: KubeClient, check: HostCheck, stop: Abo
     return fingerprint === expected ? 'matching' : 'other';
   });
   return {
-    ...{ expected, matching: matching.length, other: other.length, unreachable: unreachable.length },
+    expected,
+    matching: matching.length,
+    other: other.length,
+    unreachable: unreachable.length,
     hosts: [...other, ...unreachable, ...matching].slice(0, MAX_SHOWN),
     ...(error === undefined ? {} : { error }),
   };

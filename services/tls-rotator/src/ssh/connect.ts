@@ -49,7 +49,10 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
   });
   client.on('error', (cause: Error & { level?: string }) => reject(refusal ?? sshError(cause, where, user)));
   const config: ConnectConfig = {
-    ...{ host, port, username: user, privateKey: readSshKey(target.privateKey) },
+    host,
+    port,
+    username: user,
+    privateKey: readSshKey(target.privateKey),
     readyTimeout: CONNECT_MS,
     keepaliveInterval: 5000,
     keepaliveCountMax: 3,

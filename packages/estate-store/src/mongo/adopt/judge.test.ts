@@ -10,8 +10,14 @@ const OPTIONS = { fields: SALT_BOX_FIELDS, inPlace: true, by: 'adopter', atMs: 7
 const root = { tgt_type: 'root', tgt_id: 'root', name: 'n', pillarenv: 'base', value: 'x', is_secret: false };
 const sealed = {
   $enc: {
-    ...{ v: 1, alg: 'A256GCM', kid: 'core-kek-v1', nonce_b64: 'A'.repeat(16), ct_b64: `${'A'.repeat(22)}==` },
-    ...{ dek_wrap_alg: 'A256GCM', dek_wrap_nonce_b64: 'A'.repeat(16), dek_wrapped_b64: 'A'.repeat(64) },
+    v: 1,
+    alg: 'A256GCM',
+    kid: 'core-kek-v1',
+    nonce_b64: 'A'.repeat(16),
+    ct_b64: `${'A'.repeat(22)}==`,
+    dek_wrap_alg: 'A256GCM',
+    dek_wrap_nonce_b64: 'A'.repeat(16),
+    dek_wrapped_b64: 'A'.repeat(64),
   },
 };
 
@@ -30,9 +36,18 @@ test('a document of Salt.Box becomes a pillar with its id, and what is not told 
   const value = { n: 1, f: new Double(1), $x: { 'a.b': null } };
   const one = judged({ ...root, value, created_by: 'eve' });
   assert.deepEqual('record' in one && one.record, {
-    ...{ pid: ID.toHexString(), tgtType: 'root', tgtId: 'root', name: 'n', pillarenv: 'base', tick: 0 },
-    ...{ value: parseValue('{"n":1,"f":1.0,"$x":{"a.b":null}}'), isSecret: false },
-    ...{ createdBy: 'eve', updatedBy: 'eve', createdAtMs: 0x66f00000 * 1000, updatedAtMs: 0x66f00000 * 1000 },
+    pid: ID.toHexString(),
+    tgtType: 'root',
+    tgtId: 'root',
+    name: 'n',
+    pillarenv: 'base',
+    tick: 0,
+    value: parseValue('{"n":1,"f":1.0,"$x":{"a.b":null}}'),
+    isSecret: false,
+    createdBy: 'eve',
+    updatedBy: 'eve',
+    createdAtMs: 0x66f00000 * 1000,
+    updatedAtMs: 0x66f00000 * 1000,
   });
   const bare = judged({ ...root, created_by: null });
   assert.equal('record' in bare && bare.record.createdBy, 'adopter');
@@ -56,7 +71,9 @@ test('every form of Salt.Box fits, and the sealed form as well', () => {
 test('what does not fit is told by its reason, all reasons together', () => {
   const minion = { ...root, tgt_type: 'minion', tgt_id: 'web1' };
   const secret = (more: object) => ({
-    ...{ ...root, is_secret: true, value: { $enc: { ...sealed.$enc, ...more } } },
+    ...root,
+    is_secret: true,
+    value: { $enc: { ...sealed.$enc, ...more } },
   });
   const cases: readonly (readonly [object, readonly string[]])[] = [
     [{ ...root, _id: 5 }, ['pid']],

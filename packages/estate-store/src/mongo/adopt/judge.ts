@@ -103,8 +103,11 @@ function hasReserved(document: ForeignDocument, record: PillarRecord): boolean {
 
 function readTarget(found: Found) {
   return {
-    ...{ tgtType: found.tgt_type as TgtType, tgtId: found.tgt_id as string, tick: 0 },
-    ...{ pillarenv: found.pillarenv as string, name: found.name as string },
+    tgtType: found.tgt_type as TgtType,
+    tgtId: found.tgt_id as string,
+    tick: 0,
+    pillarenv: found.pillarenv as string,
+    name: found.name as string,
     isSecret: found.is_secret === true,
   };
 }
@@ -121,7 +124,9 @@ function readOrigin(found: Found, id: unknown, { by, atMs }: JudgeOptions) {
   const createdBy = (found.created_by as string | null | undefined) ?? by;
   const createdAtMs = isTime(found.created_at) ? found.created_at.getTime() : born;
   return {
-    ...{ createdBy, createdAtMs, updatedBy: (found.updated_by as string | null | undefined) ?? createdBy },
+    createdBy,
+    createdAtMs,
+    updatedBy: (found.updated_by as string | null | undefined) ?? createdBy,
     updatedAtMs: isTime(found.updated_at) ? found.updated_at.getTime() : createdAtMs,
   };
 }

@@ -43,7 +43,11 @@ export function openPlace(connection: Connection, options: AdoptOptions, atMs: n
     .db(database)
     .collection(collection, { promoteValues: false }) as unknown as Collection<ForeignDocument>;
   return {
-    ...{ fields, inPlace, by: options.by, atMs, names: [options.database, database, collection] },
+    fields,
+    inPlace,
+    by: options.by,
+    atMs,
+    names: [options.database, database, collection],
     async check() {
       const source = connection.client.db(database);
       if (await source.listCollections({ name: collection }, { nameOnly: true }).hasNext()) return;

@@ -113,7 +113,9 @@ function createCount({ names, atMs }: AdoptPlace) {
       if (first.length < FIRST_MISFITS) first.push({ id, misfits });
     },
     result: () => ({
-      ...{ ...counts, confirmed, kids: Object.fromEntries([...kids].sort()) },
+      ...counts,
+      confirmed,
+      kids: Object.fromEntries([...kids].sort()),
       misfits: { count: misfitCount, reasons, first },
     }),
     digest: (missing: AdoptionPlan['missing']) => hash.update(JSON.stringify(missing)).digest('hex'),

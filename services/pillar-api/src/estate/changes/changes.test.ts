@@ -7,14 +7,22 @@ import { type Principal, rightsOf } from '../../auth/authenticate.ts';
 import { createChanges } from './changes.ts';
 
 const snapshot: EstateSnapshot = {
-  ...{ clock: { incarnation: 'life', tick: 7 }, changed: [], scopes: new Map(), collections: undefined },
-  ...{ masters: new Map(), minions: new Map(), tasks: new Map() },
+  clock: { incarnation: 'life', tick: 7 },
+  changed: [],
+  scopes: new Map(),
+  collections: undefined,
+  masters: new Map(),
+  minions: new Map(),
+  tasks: new Map(),
 };
 
 function caller(renew: () => Promise<Principal>): Principal {
   const tree = { getBranch: async () => [], listCollections: async () => [] };
   return {
-    ...{ sub: 'ann', tokenId: 't', rateKey: 'token:t', renew },
+    sub: 'ann',
+    tokenId: 't',
+    rateKey: 'token:t',
+    renew,
     granted: async () => assert.fail('nothing is asked of crypto-kms'),
     workload: undefined,
     ...rightsOf({ roles: ['viewer'], scopedRoles: [] }, tree),

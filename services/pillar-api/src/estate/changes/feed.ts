@@ -20,7 +20,11 @@ export async function readChange(
   since: Clock | undefined,
 ): Promise<Change> {
   const { clock, changed } = await store.snapshot({
-    ...{ since, scopes: [], collections: false, masters: [], minions: [] },
+    since,
+    scopes: [],
+    collections: false,
+    masters: [],
+    minions: [],
   });
   return { clock, changed: since === undefined ? [] : changed };
 }

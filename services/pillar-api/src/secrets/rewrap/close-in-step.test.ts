@@ -11,8 +11,14 @@ const keyAt = (min_version: number): Key => ({
   name: 'pillars',
   min_version,
   versions: [1, 2, 3].map((version) => ({
-    ...{ version, kid: `k${version}`, state: version === 3 ? ('active' as const) : ('retired' as const) },
-    ...{ created_at_ms: 0, active_from_ms: 0, destroyed_at_ms: null, erase_after_ms: null, encryptions: 0 },
+    version,
+    kid: `k${version}`,
+    state: version === 3 ? ('active' as const) : ('retired' as const),
+    created_at_ms: 0,
+    active_from_ms: 0,
+    destroyed_at_ms: null,
+    erase_after_ms: null,
+    encryptions: 0,
   })),
 });
 

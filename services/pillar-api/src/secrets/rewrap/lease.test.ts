@@ -87,7 +87,12 @@ describe('the lease of a rewrap', () => {
     let isOver = false;
     const startedMs = performance.now();
     const running = rewrapAll(['k1'], PROGRESS, {
-      ...{ store, kms, events, lease, signal, perSecond: 2 },
+      store,
+      kms,
+      events,
+      lease,
+      signal,
+      perSecond: 2,
     }).finally(() => {
       isOver = true;
     });
@@ -102,8 +107,15 @@ describe('the lease of a rewrap', () => {
 });
 
 const PROGRESS: RewrapProgress = {
-  ...{ key: 'pillars', kid: 'k2', by: 'ann', startedAtMs: 0, updatedAtMs: 0, finishedAtMs: undefined },
-  ...{ rewrapped: 0, failed: 0, left: 0 },
+  key: 'pillars',
+  kid: 'k2',
+  by: 'ann',
+  startedAtMs: 0,
+  updatedAtMs: 0,
+  finishedAtMs: undefined,
+  rewrapped: 0,
+  failed: 0,
+  left: 0,
 };
 
 async function fill(store: EstateStore, names: readonly string[]): Promise<void> {

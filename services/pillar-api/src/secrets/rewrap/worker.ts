@@ -168,8 +168,15 @@ async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps)
 function newRun(key: Key, by: string, left: number): RewrapProgress {
   const nowMs = Date.now();
   return {
-    ...{ key: key.name, kid: activeKid(key) ?? '', by, startedAtMs: nowMs, updatedAtMs: nowMs },
-    ...{ finishedAtMs: undefined, rewrapped: 0, failed: 0, left },
+    key: key.name,
+    kid: activeKid(key) ?? '',
+    by,
+    startedAtMs: nowMs,
+    updatedAtMs: nowMs,
+    finishedAtMs: undefined,
+    rewrapped: 0,
+    failed: 0,
+    left,
   };
 }
 

@@ -7,11 +7,13 @@ const MISJUDGED: Readonly<
   Record<string, { beside: string; instead: string; isIn(schema: ValueObject): boolean }>
 > = {
   unevaluatedProperties: {
-    ...{ beside: '"if" without "then"', instead: 'additionalProperties' },
+    beside: '"if" without "then"',
+    instead: 'additionalProperties',
     isIn: (schema) => 'if' in schema && !('then' in schema),
   },
   unevaluatedItems: {
-    ...{ beside: 'contains, if, anyOf or oneOf', instead: 'items' },
+    beside: 'contains, if, anyOf or oneOf',
+    instead: 'items',
     isIn: (schema) => ['contains', 'if', 'anyOf', 'oneOf'].some((keyword) => keyword in schema),
   },
 };

@@ -71,7 +71,8 @@ export function openSchema(schema: Value, note?: PatternNote): Validator {
       const validate = whole.addSchema(document, DOCUMENT).compile<unknown>({ $ref: `${DOCUMENT}#` });
       if (validate(toInstance(instance))) return [];
       return (validate.errors ?? []).slice(0, MAX_FAULTS).map(({ instancePath, message, keyword }) => ({
-        ...{ path: instancePath, message: message ?? `breaks ${keyword}` },
+        path: instancePath,
+        message: message ?? `breaks ${keyword}`,
       }));
     },
   };
