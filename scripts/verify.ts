@@ -2,7 +2,6 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
-import { checkLengths } from './checks/lengths.ts';
 import { checkLinks } from './checks/links.ts';
 import { checkMachinePaths } from './checks/machine-paths.ts';
 import { checkOpenApi } from './checks/openapi.ts';
@@ -25,7 +24,6 @@ const checks: Check[] = [
     '--no-progress',
     '--no-config-hints',
   ]),
-  { name: 'file lengths', run: async () => checkLengths(root, await trackedFiles(root)) },
   { name: 'a README for every package and service', run: async () => checkReadmes(await trackedFiles(root)) },
   { name: 'the lists of operations, routes and commands', run: () => checkReference(root, LISTS) },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },

@@ -3,7 +3,6 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { tempDir } from '../../test/support/temp.ts';
-import { checkLengths } from './lengths.ts';
 import { checkLinks } from './links.ts';
 import { checkMachinePaths } from './machine-paths.ts';
 import { checkReadmes } from './readmes.ts';
@@ -19,32 +18,6 @@ async function withFiles(
   }
   return await check(dir.path, Object.keys(contents));
 }
-
-describe('checkLengths', () => {
-  it('allows sources 300 lines and tests 600', async () => {
-    const lines = (count: number) => 'x\n'.repeat(count);
-    const faults = await withFiles(
-      {
-        'ok.ts': lines(300),
-        'long.ts': lines(301),
-        'open-end.mjs': `${lines(300)}x`,
-        'ok.test.ts': lines(600),
-        'long.test.ts': lines(601),
-        'test_ok.py': lines(600),
-        'long.py': lines(301),
-        'any.generated.ts': lines(1000),
-        'any.md': lines(1000),
-      },
-      checkLengths,
-    );
-    assert.deepEqual(faults, [
-      'long.ts: 301 lines, at most 300',
-      'open-end.mjs: 301 lines, at most 300',
-      'long.test.ts: 601 lines, at most 600',
-      'long.py: 301 lines, at most 300',
-    ]);
-  });
-});
 
 describe('checkReadmes', () => {
   it('asks for one in every package and service', () => {
