@@ -308,15 +308,15 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
-      '@colonnade/crypto-kms':
-        specifier: workspace:*
-        version: link:../../services/crypto-kms
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../embedded
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/keyring':
+        specifier: workspace:*
+        version: link:../keyring
       '@nats-io/jetstream':
         specifier: 'catalog:'
         version: 3.4.0
@@ -396,6 +396,25 @@ importers:
       jose:
         specifier: 'catalog:'
         version: 6.2.18
+    devDependencies:
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.11.0
+
+  packages/keyring:
+    dependencies:
+      '@colonnade/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../contracts
+      '@colonnade/value':
+        specifier: workspace:*
+        version: link:../value
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
     devDependencies:
       fast-check:
         specifier: 'catalog:'
@@ -483,6 +502,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/keyring':
+        specifier: workspace:*
+        version: link:../../packages/keyring
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../../packages/service-kit
@@ -685,6 +707,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../packages/identity
+      '@colonnade/keyring':
+        specifier: workspace:*
+        version: link:../packages/keyring
       '@colonnade/value':
         specifier: workspace:*
         version: link:../packages/value

@@ -1,10 +1,10 @@
 // Moves the state of crypto-kms between its folder and the stream KMS_STATE.
 import path from 'node:path';
 import { connectService } from '../packages/bus/src/index.ts';
+import type { ReplicaOptions } from '../packages/keyring/src/index.ts';
+import { moveToFolder, moveToStream } from '../packages/keyring/src/index.ts';
 import { readKmsConfig } from '../services/crypto-kms/src/config.ts';
 import { replicaOptionsOf } from '../services/crypto-kms/src/state/configured-state.ts';
-import { moveToFolder, moveToStream } from '../services/crypto-kms/src/state/move.ts';
-import type { ReplicaOptions } from '../services/crypto-kms/src/state/replica.ts';
 
 const usage = `node scripts/kms-state.ts COMMAND
 

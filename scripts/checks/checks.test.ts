@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { tempDir } from '../../test/support/temp.ts';
+import { checkImports } from './imports.ts';
 import { checkLinks } from './links.ts';
 import { checkMachinePaths } from './machine-paths.ts';
 import { checkReadmes } from './readmes.ts';
@@ -29,6 +30,47 @@ describe('checkReadmes', () => {
       'x/y.ts',
     ];
     assert.deepEqual(checkReadmes(files), ['packages/b: no README.md', 'services/c: no README.md']);
+  });
+});
+
+describe('checkImports', () => {
+  const api = 'services/pillar-api';
+  const readme = {
+    [`${api}/README.md`]: '| in `src/` | job |\n| `top.ts` | `low/` |\n| `a/`, `b/` | |\n| `low/` | |\n',
+  };
+
+  it('lets a folder of pillar-api import only from lower rows', async () => {
+    const files = {
+      ...readme,
+      [`${api}/src/top.ts`]: "import { x } from './a/x.ts';",
+      [`${api}/src/a/x.ts`]: "import './deep/y.ts';\nimport '../low/z.ts';\nexport * from '../b/x.ts';",
+      [`${api}/src/low/z.ts`]: "import type {\n  Top,\n} from '../top.ts';\nawait import('../a/x.ts');",
+      [`${api}/src/low/z.test.ts`]: "import '../top.ts';",
+      [`${api}/src/new/x.ts`]: '',
+    };
+    assert.deepEqual(await withFiles(files, checkImports), [
+      `${api}/src/a/x.ts: imports b/, which is not below a/ in ${api}/README.md`,
+      `${api}/src/low/z.ts: imports top.ts, which is not below low/ in ${api}/README.md`,
+      `${api}/src/low/z.ts: imports a/, which is not below low/ in ${api}/README.md`,
+      `${api}/README.md: no row for new/`,
+    ]);
+  });
+
+  it('finds a service that is imported by name or by path, or is a dependency', async () => {
+    const files = {
+      ...readme,
+      'packages/p/src/name.ts': "import '@colonnade/kms/keys';\nimport '@colonnade/value';",
+      'packages/p/src/path.ts': "import '../../../services/kms/src/keys.ts';",
+      'packages/p/test/free.ts': "import '../../../services/kms/src/keys.ts';",
+      'packages/p/package.json': '{"dependencies": {"@colonnade/kms": "*", "@colonnade/value": "*"}}',
+      'services/kms/src/keys.ts': "import './own.ts';\nimport '@colonnade/pillar-api';",
+    };
+    assert.deepEqual(await withFiles(files, checkImports), [
+      'packages/p/src/name.ts: imports services/kms',
+      'packages/p/src/path.ts: imports services/kms',
+      `services/kms/src/keys.ts: imports ${api}`,
+      'packages/p/package.json: depends on services/kms',
+    ]);
   });
 });
 

@@ -1,8 +1,8 @@
 import { createSecretKey } from 'node:crypto';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
+import { type Kek, type Keys, openValue, rewrapDek } from '@colonnade/keyring';
 import { aadOf } from '../../services/crypto-kms/src/context.ts';
-import { type Kek, type Keys, openValue, rewrapDek } from '../../services/crypto-kms/src/envelope.ts';
 import { holdLease } from '../../services/pillar-api/src/secrets/rewrap/lease.ts';
 import { rewrapAll } from '../../services/pillar-api/src/secrets/rewrap/run.ts';
 

@@ -11,8 +11,8 @@ import {
   openSqliteReader,
   openSqliteStore,
 } from '@colonnade/estate-store';
+import { type Keys, openValue, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
-import { type Keys, openValue, sealValue } from '../../services/crypto-kms/src/envelope.ts';
 import { type DeathOrder, killAtEachStep, runMortal } from '../support/die-at.ts';
 import { tempDir } from '../support/temp.ts';
 import { NEW_KID, OLD_KID, rewrapAndClose, rewrapKeys } from './rewrap-parts.ts';

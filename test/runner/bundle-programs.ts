@@ -12,7 +12,7 @@ import { tempDir } from '../support/temp.ts';
 /** The threads that services start. One that is missing here runs from its sources. */
 const WORKERS = {
   'writer-worker': 'packages/estate-store/src/sqlite/writer-worker.ts',
-  'schema-worker': 'services/pillar-api/src/tasks/templates/worker.ts',
+  'schema-worker': 'services/pillar-api/src/schemas/worker.ts',
 };
 
 /** Large, and loaded only on demand. */

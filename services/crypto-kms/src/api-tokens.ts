@@ -10,9 +10,9 @@ import {
   READER_RIGHTS,
   zScope,
 } from '@colonnade/contracts';
+import type { State } from '@colonnade/keyring';
 import { readPrivateText } from '@colonnade/service-kit';
 import { z } from 'zod';
-import type { State } from './state/state.ts';
 
 const zTokenId = z.string().regex(/^[A-Za-z0-9]{8,32}$/u);
 

@@ -9,13 +9,13 @@ import {
   masterSubject,
   toColonnadeError,
 } from '@colonnade/contracts';
+import { openValue } from '@colonnade/keyring';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { z } from 'zod';
 import { ANONYMOUS, failure } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult } from './batch.ts';
 import { bundleKey, sealBundle } from './bundles.ts';
 import { aadOf, checkMergeScope } from './context.ts';
-import { openValue } from './envelope.ts';
 import { checkRate, type MergerOpenDeps } from './open-routes.ts';
 
 type Deps = MergerOpenDeps & { auditor: Auditor };

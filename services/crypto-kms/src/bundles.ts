@@ -1,7 +1,7 @@
 import { createHmac, randomBytes, randomUUID } from 'node:crypto';
 import { type BundleLabel, ColonnadeError, type OpenContext } from '@colonnade/contracts';
+import { encrypt, type Keys, NONCE_BYTES } from '@colonnade/keyring';
 import { canonicalBytes, type Value } from '@colonnade/value';
-import { encrypt, type Keys, NONCE_BYTES } from './envelope.ts';
 
 /**
  * The key of a bundle: the same on every replica, and gone with the key version that seals its secrets.

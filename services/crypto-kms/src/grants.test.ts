@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { deriveGrantKey, GRANT_AUDIENCE, type GrantAct } from '@colonnade/contracts';
+import { folderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import { openReaders, type Reader, type Readers } from './api-tokens.ts';
 import { createGrants, type Grants, type RevealPlace } from './grants.ts';
 import { openUsedGrants } from './spent-tokens.ts';
-import { folderState } from './state/folder.ts';
 
 const RES = 'minion:web1:minion_id:web1;master:m1:db';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { KeyVersion } from '@colonnade/keyring';
 import { newsOf, type ToldKey } from './key-events.ts';
-import type { KeyVersion } from './keyring/keyring.ts';
 
 const version = (number: number, changes: Partial<KeyVersion> = {}): KeyVersion => ({
   version: number,

@@ -12,11 +12,10 @@ import {
   subjectOfEvent,
   zCloudEvent,
 } from '@colonnade/contracts';
+import type { Keyring, KeyVersion, State } from '@colonnade/keyring';
+import { zKeyName } from '@colonnade/keyring';
 import { repeat } from '@colonnade/service-kit';
 import { z } from 'zod';
-import type { Keyring, KeyVersion } from './keyring/keyring.ts';
-import { zKeyName } from './keyring/versions.ts';
-import type { State } from './state/state.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const EVERY_MS = 1000;

@@ -1,6 +1,6 @@
 import { createHmac, createSecretKey, randomBytes } from 'node:crypto';
+import { readOrCreate, type State } from '@colonnade/keyring';
 import { z } from 'zod';
-import { readOrCreate, type State } from './state/state.ts';
 
 const zMacFile = z.strictObject({
   format: z.literal('colonnade-mac-key/1'),

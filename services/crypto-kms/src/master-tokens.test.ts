@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { BRIDGE_AUDIENCE, ColonnadeError, IDENTITY_ISSUER, MASTER_TOKEN_TYP } from '@colonnade/contracts';
+import { folderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import {
   createMasterTokens,
@@ -19,7 +20,6 @@ import {
   type MasterTokens,
 } from './master-tokens.ts';
 import { openRevocations, type Revocations } from './spent-tokens.ts';
-import { folderState } from './state/folder.ts';
 
 /** No identity of a workload is among these. */
 const noIdentity = () => assert.fail();

@@ -14,10 +14,10 @@ import {
   type PublicJwk,
 } from '@colonnade/contracts';
 import { createMasterVerifier, type VerifyKey } from '@colonnade/identity';
+import { readOrCreate, type State } from '@colonnade/keyring';
 import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from './spent-tokens.ts';
-import { readOrCreate, type State } from './state/state.ts';
 
 /** The keys identities are signed with: one signs, all verify. They are never the KEK. */
 export type IdentityKeys = {

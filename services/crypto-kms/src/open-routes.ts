@@ -9,12 +9,12 @@ import {
   type OpenContext,
   toColonnadeError,
 } from '@colonnade/contracts';
+import { type Keys, openValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { failure, onRecord, pillarRef, type Trail, verifyOnRecord } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkMergeScope, checkOpenContext } from './context.ts';
-import { type Keys, openValue } from './envelope.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
 import type { RateLimit } from './rate-limit.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { type ColonnadeError, encodeTree, zEnc } from '@colonnade/contracts';
+import { type Kek, type Keys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import { fromPlain } from '@colonnade/value';
-import { type Kek, type Keys, openValue, rewrapDek, sealValue } from './envelope.ts';
 
 const keks: Kek[] = ['k1', 'k2'].map((kid) => ({ kid, key: createSecretKey(randomBytes(32)) }));
 const keysOf = (active: number, known = keks): Keys => ({

@@ -14,11 +14,11 @@ import {
   LIMITS,
   type OpenContext,
 } from '@colonnade/contracts';
+import { type Keys, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import { checkValue, type Value, ValueError } from '@colonnade/value';
 import { onRecord, pillarRef, type Trail } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkOpenContext, checkSealContext } from './context.ts';
-import { type Keys, openValue, resealValue, rewrapDek, sealValue } from './envelope.ts';
 import type { GrantGuard } from './grants.ts';
 import type { Telemetry } from './telemetry.ts';
 

@@ -3,9 +3,8 @@ import { open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, int, KMS_USED_KEEP_MS, KMS_USED_PREFIX } from '@colonnade/contracts';
+import { listStateDir, openStateDir, removeExpired, type State, stateFault } from '@colonnade/keyring';
 import { z } from 'zod';
-import { listStateDir, openStateDir, stateFault } from './state/files.ts';
-import { removeExpired, type State } from './state/state.ts';
 
 /** Which tokens are no longer good. */
 export type Revocations = {

@@ -1,8 +1,8 @@
 import type { ColonnadeError } from '@colonnade/contracts';
+import { type KeyVersion, USES_LIMIT } from '@colonnade/keyring';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { countOutcomes, type ItemResult } from './batch.ts';
 import { PREPUBLISH_LEAST_S } from './config.ts';
-import { type KeyVersion, USES_LIMIT } from './keyring/keyring.ts';
 
 /** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;

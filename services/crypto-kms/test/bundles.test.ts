@@ -13,8 +13,8 @@ import {
   rootTarget,
   zEnc,
 } from '@colonnade/contracts';
+import { decrypt, type Keys } from '@colonnade/keyring';
 import { bundleKey } from '../src/bundles.ts';
-import { decrypt, type Keys } from '../src/envelope.ts';
 import { call, prepareKms } from './support.ts';
 
 const kms = await prepareKms();

@@ -11,16 +11,14 @@ import {
   MASTER_TOKEN_TYP,
   type Workload,
 } from '@colonnade/contracts';
+import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import fc from 'fast-check';
 import { anyJson, assertMutantsRefused, fuzzRuns } from '../../../test/support/fuzz.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { openReaders } from '../src/api-tokens.ts';
 import { createGrants, type Grants } from '../src/grants.ts';
-import { openKeyring } from '../src/keyring/keyring.ts';
-import { toRootKey } from '../src/keyring/versions.ts';
 import { createMasterTokens, type IdentityKeys, loadIdentityKeys } from '../src/master-tokens.ts';
 import { openRevocations, openUsedGrants, type Revocations } from '../src/spent-tokens.ts';
-import { folderState } from '../src/state/folder.ts';
 import { createSigningKeys } from '../src/workloads/signing-keys.ts';
 import { createWorkloadTokens, openEnrolments } from '../src/workloads/tokens.ts';
 import { makeApiToken } from './support.ts';

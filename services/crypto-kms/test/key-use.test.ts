@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { kmsListKeys, kmsSeal, rootTarget } from '@colonnade/contracts';
+import { USES_LIMIT, USES_PER_BYTE } from '@colonnade/keyring';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { USES_LIMIT, USES_PER_BYTE } from '../src/keyring/keyring.ts';
 import { call, prepareKms } from './support.ts';
 
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;

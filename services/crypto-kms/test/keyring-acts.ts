@@ -1,4 +1,4 @@
-import { type Keyring, type KeyringOptions, openKeyring } from '../src/keyring/keyring.ts';
+import { type Keyring, type KeyringOptions, openKeyring } from '@colonnade/keyring';
 
 export const UNDO_MS = 60_000;
 

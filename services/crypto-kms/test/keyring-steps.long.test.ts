@@ -4,13 +4,10 @@ import { cp } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { ColonnadeError, encodeTree, zEnc } from '@colonnade/contracts';
+import { folderState, type Keyring, openKeyring, openValue, sealValue, toRootKey } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
 import { type DeathOrder, killAtEachStep, runMortal } from '../../../test/support/die-at.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { openValue, sealValue } from '../src/envelope.ts';
-import { type Keyring, openKeyring } from '../src/keyring/keyring.ts';
-import { toRootKey } from '../src/keyring/versions.ts';
-import { folderState } from '../src/state/folder.ts';
 import { ACTS, type ActName, act, type OPENINGS, UNDO_MS } from './keyring-acts.ts';
 
 const program = new URL('./fixtures/keyring-act.ts', import.meta.url).pathname;

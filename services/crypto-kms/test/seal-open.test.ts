@@ -20,8 +20,8 @@ import {
   zAuditEvent,
   zEnc,
 } from '@colonnade/contracts';
+import { sealValue } from '@colonnade/keyring';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
-import { sealValue } from '../src/envelope.ts';
 import { call, KEK_B64, type PreparedKms, prepareKms, rejects } from './support.ts';
 
 let kms: PreparedKms;

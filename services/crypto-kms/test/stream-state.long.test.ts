@@ -2,13 +2,11 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { type ColonnadeError, KMS_STATE_STREAM } from '@colonnade/contracts';
+import { moveToStream, openStreamState, toRootKey } from '@colonnade/keyring';
 import { z } from 'zod';
 import { startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { toRootKey } from '../src/keyring/versions.ts';
-import { moveToStream } from '../src/state/move.ts';
-import { openStreamState } from '../src/state/stream.ts';
 
 const WAIT = { limitMs: 90_000 };
 

@@ -16,14 +16,11 @@ import {
   rootTarget,
   zEnc,
 } from '@colonnade/contracts';
+import type { ReplicaOptions } from '@colonnade/keyring';
+import { moveToFolder, moveToStream, openStateDir, openStreamState, toRootKey } from '@colonnade/keyring';
 import { z } from 'zod';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { toRootKey } from '../src/keyring/versions.ts';
 import { openRevocations } from '../src/spent-tokens.ts';
-import { openStateDir } from '../src/state/files.ts';
-import { moveToFolder, moveToStream } from '../src/state/move.ts';
-import type { ReplicaOptions } from '../src/state/replica.ts';
-import { openStreamState } from '../src/state/stream.ts';
 import { openEnrolments } from '../src/workloads/tokens.ts';
 import { call, type PreparedKms, prepareKms, rejects } from './support.ts';
 

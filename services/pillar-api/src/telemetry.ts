@@ -1,7 +1,7 @@
 import type { DeadLetterReason } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
 import type { Logger, Metrics } from '@colonnade/service-kit';
-import { createDeliveryTelemetry } from './subscriptions/telemetry.ts';
+import { createDeliveryTelemetry } from './delivery-telemetry.ts';
 
 /** One function for each thing that happens: the log line and the metric together. Labels stay low in cardinality. */
 export type Events = ReturnType<typeof createEvents>;

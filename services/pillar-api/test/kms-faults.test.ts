@@ -13,7 +13,7 @@ import { openSqliteStore, type SealedRow } from '@colonnade/estate-store';
 import { type Value, valuesEqual } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { granter } from '../src/auth/authenticate.ts';
-import { createKms, type Kms } from '../src/secrets/kms.ts';
+import { createKms, type Kms } from '../src/kms/kms.ts';
 import { rewrapRows } from '../src/secrets/rewrap/step.ts';
 import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 

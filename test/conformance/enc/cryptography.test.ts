@@ -16,11 +16,10 @@ import {
   taskTemplateEnv,
   zEnc,
 } from '@colonnade/contracts';
+import { fixedKeys, openValue, sealValue } from '@colonnade/keyring';
 import { canonicalText, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
 import fc from 'fast-check';
-import { openValue, sealValue } from '../../../services/crypto-kms/src/envelope.ts';
-import { fixedKeys } from '../../../services/crypto-kms/src/keyring/configured-keys.ts';
 import { generatedCases } from '../../support/generated-cases.ts';
 import { ensureVenv } from '../../support/python.ts';
 

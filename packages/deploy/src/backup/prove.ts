@@ -11,9 +11,9 @@ import {
   pillarAad,
   zAuditAnchor,
 } from '@colonnade/contracts';
-import { openRestoredKeys } from '@colonnade/crypto-kms/restored-keys';
 import { findOnPath, startNats } from '@colonnade/embedded/servers';
 import { openSqliteSource } from '@colonnade/estate-store';
+import { openRestoredKeys } from '@colonnade/keyring';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { readOutput, startProgram } from '../program.ts';

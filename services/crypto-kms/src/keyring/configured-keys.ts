@@ -1,12 +1,20 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import { ColonnadeError, PILLARS_KEY, quantity } from '@colonnade/contracts';
+import type { State } from '@colonnade/keyring';
+import {
+  decodeBase64,
+  fixedKeys,
+  KEY_BYTES,
+  type Kek,
+  type Keyring,
+  type Keys,
+  openKeyring,
+  type RootKey,
+  toRootKey,
+} from '@colonnade/keyring';
 import { readPrivateFile } from '@colonnade/service-kit';
 import type { KmsConfig } from '../config.ts';
-import { decodeBase64, KEY_BYTES, type Kek, type Keys } from '../envelope.ts';
-import type { State } from '../state/state.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { type Keyring, openKeyring } from './keyring.ts';
-import { type RootKey, toRootKey } from './versions.ts';
 
 /**
  * What pillars are sealed with: the keyring where there is a root key, else the configured KEK alone. Neither: nothing can be sealed
@@ -85,23 +93,6 @@ function loadKey(source: KeySource, names: KeyNames): KeyObject | undefined {
   if (source.file !== undefined) return toKey(readKeyFile(source.file, names.file), names.file, names.what);
   if (source.base64 !== undefined) return toKey(decodeBase64(source.base64), names.base64, names.what);
   return undefined;
-}
-
-/** One key that is configured, or none: without one every seal and open says so. */
-export function fixedKeys(kek: Kek | undefined): Keys {
-  const active = () => {
-    if (kek === undefined) throw keyNotConfigured();
-    return kek;
-  };
-  return { active, find: (kid) => (kek?.kid === kid ? kek : undefined), prepare: async () => {} };
-}
-
-/** The error of every seal and open while no KEK is configured (Salt.Box's PillarEncryptionKeyNotConfiguredException). */
-function keyNotConfigured(): ColonnadeError {
-  return new ColonnadeError(
-    'key_not_configured',
-    'PillarEncryptionKeyNotConfigured: the KMS has no key: set KMS_ROOT_KEY_FILE, or PILLARS_KEK_FILE',
-  );
 }
 
 function readKeyFile(path: string, name: string): Buffer | undefined {

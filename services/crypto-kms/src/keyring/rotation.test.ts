@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { folderState } from '../state/folder.ts';
-import { openKeyring } from './keyring.ts';
 import { type RecordOwnAct, startRotation } from './rotation.ts';
-import { toRootKey } from './versions.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));
 const record: RecordOwnAct = (_act, _version, work) => work();

@@ -1,9 +1,9 @@
 import type { Auditor } from '@colonnade/audit';
 import { toColonnadeError } from '@colonnade/contracts';
+import type { Keyring, KeyVersion } from '@colonnade/keyring';
+import { versionRef } from '@colonnade/keyring';
 import { repeat } from '@colonnade/service-kit';
 import { changeOnRecord } from '../audit-trail.ts';
-import type { Keyring, KeyVersion } from './keyring.ts';
-import { versionRef } from './versions.ts';
 
 /** `version`: of an erasure, which one. */
 export type RecordOwnAct = (

@@ -8,11 +8,11 @@ import {
   kmsSetMinVersion,
   kmsUndestroyKey,
 } from '@colonnade/contracts';
+import type { Keyring } from '@colonnade/keyring';
+import { versionRef } from '@colonnade/keyring';
 import { changeOnRecord } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Keyring } from './keyring.ts';
-import { versionRef } from './versions.ts';
 
 /** What decides about one version of a key. */
 type Decision = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;

@@ -2,14 +2,17 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
+import type { State } from '@colonnade/keyring';
+import {
+  COPY_FILE,
+  folderState,
+  openStateDir,
+  openStreamState,
+  type ReplicaOptions,
+} from '@colonnade/keyring';
 import type { KmsConfig } from '../config.ts';
 import { rootKeysOf } from '../keyring/configured-keys.ts';
 import { openUsedGrants, type UsedGrants, usedGrantsInStream } from '../spent-tokens.ts';
-import { openStateDir } from './files.ts';
-import { folderState } from './folder.ts';
-import { COPY_FILE, type ReplicaOptions } from './replica.ts';
-import type { State } from './state.ts';
-import { openStreamState } from './stream.ts';
 
 /** Opens the state where `KMS_STATE` says. @throws ColonnadeError `misconfigured`, `bus_unavailable`, `unavailable` */
 export async function openConfiguredState(

@@ -10,9 +10,9 @@ import {
   zWorkload,
 } from '@colonnade/contracts';
 import { createPlatformVerifier } from '@colonnade/identity';
+import type { State } from '@colonnade/keyring';
 import { z } from 'zod';
 import type { Revocations } from '../spent-tokens.ts';
-import type { State } from '../state/state.ts';
 import type { Enrolments } from './tokens.ts';
 
 const GROUP = 'host-keys';

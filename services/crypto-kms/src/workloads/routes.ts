@@ -16,10 +16,10 @@ import {
   workloadSubject,
 } from '@colonnade/contracts';
 import type { TaskView, WorkloadIdentity } from '@colonnade/identity';
+import { type Keys, openValue } from '@colonnade/keyring';
 import { type BeginAs, changeOnRecord, onRecord, type Trail, verifyOnRecord } from '../audit-trail.ts';
 import { answerEach, checkBatchBytes, outcomeAnnotations } from '../batch.ts';
 import { aadOf, checkOpenContext } from '../context.ts';
-import { type Keys, openValue } from '../envelope.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { IDENTITY_KEY, WORKLOAD_LIFETIME_S } from '@colonnade/contracts';
+import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { decodeJwt, decodeProtectedHeader, SignJWT } from 'jose';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { openKeyring } from '../keyring/keyring.ts';
-import { toRootKey } from '../keyring/versions.ts';
-import { folderState } from '../state/folder.ts';
 import { createSigningKeys } from './signing-keys.ts';
 import { createWorkloadTokens } from './tokens.ts';
 

@@ -6,10 +6,10 @@ import {
   WORKLOAD_SKEW_S,
   type WorkloadAlgorithm,
 } from '@colonnade/contracts';
+import type { Keyring, KeyVersion } from '@colonnade/keyring';
 import { shareRun } from '@colonnade/service-kit';
 import { ed25519Key } from '@colonnade/service-kit/ed25519';
 import { calculateJwkThumbprint } from 'jose';
-import type { Keyring, KeyVersion } from '../keyring/keyring.ts';
 
 /** A signing key, and the version it is derived from. */
 type VersionKey = SigningKey & { version: number };

@@ -14,10 +14,10 @@ import {
   zWorkload,
 } from '@colonnade/contracts';
 import { createWorkloadCheck, type WorkloadIdentity } from '@colonnade/identity';
+import { removeExpired, type State } from '@colonnade/keyring';
 import { SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from '../spent-tokens.ts';
-import { removeExpired, type State } from '../state/state.ts';
 import type { SigningKeys } from './signing-keys.ts';
 
 export type Issued = { token: string; jti: string; expires_at_ms: number };

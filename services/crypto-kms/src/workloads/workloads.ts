@@ -1,16 +1,15 @@
 import type { Bus, Route } from '@colonnade/bus';
 import { IDENTITY_KEY, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/contracts';
 import { createTaskView } from '@colonnade/identity';
+import type { Keys, State } from '@colonnade/keyring';
+import { type Keyring, openKeyring } from '@colonnade/keyring';
 import type { Trail } from '../audit-trail.ts';
 import type { KmsConfig } from '../config.ts';
-import type { Keys } from '../envelope.ts';
 import type { GrantGuard } from '../grants.ts';
 import { rootKeysOf } from '../keyring/configured-keys.ts';
-import { type Keyring, openKeyring } from '../keyring/keyring.ts';
 import type { Mac } from '../mac-key.ts';
 import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
-import type { State } from '../state/state.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { deliveryRoutes } from './deliveries.ts';
 import { type HostKeys, openHostKeys } from './host-keys.ts';

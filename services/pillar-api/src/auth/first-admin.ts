@@ -1,7 +1,6 @@
 import { apiTokenId, BOOTSTRAP_SUB, ColonnadeError } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { readPrivateText } from '@colonnade/service-kit';
-import { isLiveAdmin } from '../resources/tokens.ts';
 import type { Events } from '../telemetry.ts';
 import { hashToken } from './authenticate.ts';
 
@@ -44,4 +43,8 @@ export async function registerBootstrapToken(
     // Another process on the same store was faster.
     if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) throw thrown;
   }
+}
+
+function isLiveAdmin(token: ApiTokenRecord, nowMs: number): boolean {
+  return token.roles.includes('admin') && (token.expiresAtMs === undefined || token.expiresAtMs > nowMs);
 }

@@ -2,8 +2,8 @@ import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
 import { namedCollections } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { collectionEvent, inventoryEvent } from '../estate/estate-events.ts';
+import { serveField } from '../estate/view-fields.ts';
 import { ruleText } from '../minions/membership/rule.ts';
-import { serveField } from '../policies/serve.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
 import {

@@ -1,6 +1,6 @@
 import { checkNextState, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
 import { taskEvent, templateEvent } from '../estate/estate-events.ts';
-import { viewTime } from '../resources/views.ts';
+import { viewTime } from '../estate/view-fields.ts';
 import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
 import { isUnchanged, may, type Of, type Planned, type Planning, refuse, shown } from './planned.ts';
 

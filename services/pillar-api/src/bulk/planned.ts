@@ -18,8 +18,8 @@ import type {
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
-import type { Schemas } from '../tasks/templates/schemas.ts';
 
 export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
 

@@ -1,7 +1,7 @@
 import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
 import { asValueFault } from '../secrets/seal.ts';
 import { atLine } from './plan.ts';
 import type { Planned, Step } from './planned.ts';

@@ -10,7 +10,7 @@ import type {
   TemplateRecord,
 } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
-import { serveField } from '../policies/serve.ts';
+import { serveField } from './view-fields.ts';
 
 /** What the outbox gets. Never a value: a subscriber that needs one asks for it, with rights of its own. */
 

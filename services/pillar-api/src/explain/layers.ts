@@ -1,7 +1,7 @@
 import { ColonnadeError, type Explained, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { canonicalBytes } from '@colonnade/value';
-import { shownValue, viewTime } from '../resources/views.ts';
+import { shownValue, viewTime } from '../estate/view-fields.ts';
 
 type Origin = Explained['keys'][number]['winner'];
 type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;

@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { viewTime } from '../resources/views.ts';
+import { viewTime } from '../estate/view-fields.ts';
 import { findHookProblems } from './hook-problems.ts';
 import { judgeEnds, judgeServices, judgeStreams } from './judge.ts';
 import { readTokenEnds } from './token-ends.ts';

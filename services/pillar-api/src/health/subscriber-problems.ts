@@ -1,14 +1,22 @@
 import type { HealthProblem } from '@colonnade/contracts';
-import type { Parts } from '../resources/parts.ts';
+import type { PillarApiConfig } from '../config.ts';
+import type { Estate } from '../estate/estate.ts';
+import type { Subscriptions } from '../subscriptions/exchange.ts';
 import { roomIn } from '../subscriptions/feed.ts';
 import { readSubscribers } from '../subscriptions/subscriber.ts';
+
+type SubscriberParts = {
+  estate: Estate;
+  subscriptions: Subscriptions;
+  config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents'>;
+};
 
 /** A problem for each subscriber with a full inbox or dead letters. @throws ColonnadeError if the exchange cannot be asked */
 export async function findSubscriberProblems({
   estate,
   subscriptions,
   config,
-}: Pick<Parts, 'estate' | 'subscriptions' | 'config'>): Promise<HealthProblem[]> {
+}: SubscriberParts): Promise<HealthProblem[]> {
   if (config.exchangeUrl === undefined) return [];
   await subscriptions.ping();
   const found = Array.from(

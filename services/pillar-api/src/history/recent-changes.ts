@@ -1,7 +1,7 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, VersionMark } from '@colonnade/estate-store';
+import { shownValue } from '../estate/view-fields.ts';
 import { cutPage, fillPage } from '../http/pages.ts';
-import { shownValue } from '../resources/views.ts';
 
 type Store = Pick<EstateStore, 'readScopeHistory' | 'listVersions'>;
 

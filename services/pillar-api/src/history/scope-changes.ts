@@ -3,8 +3,8 @@ import type { Clock, EstateStore, PillarVersion } from '@colonnade/estate-store'
 import { canonicalBytes, valuesIdentical } from '@colonnade/value';
 import type { z } from 'zod';
 import { readCursor, writeCursor } from '../http/pages.ts';
-import type { Kms } from '../secrets/kms.ts';
-import { findUnopenable } from '../secrets/kms-check.ts';
+import type { Kms } from '../kms/kms.ts';
+import { findUnopenable } from '../kms/kms-check.ts';
 import { findClock, type PartPlan, type PartStart, planPart, readStart, writeStart } from './scope-part.ts';
 import { planScope, type ScopeConflict, type ScopePlan } from './scope-plan.ts';
 

@@ -13,7 +13,6 @@ import {
 import type { OpsRoute } from '@colonnade/service-kit';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify';
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
-import { rateKeyOfHost } from '../auth/key-rates.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
 import type { Events } from '../telemetry.ts';
@@ -26,6 +25,7 @@ import {
   requireHost,
 } from './connection.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
+import { rateKeyOfHost } from './key-rates.ts';
 import { refuseEmptyId, tellNoRoute } from './no-route.ts';
 import { withParser } from './own-parser.ts';
 import { fromHttpError, writeProblem } from './problem.ts';

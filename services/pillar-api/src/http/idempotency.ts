@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { AnswerDraft, EstateStore, WriteResult } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
 import type { Input } from './route.ts';
 
 type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'bodySha256' | 'idempotencyKey' | 'call'>;

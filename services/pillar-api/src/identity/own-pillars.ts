@@ -13,8 +13,8 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Estate } from '../estate/estate.ts';
-import type { Kms } from '../secrets/kms.ts';
-import { toWire } from '../secrets/kms-check.ts';
+import type { Kms } from '../kms/kms.ts';
+import { toWire } from '../kms/kms-check.ts';
 
 type Scope = ReturnType<typeof ownScopes>[number];
 

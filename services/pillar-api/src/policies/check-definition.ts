@@ -3,7 +3,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { kindOf, readDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Schemas } from '../tasks/templates/schemas.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'findPillar'>;

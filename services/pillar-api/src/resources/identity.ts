@@ -9,15 +9,15 @@ import {
 } from '@colonnade/contracts';
 import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
-import { noteAcceptedKey } from '../auth/key-rates.ts';
 import type { Estate } from '../estate/estate.ts';
+import { viewTime } from '../estate/view-fields.ts';
+import { noteAcceptedKey } from '../http/key-rates.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { readOwnPillars } from '../identity/own-pillars.ts';
 import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
 import { viewIssued } from '../tasks/task-identities.ts';
 import type { Parts } from './parts.ts';
-import { viewTime } from './views.ts';
 
 /** What workloads ask for themselves, with their own identity. */
 export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] {

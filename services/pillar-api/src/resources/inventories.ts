@@ -12,6 +12,7 @@ import type { z } from 'zod';
 import { requireOn, type Target } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { inventoryEvent } from '../estate/estate-events.ts';
+import { viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
 import { createRates } from '../http/rates.ts';
 import { recordsOf } from '../http/records.ts';
@@ -20,7 +21,6 @@ import { implement, type Route } from '../http/route.ts';
 import { settleMinion } from '../minions/membership/settle.ts';
 import { minionPath } from './minions.ts';
 import type { Parts } from './parts.ts';
-import { viewTime } from './views.ts';
 
 /** What minions tell of themselves. A minion with an inventory and no registration is pending; to register it is to accept it. */
 export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {

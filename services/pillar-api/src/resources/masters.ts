@@ -9,16 +9,16 @@ import {
 } from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { asHalfDeleted, issueToken, revokeQuietly } from '../auth/master-tokens.ts';
 import { type Estate, whileRaced } from '../estate/estate.ts';
 import { masterEvent } from '../estate/estate-events.ts';
+import { serveField, viewTime } from '../estate/view-fields.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import { serveField } from '../policies/serve.ts';
-import type { Kms } from '../secrets/kms.ts';
+import { asHalfDeleted, issueToken, revokeQuietly } from '../identity/master-tokens.ts';
+import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
-import { viewMaster, viewTime } from './views.ts';
+import { viewMaster } from './views.ts';
 
 /** Logical masters: a failover group shares one. Their tokens are made and revoked by crypto-kms. */
 export function masterRoutes({ estate, kms }: Parts): readonly Route[] {

@@ -12,7 +12,7 @@ import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionEvent, pillarMovedEvent } from '../estate/estate-events.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
 import { resealAll } from '../secrets/seal.ts';
 import { minionPath, minionsOf, settledView } from './minions.ts';
 import type { Parts } from './parts.ts';

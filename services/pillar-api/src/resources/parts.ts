@@ -6,12 +6,12 @@ import type { Estate } from '../estate/estate.ts';
 import type { HistoryRetention } from '../estate/retention.ts';
 import type { Idempotency } from '../http/idempotency.ts';
 import type { Rates } from '../http/rates.ts';
+import type { Kms } from '../kms/kms.ts';
 import type { Lifecycle } from '../minions/lifecycle.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 import type { Rewrap } from '../secrets/rewrap/worker.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
-import type { Schemas } from '../tasks/templates/schemas.ts';
 import type { Events } from '../telemetry.ts';
 
 /** What operations are made of; each resource takes what it needs. */

@@ -13,6 +13,7 @@ import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
+import { shownValue } from '../estate/view-fields.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { recordsOf, type Write } from '../http/records.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
@@ -20,7 +21,7 @@ import { checkDefinition, refuseSecretDefinition } from '../policies/check-defin
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
 import type { Parts } from './parts.ts';
-import { shownValue, viewPillar } from './views.ts';
+import { viewPillar } from './views.ts';
 
 /** To create, change, read and delete one pillar, as Salt.Box has it. */
 export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): readonly Route[] {

@@ -5,7 +5,7 @@ import type { Estate } from '../estate/estate.ts';
 import { pillarMovedEvent } from '../estate/estate-events.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
 import { resealOne } from '../secrets/seal.ts';
 import type { Parts } from './parts.ts';
 import { asNamedTwin, pillarsOf, requireNamePermission } from './pillars.ts';

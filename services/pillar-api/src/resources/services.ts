@@ -3,10 +3,10 @@ import { ColonnadeError, ENROLMENT_LIFETIME_MAX_S, LIMITS, type Workload } from 
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrust } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
-import { asHalfDeleted } from '../auth/master-tokens.ts';
 import { type Estate, whileRaced } from '../estate/estate.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
+import { asHalfDeleted } from '../identity/master-tokens.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
 import { makeEnrolment } from './masters.ts';

@@ -1,5 +1,6 @@
 import { type Call, ColonnadeError } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
+import { viewTime } from '../estate/view-fields.ts';
 import { implement, type Route } from '../http/route.ts';
 import {
   beginUpload,
@@ -11,7 +12,6 @@ import {
 } from '../shared-files/transfer.ts';
 import { findOwnMinion, requireIdentity } from './identity.ts';
 import type { Parts } from './parts.ts';
-import { viewTime } from './views.ts';
 
 /** Files between minions. A master uploads for its own minions, and reads for its own minions. */
 export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] {

@@ -15,7 +15,7 @@ import { isRevocation } from '../auth/revocations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
 import { viewToken } from './views.ts';
 
@@ -188,8 +188,4 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
     throw new ColonnadeError('conflict', `an admin token cannot delete itself: ${how}`);
   }
   return { kind: 'token.requireAdmin', id: principal.tokenId };
-}
-
-export function isLiveAdmin(token: ApiTokenRecord, nowMs: number): boolean {
-  return token.roles.includes('admin') && (token.expiresAtMs === undefined || token.expiresAtMs > nowMs);
 }

@@ -4,13 +4,13 @@ import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
 import { requireOn, selectOn } from '../auth/rights.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
+import { shownValue, viewTime } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 import { requireNamePermission } from './pillars.ts';
-import { shownValue, viewTime } from './views.ts';
 
 /** A request leaves this much of its time for its answer, milliseconds. */
 const ANSWER_MS = 500;

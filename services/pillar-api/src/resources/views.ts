@@ -2,7 +2,6 @@ import {
   collectionEnv,
   IDENTITY_KEY,
   type PillarView,
-  SECRET_MASK,
   taskEnv,
   type zCollectionView,
   type zKeyVersion,
@@ -28,21 +27,17 @@ import {
   type TaskRecord,
   type TemplateRecord,
 } from '@colonnade/estate-store';
-import { parseValue, type Value } from '@colonnade/value';
+import { parseValue } from '@colonnade/value';
 import type { z } from 'zod';
 import { kindOf } from '../auth/revocations.ts';
+import { serveField, shownValue, viewOptionalTime, viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
-import { serveField } from '../policies/serve.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
 import { typesOf } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
 import { viewIdentityBlock } from '../tasks/identity-block.ts';
 
-/** What a record looks like in an answer. The one place where a secret's value becomes the mask. */
-
-export function shownValue(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
-  return pillar.isSecret ? SECRET_MASK : pillar.value;
-}
+// What each record looks like in an answer.
 
 export function viewPillar(pillar: PillarRecord, incarnation: string): PillarView {
   return {
@@ -182,14 +177,6 @@ export function viewRewrap({ key, kid, left, run }: RewrapStatus): z.output<type
             finished_at: viewOptionalTime(run.finishedAtMs),
           },
   };
-}
-
-function viewOptionalTime(epochMs: number | undefined): string | null {
-  return epochMs === undefined ? null : viewTime(epochMs);
-}
-
-export function viewTime(epochMs: number): string {
-  return new Date(epochMs).toISOString();
 }
 
 export function viewTemplate(template: TemplateRecord, incarnation: string): z.output<typeof zTemplateView> {

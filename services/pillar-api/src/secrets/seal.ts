@@ -3,8 +3,8 @@ import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Input } from '../http/route.ts';
-import type { Kms, Relocation } from './kms.ts';
-import { checkCount, chunksOf } from './kms-check.ts';
+import type { Kms, Relocation } from '../kms/kms.ts';
+import { checkCount, chunksOf } from '../kms/kms-check.ts';
 import { checkOpenValue, isSealedValue } from './pillar-value.ts';
 
 type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;

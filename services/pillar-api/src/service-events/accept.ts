@@ -12,7 +12,7 @@ import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput } from '../http/body.ts';
-import type { Schemas } from '../tasks/templates/schemas.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 import type { Events } from '../telemetry.ts';
 import { buryServiceEvent } from './dead-letters.ts';
 import { checkServiceEvent, publishServiceEvent, refusalReason } from './publish.ts';

@@ -1,15 +1,17 @@
 import { type Call, ColonnadeError, LIMITS, type SentEvent, toColonnadeError } from '@colonnade/contracts';
 import { currentTraceparent } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
+import type { Estate } from '../estate/estate.ts';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
-import { limitRate } from '../http/rates.ts';
+import { limitRate, type Rates } from '../http/rates.ts';
 import { operationOf, type Route, writeAnswer } from '../http/route.ts';
-import type { Parts } from '../resources/parts.ts';
-import { acceptEvent, callingService, type Sender, storeEvent } from './accept.ts';
+import { type AcceptParts, acceptEvent, callingService, type Sender, storeEvent } from './accept.ts';
 import { readEventRequest } from './http-binding.ts';
 
+type PublishParts = AcceptParts & { estate: Estate; eventRates: Rates; config: { eventsPerMinute: number } };
+
 /** `POST /events`: one event or a batch. The answer comes when the stream has them all. */
-export function publishRoute(parts: Parts): Route {
+export function publishRoute(parts: PublishParts): Route {
   const operation = operationOf('POST /events');
   const { body: request, answer, floor, query } = operation;
   return {
@@ -51,7 +53,7 @@ function traceOf(header: unknown): { traceparent?: string } {
 }
 
 async function acceptBatch(
-  parts: Parts,
+  parts: PublishParts,
   sender: Sender,
   batch: readonly Value[],
   call: Call,

@@ -1,7 +1,7 @@
 import { ColonnadeError, LIMITS, type ServiceType } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { canonicalText, type Value, type ValueObject } from '@colonnade/value';
-import type { Schemas } from '../tasks/templates/schemas.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 
 /** The types a service may publish; the record holds what `valueOfTypes` made. */
 export function typesOf({ types }: Pick<ServiceRecord, 'types'>): readonly ServiceType[] {

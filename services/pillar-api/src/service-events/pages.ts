@@ -1,8 +1,8 @@
 import type { StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, serviceOfSource } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { viewTime } from '../resources/views.ts';
-import { readEvent } from '../subscriptions/select.ts';
+import { readEvent } from '../estate/read-event.ts';
+import { viewTime } from '../estate/view-fields.ts';
 import { marksSecrets } from './own-types.ts';
 
 /** The sequence number after which a page begins. @throws ColonnadeError `unprocessable` */

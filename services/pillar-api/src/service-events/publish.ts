@@ -12,7 +12,7 @@ import {
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { canonicalText, orderedText, type Value } from '@colonnade/value';
-import type { Schemas } from '../tasks/templates/schemas.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 import { typesOf } from './own-types.ts';
 
 /**

@@ -10,8 +10,8 @@ import {
   type WantedFile,
 } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import type { Kms } from '../secrets/kms.ts';
-import { toWire } from '../secrets/kms-check.ts';
+import type { Kms } from '../kms/kms.ts';
+import { toWire } from '../kms/kms-check.ts';
 import { changeFiles, isLive, isSameFile, type Minion, readFiles, type SharedFile } from './file-list.ts';
 
 /** A request of a master for one of its own minions. `token` is the master's identity. */

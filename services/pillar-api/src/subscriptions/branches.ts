@@ -2,7 +2,8 @@ import type { Bus, StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, EVENTS_STREAM, eventSubject, LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Value, ValueObject } from '@colonnade/value';
-import { type BranchOf, readEvent } from './select.ts';
+import { readEvent } from '../estate/read-event.ts';
+import type { BranchOf } from './select.ts';
 
 export type BranchParts = {
   bus: Pick<Bus, 'readStream'>;

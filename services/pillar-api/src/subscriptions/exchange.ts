@@ -17,14 +17,14 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { type Health, type Logger, pause } from '@colonnade/service-kit';
-import { noteAcceptedKey, rateKeyOfHost } from '../auth/key-rates.ts';
-import type { PillarApiConfig } from '../config.ts';
+import { noteAcceptedKey, rateKeyOfHost } from '../http/key-rates.ts';
 import type { Rates } from '../http/rates.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
 import { holdLease } from '../secrets/rewrap/lease.ts';
 import { createIntake, type IntakeParts } from '../service-events/over-nats.ts';
 import type { Events } from '../telemetry.ts';
 import { deliverEvents } from './deliver.ts';
+import type { ExchangeConfig } from './settings.ts';
 import { type Subscriber, subscriptionText } from './subscriber.ts';
 import { checkWebhook, webhookSecret } from './webhook.ts';
 
@@ -45,7 +45,7 @@ const RETRY_MS = 1000;
 const LOGIN_MS = 4000;
 
 /** Connects to the exchange in the background: while it is away, the rest of pillar-api works. @throws ColonnadeError `misconfigured` */
-export function startSubscriptions(config: PillarApiConfig, parts: ExchangeParts) {
+export function startSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
   const access = readAccess(config);
   const stop = new AbortController();
   const link: Link = {};
@@ -106,7 +106,7 @@ async function withExchange<T>(link: Link, work: (exchange: Exchange) => Promise
   }
 }
 
-function readAccess({ exchangeUrl: servers, exchangeKey }: PillarApiConfig): Access | undefined {
+function readAccess({ exchangeUrl: servers, exchangeKey }: ExchangeConfig): Access | undefined {
   if (servers === undefined && exchangeKey === undefined) return undefined;
   if (servers === undefined || exchangeKey === undefined)
     throw new ColonnadeError('misconfigured', 'set both EXCHANGE_URL and EXCHANGE_KEY_FILE, or neither');
@@ -117,7 +117,7 @@ function readAccess({ exchangeUrl: servers, exchangeKey }: PillarApiConfig): Acc
 
 /** Every pillar-api answers logins and publications. The one with the lease also delivers. */
 async function keepServing(
-  config: PillarApiConfig,
+  config: ExchangeConfig,
   access: Access,
   parts: ExchangeParts,
   link: Link,

@@ -3,10 +3,10 @@ import type { Bus, Inbox, StreamEnds } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { orderedText } from '@colonnade/value';
+import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { type BranchParts, readBranches } from './branches.ts';
 import { selectEvents } from './select.ts';
 import { type Position, type Source, type Subscriber, subscriberOf } from './subscriber.ts';
-import type { DeliveryTelemetry } from './telemetry.ts';
 
 export type FeedParts = BranchParts & {
   bus: Pick<Bus, 'readStream' | 'readStreamEnds'>;

@@ -4,13 +4,13 @@ import {
   eventNameOf,
   matchesEvent,
   parseEnv,
-  parseMessage,
   rootTarget,
   type Subscription,
   type TgtType,
 } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import { isInScope, type Target } from '../auth/rights.ts';
+import { readEvent } from '../estate/read-event.ts';
 
 /** The ids of a collection and of all above it, for an event with this clock. */
 export type BranchOf = (id: string, clock: number) => readonly string[];
@@ -21,17 +21,6 @@ const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
   template: 'task_tpl',
   task: 'task',
 };
-
-/** A stored event as a valid CloudEvent, which has no empty subject and only one kind of data. Undefined if it is no event. */
-export function readEvent(payload: Uint8Array): ValueObject | undefined {
-  try {
-    const { subject, data = null, ...event } = parseMessage(payload) as ValueObject;
-    if (typeof event.id !== 'string') return undefined;
-    return { ...event, ...(subject ? { subject } : {}), ...('data_base64' in event ? {} : { data }) };
-  } catch {
-    return undefined;
-  }
-}
 
 /** Events that change many pillars at once, each without an event of its own. A subscriber of pillars gets these too. */
 const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {

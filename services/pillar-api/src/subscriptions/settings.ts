@@ -1,4 +1,5 @@
 import {
+  type ConfigOf,
   filePath,
   listOf,
   optionalSecretSetting,
@@ -36,4 +37,9 @@ export const exchangeSettings = {
   webhookOrigins: optionalSetting('WEBHOOK_ORIGINS', listOf(urlOf('https:', 'http:')), {
     help: 'Origins to which events may be pushed, such as `https://shop.example`, separated by commas. Unset: none',
   }),
+};
+
+export type ExchangeConfig = ConfigOf<typeof exchangeSettings> & {
+  requestBudgetMs: number;
+  relayLeaseMs: number;
 };

@@ -5,12 +5,12 @@ import type { Value } from '@colonnade/value';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import { pillarEvent, taskEvent } from '../estate/estate-events.ts';
 import type { Input } from '../http/route.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
 import { readTemplateBlock, storeDelivery } from './identity-block.ts';
 import { draftDefaults, readDefaults } from './template-defaults.ts';
-import type { Schemas } from './templates/schemas.ts';
 
 export type CreateTaskDeps = {
   store: Pick<EstateStore, 'getTemplate' | 'listPillars'>;

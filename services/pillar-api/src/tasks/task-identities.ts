@@ -10,8 +10,8 @@ import type { EstateStore, TaskRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
-import { viewTime } from '../resources/views.ts';
-import type { Kms } from '../secrets/kms.ts';
+import { viewTime } from '../estate/view-fields.ts';
+import type { Kms } from '../kms/kms.ts';
 import type { Events } from '../telemetry.ts';
 import type { TaskStates } from './task-states.ts';
 

@@ -5,7 +5,7 @@ import { requireOn } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
 import type { Input } from '../http/route.ts';
-import type { Kms } from '../secrets/kms.ts';
+import type { Kms } from '../kms/kms.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { sealForStore } from '../secrets/seal.ts';
 

@@ -1,8 +1,8 @@
 import { startCall } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
+import type { Kms } from '../../kms/kms.ts';
 import type { Events } from '../../telemetry.ts';
-import type { Kms } from '../kms.ts';
 import type { HeldLease } from './lease.ts';
 import { rewrapRows } from './step.ts';
 

@@ -1,8 +1,8 @@
 import { type Call, ColonnadeError, ENC_MARKER, type ErrorCode, quantity } from '@colonnade/contracts';
 import type { EstateStore, SealedRow } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import type { Kms } from '../kms.ts';
-import { checkCount, findUnopenable, toWire } from '../kms-check.ts';
+import type { Kms } from '../../kms/kms.ts';
+import { checkCount, findUnopenable, toWire } from '../../kms/kms-check.ts';
 
 type Wrapping = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: string };
 export type Failed = { pid: string; code: ErrorCode };

@@ -1,8 +1,8 @@
 import type { Auditor } from '@colonnade/audit';
 import { type Call, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
+import type { Kms } from '../../kms/kms.ts';
 import type { Events } from '../../telemetry.ts';
-import type { Kms } from '../kms.ts';
 import { type HeldLease, holdLease } from './lease.ts';
 import {
   activeKid,

@@ -2,8 +2,8 @@ import { createHmac, createSecretKey, type KeyObject, randomBytes, randomFillSyn
 import path from 'node:path';
 import { ColonnadeError, int, type KEY_STATES } from '@colonnade/contracts';
 import { z } from 'zod';
-import { decodeBase64, decrypt, encrypt, KEY_BYTES, type Kek, NONCE_BYTES, TAG_BYTES } from '../envelope.ts';
-import type { State } from '../state/state.ts';
+import { decodeBase64, decrypt, encrypt, KEY_BYTES, type Kek, NONCE_BYTES, TAG_BYTES } from './envelope.ts';
+import type { State } from './state/state.ts';
 
 export const zKeyName = z.string().regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a key name is a–z, 0–9 and -');
 

@@ -1,8 +1,8 @@
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Kek, Keys } from '../envelope.ts';
-import type { State } from '../state/state.ts';
 import { checkDecision, type KeyDecision, type KeyRules, openChangeLog } from './changes.ts';
+import type { Kek, Keys } from './envelope.ts';
+import type { State } from './state/state.ts';
 import {
   activeOf,
   ageOfActiveMs,

@@ -2,10 +2,10 @@ import { createSecretKey } from 'node:crypto';
 import { IDENTITY_KEY, PILLARS_KEY } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { openValue } from './envelope.ts';
-import { openKeyring } from './keyring/keyring.ts';
-import { toRootKey } from './keyring/versions.ts';
+import { openKeyring } from './keyring.ts';
 import type { StateBus } from './state/snapshot-stream.ts';
 import { openStreamState } from './state/stream.ts';
+import { toRootKey } from './versions.ts';
 
 /**
  * Opens the keys in a restored stream as the service does at its start, for the drill of a backup. It writes to the stream.

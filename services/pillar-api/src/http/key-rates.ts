@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { Rates } from '../http/rates.ts';
+import type { Rates } from './rates.ts';
 
 const ownRateKey = (key: string) => `key:${hash('sha256', key)}`;
 

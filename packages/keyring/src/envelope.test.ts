@@ -5,7 +5,7 @@ import { ColonnadeError, dekWrapAad, encodeTree, zEnc } from '@colonnade/contrac
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import fc from 'fast-check';
 import { type Kek, openValue, sealValue } from './envelope.ts';
-import { fixedKeys } from './keyring/configured-keys.ts';
+import { fixedKeys } from './fixed-keys.ts';
 
 const kek: Kek = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
 const keys = fixedKeys(kek);

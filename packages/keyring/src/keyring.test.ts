@@ -3,9 +3,9 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../../test/support/temp.ts';
-import { folderState } from '../state/folder.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 import { type KeyringOptions, openKeyring } from './keyring.ts';
+import { folderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';
 
 const newRoot = () => toRootKey(createSecretKey(randomBytes(32)));

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import {
   chmod,
   mkdir,
@@ -15,11 +14,9 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { promisify } from 'node:util';
 import { z } from 'zod';
 import { createStateFile, openStateDir, readStateFile, removeStateFile, replaceStateFile } from './files.ts';
 
-const run = promisify(execFile);
 const zNote = z.strictObject({ note: z.string() });
 
 let root: string;
@@ -100,21 +97,4 @@ test('old temporary files go at the next start, young ones may be another replic
   await utimes(path.join(dir, '.tmp-old'), 1, 1);
   openStateDir(dir);
   assert.deepEqual((await readdir(dir)).sort(), ['.tmp-young', 'kept']);
-});
-
-test('processes that start at once on an empty folder end with one key', async () => {
-  const stateDir = path.join(root, 'first-start');
-  const [identity, mac, state] = ['../master-tokens', '../mac-key', 'folder'].map((name) =>
-    JSON.stringify(path.join(import.meta.dirname, `${name}.ts`)),
-  );
-  const code = `
-    const [{ loadIdentityKeys }, { loadMac }, { folderState }] = await Promise.all([import(${identity}), import(${mac}), import(${state})]);
-    const dir = folderState(${JSON.stringify(stateDir)});
-    dir.open('.');
-    console.log((await loadIdentityKeys(dir)).active.kid, (await loadMac(dir))('00'));`;
-  const starts = Array.from({ length: 5 }, () => run(process.execPath, ['--input-type=module', '-e', code]));
-  const lines = new Set((await Promise.all(starts)).map(({ stdout }) => stdout));
-  assert.equal(lines.size, 1, [...lines].join());
-  assert.match([...lines][0] as string, /^[\w-]{43} [0-9a-f]{64}\n$/u);
-  assert.deepEqual((await readdir(stateDir)).sort(), ['identity-key.json', 'mac-key.json']);
 });

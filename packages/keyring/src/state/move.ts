@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, KMS_STATE_STREAM, PILLARS_KEY } from '@colonnade/contracts';
-import { openVersionFiles } from '../keyring/versions.ts';
+import { openVersionFiles } from '../versions.ts';
 import { openStateDir, syncDir } from './files.ts';
 import { folderState } from './folder.ts';
 import { openReplica, type ReplicaOptions, readCopy } from './replica.ts';

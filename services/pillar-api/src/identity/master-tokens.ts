@@ -1,8 +1,8 @@
 import { type Call, ColonnadeError, restartCall, type zMasterToken } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { viewTime } from '../resources/views.ts';
-import type { Kms } from '../secrets/kms.ts';
-import type { Principal } from './authenticate.ts';
+import type { Principal } from '../auth/authenticate.ts';
+import { viewTime } from '../estate/view-fields.ts';
+import type { Kms } from '../kms/kms.ts';
 
 /** A year: a master's token is renewed by an admin. */
 const DEFAULT_LIFETIME_S = 365 * 86_400;

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { ColonnadeError, int } from '@colonnade/contracts';
 import { z } from 'zod';
-import type { State } from '../state/state.ts';
+import type { State } from './state/state.ts';
 import { type KeyState, zKeyName } from './versions.ts';
 
 /**

@@ -3,9 +3,9 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../../test/support/temp.ts';
-import { folderState } from '../state/folder.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 import { openKeyring, USES_PER_BYTE } from './keyring.ts';
+import { folderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));

@@ -3,7 +3,7 @@ import { deflateSync, inflateSync } from 'node:zlib';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { z } from 'zod';
 import { decrypt, encrypt, KEY_BYTES, NONCE_BYTES } from '../envelope.ts';
-import { openKey, type RootKey, sealKey, zSealedKey } from '../keyring/versions.ts';
+import { openKey, type RootKey, sealKey, zSealedKey } from '../versions.ts';
 
 const FORMAT = 'colonnade-kms-state/1';
 const KEY_CONTEXT = 'state';

@@ -1,0 +1,30 @@
+export {
+  decodeBase64,
+  decrypt,
+  encrypt,
+  KEY_BYTES,
+  type Kek,
+  type Keys,
+  NONCE_BYTES,
+  openValue,
+  resealValue,
+  rewrapDek,
+  sealValue,
+} from './envelope.ts';
+export { fixedKeys } from './fixed-keys.ts';
+export {
+  type Keyring,
+  type KeyringOptions,
+  type KeyVersion,
+  openKeyring,
+  USES_LIMIT,
+  USES_PER_BYTE,
+} from './keyring.ts';
+export { openRestoredKeys } from './restored-keys.ts';
+export { listStateDir, openStateDir, stateFault } from './state/files.ts';
+export { folderState } from './state/folder.ts';
+export { moveToFolder, moveToStream } from './state/move.ts';
+export { COPY_FILE, type ReplicaOptions } from './state/replica.ts';
+export { readOrCreate, removeExpired, type State } from './state/state.ts';
+export { openStreamState } from './state/stream.ts';
+export { type RootKey, toRootKey, versionRef, zKeyName } from './versions.ts';
