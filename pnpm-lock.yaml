@@ -98,9 +98,6 @@ importers:
       esbuild:
         specifier: 0.28.2
         version: 0.28.2
-      fast-check:
-        specifier: 4.11.0
-        version: 4.11.0
       knip:
         specifier: 6.44.2
         version: 6.44.2
@@ -140,10 +137,6 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   packages/audit-log:
     dependencies:
@@ -380,10 +373,6 @@ importers:
       mongodb:
         specifier: 'catalog:'
         version: 7.9.0(socks@2.8.11)
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   packages/identity:
     dependencies:
@@ -396,10 +385,6 @@ importers:
       jose:
         specifier: 'catalog:'
         version: 6.2.18
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   packages/policies:
     dependencies:
@@ -436,10 +421,6 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/audit-sink:
     dependencies:
@@ -523,9 +504,6 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/pillar-api:
     dependencies:
@@ -572,9 +550,6 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/pillar-merger:
     dependencies:
@@ -618,9 +593,6 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/tls-rotator:
     dependencies:
@@ -658,9 +630,6 @@ importers:
       '@types/ssh2':
         specifier: 'catalog:'
         version: 1.15.6
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   test:
     dependencies:

@@ -1,4 +1,4 @@
-// `npm test` and `npm run test:long`: tests on real servers, and one line at the end that says how it went.
+// `npm test`, `test:long` and `test:soak`: runs each file once, and ends with one line that says how it went.
 import { randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -10,10 +10,9 @@ import { countIdleCores } from './runner/idle.ts';
 import { readRunOptions, usage } from './runner/options.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
 import { prepareSlow } from './runner/prepare-slow.ts';
-import { printFile, printShaky, printSlowest, printSummary } from './runner/print.ts';
+import { printFile, printSlowest, printSummary } from './runner/print.ts';
 import { runFile } from './runner/run-file.ts';
-import { takeSecondLook } from './runner/second-look.ts';
-import { isLong, runsAlone, selectFiles } from './runner/select-files.ts';
+import { isLong, isSoak, runsAlone, selectFiles } from './runner/select-files.ts';
 import { shareMongo } from './runner/share-mongo.ts';
 import { addResult, emptyTally, failedCount, passedCount } from './runner/tally.ts';
 
@@ -57,11 +56,14 @@ delete process.env.PYTHONDONTWRITEBYTECODE;
 // The servers in Go live for a minute: they may collect their garbage less often.
 process.env.GOGC ??= '300';
 
-// One seed for all: what fails, fails in the second look too.
-process.env.COLONNADE_TEST_SEED ??= String(randomInt(1_000_000));
-console.log(`seed ${process.env.COLONNADE_TEST_SEED}: COLONNADE_TEST_SEED repeats the generated cases`);
+const options = readRunOptions(process.argv.slice(2));
+if (options.suite === 'soak') {
+  process.env.COLONNADE_TEST_SOAK = '1';
+  process.env.COLONNADE_TEST_SEED ??= process.env.FUZZ_SEED ?? String(randomInt(1_000_000));
+  console.log(`seed ${process.env.COLONNADE_TEST_SEED}: COLONNADE_TEST_SEED repeats the generated cases`);
+}
 
-const files = await selectFiles(root, readRunOptions(process.argv.slice(2)));
+const files = await selectFiles(root, options);
 const report = (text: string) => console.error(`colonnade: ${text}`);
 await prepareServers(report);
 void prepareSlow(root, files, report);
@@ -70,7 +72,7 @@ await using _mongo = await shareMongo(root, files, report);
 const [alone, queue] = [files.filter(runsAlone), files.filter((file) => !runsAlone(file))];
 const cores = Math.max(2, availableParallelism());
 // An everyday file waits about as long as it works; a long one may have a cluster of its own, which always works.
-const concurrency = files.some(isLong) ? cores : 2 * cores;
+const concurrency = files.some((file) => isLong(file) || isSoak(file)) ? cores : 2 * cores;
 const start = Date.now();
 
 async function work(next: () => string | undefined): Promise<void> {
@@ -96,12 +98,5 @@ await Promise.all([
   work(() => queue.pop()),
   fillIdleTime(),
 ]);
-const again = stopping.signal.aborted ? emptyTally() : tally;
-const shaky = await takeSecondLook(again, async (file) => {
-  const result = await runFile(root, file, stopping.signal);
-  printFile(result, 'again, alone', requireAll);
-  return result;
-});
 printSummary(tally, requireAll, Date.now() - start);
 printSlowest(tally);
-printShaky(shaky);

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { before, describe, test } from 'node:test';
 import { skipWithoutGo } from '../support/go.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
+import { seed } from '../support/seed.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { checkJournal, checkRecords } from './checks/audit-log.ts';
@@ -18,8 +19,6 @@ import { planFaults } from './schedule.ts';
 import type { StoreKind } from './system.ts';
 
 const FAULTS = 12;
-// COLONNADE_TEST_SEED repeats a run's schedule; every failure names its command.
-const seed = Number(process.env.COLONNADE_TEST_SEED ?? Date.now() % 1_000_000);
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
 

@@ -2,33 +2,37 @@ import { parseArgs } from 'node:util';
 
 export const usage = `npm test [-- PATH ...]
 npm run test:long [-- PATH ...]
+npm run test:soak [-- PATH ...]
 
-npm test runs the everyday tests; npm run test:long runs the files named *.long.test.ts: those that need clusters,
-outages, upgrades, browsers or minutes. The last line is "N passed, N failed".
+  npm test           the everyday tests
+  npm run test:long  the files named *.long.test.ts: clusters, outages, upgrades, browsers
+  npm run test:soak  the files named *.soak.test.ts, and all cases of the tests that generate them, from a fresh seed
 
-  PATH    a test file, a folder, a part of a path or a glob. npm test -- PATH runs every test there, long ones too;
-          npm run test:long -- PATH runs the long ones there
+  PATH    a test file, a folder, a part of a path or a glob. npm test -- PATH runs the long tests there too
   --help  prints this
 
-COLONNADE_REQUIRE_ALL=1 counts a skipped test as failed.
+The last line is "N passed, N failed".
+COLONNADE_REQUIRE_ALL=1 counts a skipped test as failed. COLONNADE_TEST_SEED=N repeats the cases of a run.
 `;
 
+export type Suite = 'everyday' | 'long' | 'soak';
+
 export type RunOptions = {
-  /** Only the files whose name ends in .long.test.ts. */
-  long: boolean;
+  suite: Suite;
   /** What to run: files, folders, parts of a path or globs; empty for everything. */
   paths: readonly string[];
 };
 
-/** @throws Error for an option that there is not, with the usage */
+/** @throws Error for an unknown option, with the usage */
 export function readRunOptions(args: readonly string[]): RunOptions {
   try {
     const { values, positionals } = parseArgs({
       args: [...args],
-      options: { long: { type: 'boolean' } },
+      options: { long: { type: 'boolean' }, soak: { type: 'boolean' } },
       allowPositionals: true,
     });
-    return { long: values.long ?? false, paths: positionals };
+    if (values.soak) return { suite: 'soak', paths: positionals };
+    return { suite: values.long ? 'long' : 'everyday', paths: positionals };
   } catch (cause) {
     throw new Error(`${(cause as Error).message}\n\n${usage}`);
   }

@@ -44,12 +44,6 @@ export function printSlowest({ results }: Tally): void {
   for (const result of slowest) console.log(`  ${result.file} (${timesOf(result)})`);
 }
 
-/** Failures that did not come again when their file ran alone: to be looked into, not counted. */
-export function printShaky(results: readonly FileResult[]): void {
-  for (const { file, failures } of results)
-    for (const { name } of failures) console.log(`shaky: ${file}: ${name}: failed at first, passed alone`);
-}
-
 function timesOf({ durationMs, processorMs }: Pick<FileResult, 'durationMs' | 'processorMs'>): string {
   const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
   return processorMs ? `${seconds(durationMs)}, ${seconds(processorMs)} CPU` : seconds(durationMs);

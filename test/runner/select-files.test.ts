@@ -10,9 +10,15 @@ describe('selectFiles', () => {
   let dir: Awaited<ReturnType<typeof tempDir>>;
   before(async () => {
     dir = await tempDir('select');
-    for (const file of ['test/quick.test.ts', 'services/a/b.test.ts', 'services/a/b.long.test.ts']) {
+    const files = {
+      'test/quick.test.ts': `import { fc } from './support/${'property'}.ts';`,
+      'services/a/b.test.ts': '',
+      'services/a/b.long.test.ts': '',
+      'services/a/b.soak.test.ts': '',
+    };
+    for (const [file, text] of Object.entries(files)) {
       await mkdir(path.join(dir.path, path.dirname(file)), { recursive: true });
-      await writeFile(path.join(dir.path, file), '');
+      await writeFile(path.join(dir.path, file), text);
     }
   });
   after(() => dir[Symbol.asyncDispose]());
@@ -27,6 +33,12 @@ describe('selectFiles', () => {
     assert.deepEqual(await select('services/a/b.long.test.ts'), ['services/a/b.long.test.ts']);
     assert.deepEqual(await select('services'), ['services/a/b.long.test.ts', 'services/a/b.test.ts']);
     assert.deepEqual(await select('--long', 'services'), ['services/a/b.long.test.ts']);
+  });
+
+  it('takes the soak tests, and the tests that generate cases, for the soak run', async () => {
+    assert.deepEqual(await select('--soak'), ['test/quick.test.ts', 'services/a/b.soak.test.ts']);
+    assert.deepEqual(await select('--soak', 'services'), ['services/a/b.soak.test.ts']);
+    assert.deepEqual(await select('services/a/b.soak.test.ts'), ['services/a/b.soak.test.ts']);
   });
 
   it('refuses a path without such a test, and an option that there is not', async () => {

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { glob, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { RunOptions } from './options.ts';
@@ -8,19 +9,22 @@ const everything = ['packages', 'test', 'services', 'infra', 'scripts'];
 /** A test that takes minutes, or needs a cluster, outages, upgrades or browsers, says so in its file's name. */
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
 
+/** A test that needs more time than each change can give it: many faults, every version, real waiting times. */
+export const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
+
+/** A file that generates cases imports a seed or a number of cases. */
+const GENERATES_CASES = /\/support\/(?:seed|property|fuzz)\.ts'|\bgeneratedCases\(/u;
+
 /** A test with so many processes that it takes much longer beside other files has `.alone.` in its file's name. */
 export const runsAlone = (file: string): boolean => file.includes('.alone.');
 
 /**
  * The test files to run, relative to the checkout.
- * Without paths these are the everyday tests; with paths, every test there. `long` leaves the long ones alone.
+ * With paths, the everyday suite also takes the long tests there, and a soak test that is named in full.
  * @param options.paths files, folders, parts of a path, or globs
  * @throws Error when a path matches no test
  */
-export async function selectFiles(
-  root: string,
-  { paths, long }: Pick<RunOptions, 'paths' | 'long'>,
-): Promise<string[]> {
+export async function selectFiles(root: string, { paths, suite }: RunOptions): Promise<string[]> {
   const all: string[] = [];
   for (const folder of everything) {
     const found = await Array.fromAsync(
@@ -28,12 +32,19 @@ export async function selectFiles(
     );
     all.push(...found.sort());
   }
-  const candidates = long ? all.filter(isLong) : all;
-  if (paths.length === 0) return long ? candidates : all.filter((file) => !isLong(file));
+  const isNamed = (file: string) => paths.some((name) => path.resolve(root, name) === path.join(root, file));
+  const belongs = {
+    everyday: (file: string) => (isSoak(file) ? isNamed(file) : !isLong(file) || paths.length > 0),
+    long: isLong,
+    soak: (file: string) => isSoak(file) || GENERATES_CASES.test(readFileSync(path.join(root, file), 'utf8')),
+  };
+  const candidates = all.filter(belongs[suite]);
+  if (paths.length === 0) return candidates;
   const chosen = new Set<string>();
   for (const name of paths) {
     const matching = await match(root, candidates, name);
-    if (matching.length === 0) throw new Error(`no ${long ? 'long test' : 'test'} file matches "${name}"`);
+    if (matching.length === 0)
+      throw new Error(`no ${suite === 'everyday' ? 'test' : `${suite} test`} file matches "${name}"`);
     for (const file of matching) chosen.add(file);
   }
   return candidates.filter((file) => chosen.has(file));

@@ -1,12 +1,42 @@
+import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 
-/** A port of 127.0.0.1 that was free a moment ago, for a server that cannot pick one itself. */
+/** Below the ports that Linux and macOS hand out by themselves. */
+const [FIRST_PORT, LAST_PORT] = [28_100, 32_700];
+const TRIES = 1000;
+const HOST = '127.0.0.1';
+
+/**
+ * A TCP port of 127.0.0.1 for a server that cannot pick one itself. The port stays this process's own until it ends,
+ * also while the server is down: the process holds the UDP port of the same number, and other tests pass it over.
+ */
 export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
+  for (let tries = 0; tries < TRIES; tries += 1) {
+    const port = randomInt(FIRST_PORT, LAST_PORT);
+    if ((await reserve(port)) && (await canListen(port))) return port;
+  }
+  throw new Error(`no port from ${FIRST_PORT} to ${LAST_PORT} is free`);
+}
+
+async function reserve(port: number): Promise<boolean> {
+  const socket = createSocket('udp4').unref().bind(port, HOST);
+  try {
+    await once(socket, 'listening');
+    return true;
+  } catch {
+    socket.close();
+    return false;
+  }
+}
+
+async function canListen(port: number): Promise<boolean> {
+  try {
+    await using server = createServer().listen(port, HOST);
+    await once(server, 'listening');
+    return true;
+  } catch {
+    return false;
+  }
 }

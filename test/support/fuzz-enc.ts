@@ -1,5 +1,5 @@
-import fc from 'fast-check';
 import { anyJson, mutantsOf, ODD_TEXTS, textChanges } from './fuzz.ts';
+import { fc } from './property.ts';
 
 /** The eight fields of a sealed value, as JSON has them. */
 export type EncFields = Readonly<Record<string, string | number>>;

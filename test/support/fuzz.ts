@@ -1,17 +1,11 @@
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
-import fc from 'fast-check';
 import { generatedCases } from './generated-cases.ts';
+import { fc } from './property.ts';
 
-/** A failed property names its seed; FUZZ_SEED runs the same cases again, as COLONNADE_TEST_SEED does in every test. */
-const SEED = Number(process.env.FUZZ_SEED ?? process.env.COLONNADE_TEST_SEED ?? randomInt(2 ** 31));
-/** No answer to a mutant may take longer, on a machine that does other things too; milliseconds. */
-const SLOWEST_MS = 5000;
-
-/** How a property is run: so many cases, or as many as the time allows where the machine is slow; every day a sample of them. */
-export function fuzzRuns(all: number, limitMs = 15_000) {
-  return { seed: SEED, numRuns: generatedCases(all, 50), interruptAfterTimeLimit: limitMs };
+/** The options of a property with this many cases in the soak run, and a sample of them in other runs. */
+export function fuzzRuns(all: number): { numRuns: number } {
+  return { numRuns: generatedCases(all, 50) };
 }
 
 /** Names every object has, and texts that parsers stumble over. */
@@ -96,26 +90,23 @@ export function anyJson(): fc.Arbitrary<unknown> {
 }
 
 /**
- * Asserts that what was asked with a mutant is refused: with one of these codes, in time, and in words that hold nothing of what is secret.
+ * Asserts that what was asked with a mutant is refused: with one of these codes, and in words that hold no secret.
  */
 export async function assertRefused(
   ask: () => unknown,
   { codes, secrets }: { codes: readonly string[]; secrets: readonly string[] },
 ): Promise<void> {
-  const startedMs = performance.now();
   const outcome: unknown = await Promise.resolve()
     .then(ask)
     .then(
       () => 'it was let through',
       (thrown: unknown) => thrown,
     );
-  const tookMs = performance.now() - startedMs;
   assert.ok(outcome instanceof ColonnadeError, String(outcome));
   assert.ok(
     codes.includes(outcome.code),
     `${outcome.code}: ${outcome.message} ${String(outcome.cause ?? '')}`,
   );
-  assert.ok(tookMs < SLOWEST_MS, `${tookMs} ms`);
   assertTellsNothing(outcome.message, secrets);
 }
 

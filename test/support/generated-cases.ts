@@ -1,17 +1,21 @@
 import process from 'node:process';
 
-/** Whether the test file that runs is named `*.long.test.ts`. */
-export const isLongTest = process.argv[1]?.endsWith('.long.test.ts') ?? false;
+const file = process.argv[1] ?? '';
 
-/** What an everyday run takes of all cases. */
+/** Whether the test file that runs is named `*.long.test.ts`. */
+export const isLongTest = file.endsWith('.long.test.ts');
+
+/** Whether this is the soak run, or a file named `*.soak.test.ts` that runs by itself. */
+export const isSoakTest = process.env.COLONNADE_TEST_SOAK === '1' || file.endsWith('.soak.test.ts');
+
+/** The share of all cases that other runs take. */
 const SAMPLE = 1 / 20;
 
 /**
- * How many cases a test generates: all of them in a file named `*.long.test.ts`, which imports the everyday file, and a
- * twentieth there. Both print their seed.
+ * How many cases a test generates: all of them in the soak run, and a twentieth in other runs.
  * @param all a whole number
- * @param atLeast no sample is smaller: what a test needs to meet each kind of case
+ * @param atLeast the smallest sample that still meets each kind of case
  */
 export function generatedCases(all: number, atLeast = 0): number {
-  return isLongTest ? all : Math.min(all, Math.max(atLeast, Math.ceil(all * SAMPLE)));
+  return isSoakTest ? all : Math.min(all, Math.max(atLeast, Math.ceil(all * SAMPLE)));
 }

@@ -7,15 +7,13 @@ import { makeAuthority } from '../../../test/support/certificates.ts';
 import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
 import { createRandom } from '../../../test/support/random.ts';
+import { seed } from '../../../test/support/seed.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { createReloadingPoster } from '../src/reloading-poster.ts';
 
 const FILES = 300;
 /** Kubernetes ignores a key without its certificate, and reads a pair of files only when it connects. */
 const STRICTER = /a key its certificate|are not a certificate in PEM and its key/u;
-
-// COLONNADE_TEST_SEED repeats a run; every failure names its seed.
-const seed = Number(process.env.COLONNADE_TEST_SEED ?? Date.now() % 2 ** 31);
 
 type Fields = Record<string, unknown>;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type Value, valuesEqual } from '@colonnade/value';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import { BRIDGE_EVENT, zBridgeReply, zBridgeRequest } from './bridge.ts';
 import { readBridgeReply, readBridgeRequest, writeBridgeRequest } from './bridge-wire.ts';
 import { decode, encodeText } from './codec.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type Value, valuesEqual } from '@colonnade/value';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import { decode, encode } from './codec.ts';
 import { kmsOpenForMerger } from './kms.ts';
 import { openForMergerWire as wire } from './kms-open-wire.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import { arbitraryValue } from '../test/arbitrary-value.ts';
 import { canonicalBytes, canonicalText } from './canonical.ts';
 import { ValueError } from './errors.ts';

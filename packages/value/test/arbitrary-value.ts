@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import type { Value, ValueObject } from '../src/value.ts';
 
 const INTEGER_BORDERS = [

@@ -3,7 +3,7 @@ import { createCipheriv, createSecretKey, randomBytes } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { ColonnadeError, dekWrapAad, encodeTree, zEnc } from '@colonnade/contracts';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import { type Kek, openValue, sealValue } from './envelope.ts';
 import { fixedKeys } from './keyring/configured-keys.ts';
 

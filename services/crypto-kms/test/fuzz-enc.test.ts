@@ -3,9 +3,9 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { type Enc, encodeTree, zEnc } from '@colonnade/contracts';
 import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
-import fc from 'fast-check';
 import { assertRefused, fuzzRuns, mutantsOf, textChanges } from '../../../test/support/fuzz.ts';
 import { encMutants } from '../../../test/support/fuzz-enc.ts';
+import { fc } from '../../../test/support/property.ts';
 import { type Kek, type Keys, openValue, resealValue, rewrapDek, sealValue } from '../src/envelope.ts';
 
 const keks: Kek[] = ['pillars-v1', 'pillars-v2'].map((kid) => ({

@@ -19,9 +19,9 @@ import {
   zEnc,
 } from '@colonnade/contracts';
 import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
-import fc from 'fast-check';
 import { assertTellsNothing, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
 import { type EncFields, encMutants, encText } from '../../../test/support/fuzz-enc.ts';
+import { fc } from '../../../test/support/property.ts';
 import { headers, type NatsConnection } from '../../../test/support/real-bus.ts';
 import { call, type PreparedKms, prepareKms } from './support.ts';
 
@@ -79,7 +79,7 @@ describe('a running KMS, asked with mutants', () => {
       assert.ok(['unauthorized', 'bad_request'].includes(code), `${code}: ${text}`);
       assertTellsNothing(text, [...genuine, SECRET]);
     });
-    await fc.assert(property, fuzzRuns(250, 10_000));
+    await fc.assert(property, fuzzRuns(250));
   }
 
   test('tokens of masters, identities, grants and one-time tokens: each is refused, and the genuine are good after it', async () => {

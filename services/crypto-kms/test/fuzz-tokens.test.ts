@@ -11,8 +11,8 @@ import {
   MASTER_TOKEN_TYP,
   type Workload,
 } from '@colonnade/contracts';
-import fc from 'fast-check';
 import { anyJson, assertMutantsRefused, fuzzRuns } from '../../../test/support/fuzz.ts';
+import { fc } from '../../../test/support/property.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { openReaders } from '../src/api-tokens.ts';
 import { createGrants, type Grants } from '../src/grants.ts';

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { findOnPath } from '@colonnade/embedded/servers';
-import fc from 'fast-check';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { fc } from '../../../test/support/property.ts';
 import { type HookFolder, hookFolder } from './hooks-support.ts';
 
 const FOLDERS = generatedCases(150, 40);

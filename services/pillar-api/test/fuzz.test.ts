@@ -13,9 +13,9 @@ import {
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { parseValue, toPlain, type Value, valuesEqual } from '@colonnade/value';
-import fc from 'fast-check';
 import { assertTellsNothing, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
 import { type EncFields, encMutants } from '../../../test/support/fuzz-enc.ts';
+import { fc } from '../../../test/support/property.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { startOidcIssuer } from './oidc-issuer.ts';
 import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
@@ -69,7 +69,7 @@ describe('pillar-api, asked with mutants', () => {
       assert.ok(status === 401 || status === 400, `${status} ${text}`);
       assertTellsNothing(text, genuine);
     });
-    await fc.assert(property, fuzzRuns(300, 10_000));
+    await fc.assert(property, fuzzRuns(300));
   }
 
   test('bearer tokens of every kind: each mutant is refused, and the genuine are good after it', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type CollectionRecord, TASK_STATES, type TaskRecord } from '@colonnade/estate-store';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import { createCollectionTree } from './estate-view.ts';
 import { findForbiddenEnv, resolveScopes } from './plan.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import { createCollectionTree, type EstateView } from './estate-view.ts';
 import { type Merged, mergeScopes, planMerge } from './plan.ts';
 

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { createRandom } from '../../../test/support/random.ts';
+import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { checkHostKey, parseKnownHosts } from '../src/ssh/known-hosts.ts';
 import { runTool } from './pki.ts';
@@ -25,7 +26,6 @@ const FIELDS = [
 ];
 
 const COUNT = generatedCases(1000, 40);
-const seed = Number(process.env.COLONNADE_TEST_SEED ?? Date.now() % 2 ** 31);
 
 /** Files of one test: a thousand in one would take longer than a test may. */
 const BATCH = 40;

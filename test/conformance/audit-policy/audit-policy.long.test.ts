@@ -7,13 +7,11 @@ import { type AuditAttributes, compilePolicy, loadPolicy } from '@colonnade/audi
 import { ColonnadeError } from '@colonnade/contracts';
 import { buildGo, skipWithoutGo } from '../../support/go.ts';
 import { createRandom } from '../../support/random.ts';
+import { seed } from '../../support/seed.ts';
 import { generatePolicy, generateRequest } from './generate.ts';
 
 const POLICIES = 4500;
 const REQUESTS = 8;
-
-// COLONNADE_TEST_SEED repeats a run; every failure names its seed.
-const seed = Number(process.env.COLONNADE_TEST_SEED ?? Date.now() % 2 ** 31);
 
 type Case = { policy: string; requests: readonly AuditAttributes[] };
 type Answer = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { createSecretKey, randomBytes, randomInt } from 'node:crypto';
+import { createSecretKey, randomBytes } from 'node:crypto';
 import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import {
@@ -18,18 +18,17 @@ import {
 } from '@colonnade/contracts';
 import { canonicalText, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import fc from 'fast-check';
 import { openValue, sealValue } from '../../../services/crypto-kms/src/envelope.ts';
 import { fixedKeys } from '../../../services/crypto-kms/src/keyring/configured-keys.ts';
 import { generatedCases } from '../../support/generated-cases.ts';
+import { fc } from '../../support/property.ts';
 import { ensureVenv } from '../../support/python.ts';
+import { seed } from '../../support/seed.ts';
 
 const SCRIPT = fileURLToPath(new URL('enc.py', import.meta.url));
 const COUNT = generatedCases(10_000);
 const KID = 'core-kek-v1';
 
-// COLONNADE_TEST_SEED repeats a run's values; nonces and keys are fresh each time.
-const seed = Number(process.env.COLONNADE_TEST_SEED ?? randomInt(2 ** 31));
 const key = randomBytes(32);
 const keys = fixedKeys({ kid: KID, key: createSecretKey(key) });
 

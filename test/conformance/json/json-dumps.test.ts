@@ -1,18 +1,15 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { canonicalBytes, canonicalText, parseValue, valuesEqual } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import fc from 'fast-check';
 import { generatedCases } from '../../support/generated-cases.ts';
+import { fc } from '../../support/property.ts';
+import { seed } from '../../support/seed.ts';
 
 const SCRIPT = fileURLToPath(new URL('json_dumps.py', import.meta.url));
 const COUNT = generatedCases(12_000);
-
-// COLONNADE_TEST_SEED repeats a run; every failure names its seed.
-const seed = Number(process.env.COLONNADE_TEST_SEED ?? randomInt(2 ** 31));
 
 describe(`canonical texts and Python's json.dumps, seed ${seed}`, () => {
   test(`${COUNT} values of ours come back from Python as the same bytes`, () => {

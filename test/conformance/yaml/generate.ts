@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import { fc } from '../../support/property.ts';
 
 /** YAML documents that are likely to be read in more than one way. */
 

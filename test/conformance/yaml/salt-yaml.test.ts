@@ -1,23 +1,20 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import { text as collect } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { canonicalText, ValueError, valueFromSaltYaml, valueToYaml } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import fc from 'fast-check';
-import { generatedCases, isLongTest } from '../../support/generated-cases.ts';
+import { generatedCases, isSoakTest } from '../../support/generated-cases.ts';
+import { fc } from '../../support/property.ts';
 import { ensureVenv, readRequirements } from '../../support/python.ts';
+import { seed } from '../../support/seed.ts';
 import { mergeDocument, roughDocument, scalarDocument } from './generate.ts';
 
 const SCRIPT = path.join(import.meta.dirname, 'salt_yaml.py');
 const REQUIREMENTS = path.join(import.meta.dirname, '..', '..', 'salt');
 
-// COLONNADE_TEST_SEED repeats a run; every failure names its seed.
-const seed = Number(process.env.COLONNADE_TEST_SEED ?? randomInt(2 ** 31));
-
-for (const version of isLongTest ? ['3006', '3008'] : ['3008']) {
+for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
   describe(`valueFromSaltYaml and the loader of Salt ${version}, seed ${seed}`, () => {
     test('scalars, as values, keys, items, aliases and in quotes', () =>
       compare(version, sample(scalarDocument, 6000)));

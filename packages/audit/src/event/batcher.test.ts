@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { decodeAuditMessage, encode, zAuditEvent } from '@colonnade/contracts';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/property.ts';
 import { type Batch, createBatcher } from './batcher.ts';
 
 function eventOf(auditID: string): Uint8Array {

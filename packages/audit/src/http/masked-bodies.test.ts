@@ -20,8 +20,8 @@ import {
 } from '@colonnade/contracts';
 import { canonicalText, fromPlain, toPlain, type Value } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import fc from 'fast-check';
 import { z } from 'zod';
+import { fc } from '../../../../test/support/property.ts';
 import { maskBody } from './masked-bodies.ts';
 
 const shown = (schema: z.ZodType, body: object, accepted = true) => {

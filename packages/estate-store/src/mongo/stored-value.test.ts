@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { canonicalText, parseValue } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import fc from 'fast-check';
 import { BSON, Decimal128, Int32, Long, ObjectId } from 'mongodb';
+import { fc } from '../../../../test/support/property.ts';
 import { packStoredValue, readStoredValue } from './stored-value.ts';
 
 const asDriverReads = (document: object) =>

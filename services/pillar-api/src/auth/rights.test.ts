@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, type ScopedRole, TGT_TYPES } from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/property.ts';
 import { rightsOf } from './authenticate.ts';
 import { isInScope, requireOn, selectOn, type Target } from './rights.ts';
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { parseValue, type Value, valuesIdentical } from '@colonnade/value';
-import fc from 'fast-check';
 import { arbitraryValue } from '../../../../packages/value/test/arbitrary-value.ts';
+import { fc } from '../../../../test/support/property.ts';
 import { diffValues } from './diff.ts';
 
 const diff = (before: string, after: string) => diffValues(parseValue(before), parseValue(after));

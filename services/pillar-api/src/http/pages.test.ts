@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/property.ts';
 import { cutPage, pageOptions, readCursor, writeCursor } from './pages.ts';
 
 test('a cursor comes back as it was given out', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/property.ts';
 import { type Journal, NO_FILE, type NodeFacts, parseJournal } from './node-facts.ts';
 import { type Action, isUnfinished, type NodePlan, nextAction } from './node-machine.ts';
 

@@ -1,2 +1,0 @@
-// Killed twenty times; three times in the everyday file.
-import './faults.test.ts';

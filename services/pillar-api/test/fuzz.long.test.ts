@@ -1,2 +1,0 @@
-// All the mutants; the everyday files take a sample of them.
-import './fuzz.test.ts';

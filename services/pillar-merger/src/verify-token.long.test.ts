@@ -1,2 +1,0 @@
-// All the mutants; the everyday file takes a sample of them.
-import './verify-token.test.ts';

@@ -1,2 +1,0 @@
-// A thousand files; forty in the everyday file.
-import './known-hosts.test.ts';

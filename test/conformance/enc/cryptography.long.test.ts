@@ -1,2 +1,0 @@
-// Every generated case; the everyday file takes a sample of them.
-import './cryptography.test.ts';

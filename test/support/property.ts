@@ -1,0 +1,8 @@
+// Every test takes fast-check from here, so that no property runs without the seed. The linter holds them to it.
+// biome-ignore lint/style/noRestrictedImports: this is the one place
+import fc from 'fast-check';
+import { seed } from './seed.ts';
+
+fc.configureGlobal({ seed });
+
+export { fc };
