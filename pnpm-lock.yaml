@@ -400,10 +400,21 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
+
+  packages/merge:
+    dependencies:
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../contracts
+      '@colonnade/estate-store':
+        specifier: workspace:*
+        version: link:../estate-store
+      '@colonnade/policies':
+        specifier: workspace:*
+        version: link:../policies
+      '@colonnade/value':
+        specifier: workspace:*
+        version: link:../value
 
   packages/policies:
     dependencies:
@@ -547,6 +558,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/merge':
+        specifier: workspace:*
+        version: link:../../packages/merge
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../../packages/policies
@@ -590,6 +604,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/merge':
+        specifier: workspace:*
+        version: link:../../packages/merge
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../../packages/policies

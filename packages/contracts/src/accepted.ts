@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { zValue } from './codec.ts';
-import { MERGE_STRATEGIES } from './deep-merge.ts';
 import { defineEndpoint, subjectOf } from './endpoints.ts';
+import { MERGE_STRATEGIES } from './merge-options.ts';
 import { zMasterId, zMinionId, zTgtType } from './names.ts';
 
 /** What hook-runner keeps of the last generation that the hooks of a minion accepted. */

@@ -37,7 +37,10 @@ test('an environment is read back as it was built, and nothing else passes for i
   assert.deepEqual(parseEnv('collection:c1'), { kind: 'collection', collectionId: 'c1', userSub: undefined });
   assert.deepEqual(parseEnv('task:t1'), { kind: 'task', taskId: 't1' });
   assert.deepEqual(parseEnv('minion_id:a;master:b'), { kind: 'minion', minionId: 'a', master: 'b' });
+  assert.deepEqual(parseEnv('task_tpl:t;user:a'), { kind: 'task_tpl', templateId: 't', userSub: 'a' });
   const others = [
+    'task_tpl:t',
+    'task_tpl:t;user:a;b',
     '',
     'collection:',
     'collection:a;user:',

@@ -47,6 +47,7 @@ export function taskTemplateTarget(templateId: string, userSub: string): Resolve
 export type ParsedEnv =
   | { kind: 'collection'; collectionId: string; userSub: string | undefined }
   | { kind: 'task'; taskId: string }
+  | { kind: 'task_tpl'; templateId: string; userSub: string }
   | { kind: 'minion'; minionId: string; master: string }
   | { kind: 'plain'; name: string }
   | { kind: 'other' };
@@ -67,6 +68,10 @@ export function parseEnv(env: string): ParsedEnv {
     return { kind: 'minion', minionId: minion[1], master: minion[2] };
   }
   if (env.length > 0 && !/[:;,]/u.test(env)) return { kind: 'plain', name: env };
+  const template = /^task_tpl:([^:;,]+);user:([^:;,]+)$/u.exec(env);
+  if (template?.[1] !== undefined && template[2] !== undefined) {
+    return { kind: 'task_tpl', templateId: template[1], userSub: template[2] };
+  }
   return { kind: 'other' };
 }
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ColonnadeError, minionEnv, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import { createCollectionTree, type EstateView } from '@colonnade/merge';
 import { answerMerge, type MergeDeps } from './answer-merge.ts';
-import { createCollectionTree, type EstateView } from './estate-view.ts';
 
 const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
 const by = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };

@@ -4,18 +4,23 @@ import {
   ColonnadeError,
   type ErrorCode,
   type estateRegisterMinion,
-  mergeValues,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import type { EstateView } from '@colonnade/merge';
+import {
+  type LayeredKey,
+  layeredKeys,
+  mergeValues,
+  type PillarenvPolicy,
+  type Plan,
+  planMerge,
+} from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
-import type { EstateView } from './estate-view.ts';
-import { type LayeredKey, layeredKeys } from './layers.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
-import { type PillarenvPolicy, type Plan, planMerge } from './plan.ts';
 import { withPolicies } from './policies.ts';
 import { type AskAccepted, acceptedKeys, servesGeneration } from './serve-generation.ts';
 import type { VerifyToken } from './verify-token.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startCall } from '@colonnade/contracts';
+import { createCollectionTree } from '@colonnade/merge';
 import { compilePillars } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
-import { createCollectionTree } from './estate-view.ts';
 
 test('what is asked for fresh is compiled from the store, and nothing else is', async () => {
   const read: unknown[] = [];

@@ -3,17 +3,15 @@ import {
   ColonnadeError,
   LIMITS,
   type mergerCompile,
-  mergeValues,
   quantity,
   splitOrder,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import type { EstateView } from '@colonnade/merge';
+import { layeredKeys, type Merged, mergeValues, type PillarenvPolicy, planMerge } from '@colonnade/merge';
 import { canonicalText, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
-import type { EstateView } from './estate-view.ts';
-import { layeredKeys } from './layers.ts';
-import { type Merged, type PillarenvPolicy, planMerge } from './plan.ts';
 import { hasDefinitions, withPolicies } from './policies.ts';
 import { secretSources } from './serve-generation.ts';
 

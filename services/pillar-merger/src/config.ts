@@ -1,5 +1,6 @@
 import { auditPolicySettings } from '@colonnade/audit';
 import { storeSettings, withStoreUrl } from '@colonnade/estate-store/settings';
+import { PILLARENV_POLICIES } from '@colonnade/merge';
 import {
   busSettings,
   byteCount,
@@ -19,7 +20,6 @@ import {
   urlOf,
   wholeNumber,
 } from '@colonnade/service-kit';
-import { PILLARENV_POLICIES } from './plan.ts';
 
 export const mergerSettings = {
   ...storeSettings,

@@ -10,9 +10,9 @@ import {
   openSqliteReader,
   openSqliteStore,
 } from '@colonnade/estate-store';
+import { planMerge } from '@colonnade/merge';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { createEstateCache, type EstateCache } from './estate-cache.ts';
-import { planMerge } from './plan.ts';
 
 let dir: TempDir;
 let store: EstateStore;

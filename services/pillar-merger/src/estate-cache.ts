@@ -1,9 +1,10 @@
 import { type Call, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
+import type { EstateView } from '@colonnade/merge';
 import { repeat, within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
-import { type Attempt, attempt, type EstateView, type Piece, piecesOf, queryFor } from './estate-view.ts';
+import { type Attempt, attempt, type Piece, piecesOf, queryFor } from './estate-view.ts';
 
 type EstateCacheOptions = {
   reader: Pick<EstateReader, 'snapshot'>;

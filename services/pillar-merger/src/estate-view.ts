@@ -1,4 +1,3 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type {
   ChangeKey,
   Clock,
@@ -10,6 +9,7 @@ import type {
   PillarRecord,
   TaskRecord,
 } from '@colonnade/estate-store';
+import { type CollectionTree, createCollectionTree, type EstateView } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
 /** One piece of the estate, as it is cached under its change key. */
@@ -19,16 +19,6 @@ export type Piece =
   | { kind: 'master'; record: MasterRecord | undefined }
   | { kind: 'minion'; record: MinionRecord | undefined }
   | { kind: 'task'; record: TaskRecord | undefined };
-
-/** The estate at one moment. */
-export type EstateView = {
-  master(id: string): MasterRecord | undefined;
-  minion(master: string, id: string): MinionRecord | undefined;
-  task(id: string): TaskRecord | undefined;
-  tree(): CollectionTree;
-  /** The pillars of one pillarenv. */
-  scope(pillarenv: string): readonly PillarRecord[];
-};
 
 /** What became of a computation: what it used, and its end, which counts only if nothing was missing. */
 export type Attempt<T> = {
@@ -184,42 +174,4 @@ function valueBytes(value: Value): number {
     (sum, [key, item]) => sum + 2 * key.length + valueBytes(item),
     ENTRY_BYTES,
   );
-}
-
-/** The collections of the estate, ready to be walked upwards. */
-export type CollectionTree = {
-  get(id: string): CollectionRecord | undefined;
-  /**
-   * Root first, the collection itself last; empty when unknown.
-   * Throws `internal` when the tree is deeper than its limit, which a cycle is too.
-   */
-  branch(id: string): readonly string[];
-};
-
-export function createCollectionTree(records: readonly CollectionRecord[]): CollectionTree {
-  const byId = new Map(records.map((record) => [record.id, record]));
-  return {
-    get: (id) => byId.get(id),
-    branch(id) {
-      const branch: string[] = [];
-      for (let at = byId.get(id); at !== undefined; at = parentOf(at, byId)) {
-        if (branch.push(at.id) > LIMITS.collectionDepth) {
-          throw new ColonnadeError('internal', 'the collection tree is deeper than its limit');
-        }
-      }
-      return branch.reverse();
-    },
-  };
-}
-
-/** A parent that is not there would leave out the pillars of a whole branch without a word. */
-function parentOf(
-  record: CollectionRecord,
-  byId: ReadonlyMap<string, CollectionRecord>,
-): CollectionRecord | undefined {
-  if (record.parentId === undefined) return undefined;
-  const parent = byId.get(record.parentId);
-  if (parent === undefined)
-    throw new ColonnadeError('internal', 'a collection has a parent that does not exist');
-  return parent;
 }

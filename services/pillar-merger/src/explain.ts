@@ -11,11 +11,11 @@ import {
   type UnsavedChange,
 } from '@colonnade/contracts';
 import type { MinionRecord, PillarRecord } from '@colonnade/estate-store';
+import type { EstateView } from '@colonnade/merge';
+import { type Merged, type MergedKey, type PillarenvPolicy, planMerge } from '@colonnade/merge';
 import type { z } from 'zod';
 import { valueBytes } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
-import type { EstateView } from './estate-view.ts';
-import { type Merged, type MergedKey, type PillarenvPolicy, planMerge } from './plan.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 

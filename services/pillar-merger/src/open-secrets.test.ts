@@ -2,9 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, type ErrorCode, LIMITS, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { layeredKeys } from './layers.ts';
+import { layeredKeys, mergeScopes } from '@colonnade/merge';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
-import { mergeScopes } from './plan.ts';
 
 const who = { token: 't', master: 'm1', minionId: 'web-1' };
 const call = () => startCall(1000);

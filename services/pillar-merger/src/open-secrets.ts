@@ -10,9 +10,9 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import type { LayeredKey } from '@colonnade/merge';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
-import type { LayeredKey } from './layers.ts';
 
 type OpenRequest = z.output<typeof kmsOpenForMerger.request>;
 type OpenItem = OpenRequest['items'][number];

@@ -8,11 +8,10 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import type { EstateView } from '@colonnade/merge';
+import { type LayeredKey, layeredKeys, type Merged, resolveScopes } from '@colonnade/merge';
 import { kindOf } from '@colonnade/policies';
 import { entriesOf, type Value, type ValueObject } from '@colonnade/value';
-import type { EstateView } from './estate-view.ts';
-import { type LayeredKey, layeredKeys } from './layers.ts';
-import { type Merged, resolveScopes } from './plan.ts';
 
 /** Masters with `serve: generation` get what the hooks of a minion accepted. Only the pillars of tasks stay live. */
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { zMinionGeneration } from '../accepted.ts';
 import { int, zValue } from '../codec.ts';
-import { MERGE_STRATEGIES } from '../deep-merge.ts';
 import { LIMITS } from '../limits.ts';
+import { MERGE_STRATEGIES } from '../merge-options.ts';
 import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zSupposedCollections } from '../merger.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zExplainedPolicies } from '../policies.ts';

@@ -5,8 +5,6 @@ import type { MinionName } from '../store/touches.ts';
 const IMPORTED = cloudEventType('estate.imported');
 const DELETED = cloudEventType('minion.deleted');
 const MOVED = cloudEventType('minion.moved');
-/** What users saved for a template: in no policy, as the pillars of tasks. */
-const DEFAULTS = 'task_tpl:';
 const zPillarData = z.object({ tgt_type: z.string(), tgt_id: z.string(), pillarenv: z.string() });
 const zPillarMovedData = zPillarData.extend({ from: zPillarData });
 const zMinionData = z.object({ master: z.string(), id: z.string() });
@@ -81,7 +79,7 @@ function touchedByScopes(scopes: readonly string[]): readonly Touched[] {
     if (env.kind === 'collection') return [zTouched.parse({ kind: 'collection', id: env.collectionId })];
     if (env.kind === 'minion')
       return [zTouched.parse({ kind: 'minion', master: env.master, id: env.minionId })];
-    return env.kind === 'task' || scope.startsWith(DEFAULTS) ? [] : [{ kind: 'all' }];
+    return env.kind === 'task' || env.kind === 'task_tpl' ? [] : [{ kind: 'all' }];
   });
   return touched.some(({ kind }) => kind === 'all') ? EVERYBODY : touched;
 }

@@ -4,13 +4,11 @@ import {
   LIMITS,
   MERGE_OPTIONS,
   type MergeStrategy,
-  mergeValues,
   readMergeOptions,
   SECRET_MASK,
-  traceMerge,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { kindOf } from '@colonnade/policies';
+import { mergeValues, strategyOf, traceMerge } from '@colonnade/merge';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { SupposedChange } from './supposed-changes.ts';
 
@@ -38,8 +36,8 @@ export async function explainMergedKeys(
   const keys: Key[] = [];
   let room: number = LIMITS.natsPayloadBytes;
   for (const key of answer.keys) {
-    const merge = key === options ? 'deep' : (strategies.get(key.name) ?? 'whole');
-    const isMerged = merge !== 'whole' && key.overrode.length > 0 && kindOf(key.name) === undefined;
+    const merge = key === options ? 'deep' : strategyOf(key.name, strategies.get(key.name));
+    const isMerged = merge !== 'whole' && key.overrode.length > 0;
     const shown = isMerged ? mergedKey(key, await partsOf(key), merge, omitValues) : key;
     room -= canonicalBytes(shown.value).length;
     if (room < 0) throw new ColonnadeError('too_large', 'the merged values');

@@ -1,6 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
-import { collectionEnv, LIMITS, MERGE_OPTIONS, minionEnv, rootTarget } from '@colonnade/contracts';
-import type { CollectionRecord, MinionRecord, PillarRecord } from '@colonnade/estate-store';
+import { LIMITS, MERGE_OPTIONS, MERGE_STRATEGIES, minionEnv } from '@colonnade/contracts';
+import type { MinionRecord, PillarRecord } from '@colonnade/estate-store';
+import {
+  AUTO_ENV,
+  type CollectionTree,
+  createCollectionTree,
+  resolveScopes,
+  strategyOf,
+} from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import type { Filled } from '../http/pages.ts';
@@ -8,17 +15,18 @@ import { readerOfReach } from './reach.ts';
 
 /** Counts all minions, those of each master, and those in or below each collection. It reads every minion once. */
 export async function countMinions(store: Estate['store']) {
-  const tree = await store.listCollections();
-  const collectionsOf = createAncestry(tree);
+  const all = await store.listCollections();
+  const tree = createCollectionTree(all);
   const masters = new Map((await store.listMasters()).map(({ id }) => [id, 0]));
-  const collections = new Map(tree.map(({ id }) => [id, 0]));
+  const collections = new Map(all.map(({ id }) => [id, 0]));
   let minions = 0;
   await visitAll(
     (page) => store.listMinions({}, page),
     (minion) => {
       minions += 1;
       masters.set(minion.master, (masters.get(minion.master) ?? 0) + 1);
-      for (const { id } of collectionsOf(minion)) collections.set(id, (collections.get(id) ?? 0) + 1);
+      for (const id of new Set(minion.collections.flatMap(tree.branch)))
+        collections.set(id, (collections.get(id) ?? 0) + 1);
     },
   );
   const listOf = (counts: Map<string, number>) => [...counts].map(([id, count]) => ({ id, minions: count }));
@@ -27,31 +35,22 @@ export async function countMinions(store: Estate['store']) {
 
 /** Counts the minions that a pillar reaches, and those of them for which a later scope replaces it instead of merging with it. */
 export async function measureImpact(store: Estate['store'], pillar: PillarRecord) {
-  const collectionsOf = createAncestry(await store.listCollections());
+  const asked = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
+  const scopesOf = createScopeFinder(asked, createCollectionTree(await store.listCollections()));
   const rivals = await readByScope(store, pillar.name, () => true);
-  const strategies = await readByScope(
-    store,
-    MERGE_OPTIONS,
-    ({ value }) => (value as ValueObject | null)?.[pillar.name],
+  const strategies = await readByScope(store, MERGE_OPTIONS, ({ value }) =>
+    MERGE_STRATEGIES.find((one) => one === (value as ValueObject | null)?.[pillar.name]),
   );
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
   await visitAll(await readerOfReach(store, pillar), ({ minion }) => {
     impact.reached += 1;
-    const shared = collectionsOf(minion).map(({ id, owner }) => collectionEnv(id, owner));
-    const scopes = [
-      ...new Set([
-        rootTarget.pillarenv,
-        ...shared,
-        ...(pillar.tgtType === 'root' ? [pillar.pillarenv] : []),
-        minionEnv(minion.id, minion.master),
-      ]),
-    ];
+    const scopes = scopesOf(minion);
     const own = scopes.indexOf(pillar.pillarenv);
     const pillarenv = scopes.slice(own + 1).findLast((scope) => rivals.has(scope));
     if (own === -1 || pillarenv === undefined) return;
-    const strategy = scopes.map((scope) => strategies.get(scope)).findLast((one) => typeof one === 'string');
-    if (strategy !== undefined && strategy !== 'whole') return;
+    const chosen = scopes.map((scope) => strategies.get(scope)).findLast((one) => one !== undefined);
+    if (strategyOf(pillar.name, chosen) !== 'whole') return;
     impact.overridden += 1;
     if (overrides.length < LIMITS.pageRows)
       overrides.push({ master: minion.master, minion_id: minion.id, pillarenv });
@@ -69,14 +68,19 @@ async function readByScope<T>(store: Estate['store'], name: string, pick: (pilla
   return found;
 }
 
-/** The collections of a minion in the order of the merge: each once, and a parent before its children. */
-function createAncestry(tree: readonly CollectionRecord[]): (minion: MinionRecord) => CollectionRecord[] {
-  const byId = new Map(tree.map((collection) => [collection.id, collection]));
-  const branchOf = (id: string | undefined): CollectionRecord[] => {
-    const collection = id === undefined ? undefined : byId.get(id);
-    return collection === undefined ? [] : [...branchOf(collection.parentId), collection];
+/** Gives the scopes of a minion in the order of the merge. Minions with equal memberships share all scopes but the last. */
+function createScopeFinder(pillarenv: string, tree: CollectionTree): (minion: MinionRecord) => string[] {
+  const byMemberships = new Map<string, readonly string[]>();
+  return (minion) => {
+    // A collection may have been created since the tree was read.
+    const collections = minion.collections.filter((id) => tree.get(id) !== undefined);
+    const key = collections.join(',');
+    const shared =
+      byMemberships.get(key) ??
+      resolveScopes(pillarenv, { ...minion, collections }, tree).scopes.slice(0, -1);
+    byMemberships.set(key, shared);
+    return [...shared, minionEnv(minion.id, minion.master)];
   };
-  return ({ collections }) => [...new Set(collections.flatMap(branchOf))];
 }
 
 /** Other requests get their turn between two pages. */

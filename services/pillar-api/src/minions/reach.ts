@@ -1,13 +1,13 @@
-import { parseEnv, rootTarget } from '@colonnade/contracts';
+import { parseEnv } from '@colonnade/contracts';
 import {
   type EstateStore,
-  isEndState,
+  isLiveTask,
   type MasterRecord,
   type MinionRecord,
   type PillarRecord,
-  type TaskRecord,
   type TaskTargets,
 } from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
 
 type Store = Pick<EstateStore, 'getTask' | 'listMasters' | 'listMinions' | 'listCollections' | 'snapshot'>;
 type Page = { after: string | undefined; limit: number };
@@ -27,20 +27,14 @@ export async function readerOfReach(store: Store, pillar: PillarRecord): Promise
       return await readTargets(store, { minions: namedIn(pillar.pillarenv), collections: [] });
     case 'task': {
       const task = await store.getTask(pillar.tgtId);
-      return await readTargets(store, task !== undefined && isLive(task) ? task : NOBODY);
+      return await readTargets(store, task !== undefined && isLiveTask(task, Date.now()) ? task : NOBODY);
     }
     case 'task_tpl':
       return await readTargets(store, NOBODY);
   }
 }
 
-/** The environment of every root pillar. */
-const BASE_ENV = rootTarget.pillarenv;
 const NOBODY: TaskTargets = { minions: [], collections: [] };
-
-function isLive({ state, expiresAtMs }: TaskRecord): boolean {
-  return !isEndState(state) && (expiresAtMs === undefined || expiresAtMs > Date.now());
-}
 
 function namedIn(pillarenv: string): TaskTargets['minions'] {
   const env = parseEnv(pillarenv);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
-import { fc } from '../../../../../test/support/property.ts';
+import { fc } from '../../../../test/support/property.ts';
 import { hasAnySite } from './fitting.ts';
 import { indexSchema } from './schema-index.ts';
 import { openSchema, type Validator } from './validator.ts';

@@ -3,11 +3,11 @@ import {
   type EventType,
   eventNameOf,
   matchesEvent,
-  parseEnv,
   rootTarget,
   type Subscription,
   type TgtType,
 } from '@colonnade/contracts';
+import { targetOfEnv } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { isInScope, type Target } from '../auth/rights.ts';
 import { readEvent } from '../estate/read-event.ts';
@@ -67,7 +67,7 @@ function crossesScope({ id, from }: ValueObject, maySee: MaySee): boolean {
 /** The part of an event's data that is in the scope. An event without a target, such as that of a key, is in no scope. */
 function withinScope(type: string, { from, ...data }: ValueObject, maySee: MaySee): ValueObject | undefined {
   if (type === 'estate.imported') {
-    const scopes = (data.scopes as readonly string[]).filter((env) => maySee(targetOf(env)));
+    const scopes = (data.scopes as readonly string[]).filter((env) => maySee(targetOfEnv(env) ?? rootTarget));
     // The numbers of parts and of pillars are about the whole estate.
     return scopes.length === 0 ? undefined : { import_id: data.import_id ?? null, scopes };
   }
@@ -83,14 +83,4 @@ function withinScope(type: string, { from, ...data }: ValueObject, maySee: MaySe
   if (maySee(placeOf(data))) return { ...data, ...before };
   const key = kind === 'pillar' ? 'pid' : 'id';
   return before && { [key]: data[key] ?? null, ...before };
-}
-
-/** The target of the pillars that have this pillarenv. */
-function targetOf(pillarenv: string): Target {
-  const env = parseEnv(pillarenv);
-  if (env.kind === 'collection') return { tgtType: 'collection', tgtId: env.collectionId };
-  if (env.kind === 'minion') return { tgtType: 'minion', tgtId: env.minionId };
-  if (env.kind === 'task') return { tgtType: 'task', tgtId: env.taskId };
-  const [, template] = /^task_tpl:([^;]+)/u.exec(pillarenv) ?? [];
-  return template === undefined ? rootTarget : { tgtType: 'task_tpl', tgtId: template };
 }

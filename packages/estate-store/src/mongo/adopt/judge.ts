@@ -5,7 +5,6 @@ import {
   parseEnv,
   TGT_TYPES,
   type TgtType,
-  taskTemplateEnv,
   zCollectionId,
   zEnc,
   zEnvName,
@@ -216,7 +215,7 @@ function isCollectionEnv(tgtId: string, pillarenv: string): boolean {
 }
 
 function isTemplateEnv(tgtId: string, pillarenv: string): boolean {
-  const prefix = taskTemplateEnv(tgtId, '');
-  if (!zTemplateId.safeParse(tgtId).success || !pillarenv.startsWith(prefix)) return false;
-  return zUserSub.safeParse(pillarenv.slice(prefix.length)).success;
+  const env = parseEnv(pillarenv);
+  if (env.kind !== 'task_tpl' || env.templateId !== tgtId) return false;
+  return zTemplateId.safeParse(tgtId).success && zUserSub.safeParse(env.userSub).success;
 }

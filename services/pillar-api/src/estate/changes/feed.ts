@@ -1,5 +1,5 @@
-import { parseEnv, ROOT_TGT_ID } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
+import { targetOfEnv } from '@colonnade/merge';
 import { pause } from '@colonnade/service-kit';
 import type { Target } from '../../auth/rights.ts';
 
@@ -89,19 +89,9 @@ export function subjectOfKey(key: ChangeKey): Target | 'tree' | 'estate' {
   if (kind === 'minion') return { tgtType: 'minion', tgtId: splitOnce(rest, '/')[1] };
   if (kind === 'task') return { tgtType: 'task', tgtId: rest };
   if (kind !== 'scope') return 'estate';
-  const env = parseEnv(rest);
-  switch (env.kind) {
-    case 'collection':
-      return { tgtType: 'collection', tgtId: env.collectionId };
-    case 'minion':
-      return { tgtType: 'minion', tgtId: env.minionId };
-    case 'task':
-      return { tgtType: 'task', tgtId: env.taskId };
-    case 'plain':
-      return { tgtType: 'root', tgtId: ROOT_TGT_ID };
-    case 'other':
-      return 'estate';
-  }
+  const target = targetOfEnv(rest);
+  if (target === undefined || target.tgtType === 'task_tpl') return 'estate';
+  return { tgtType: target.tgtType, tgtId: target.tgtId };
 }
 
 function splitOnce(text: string, separator: string): [string, string] {

@@ -1,7 +1,7 @@
 import { MERGE_OPTIONS, type MergeStrategy, readMergeOptions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { kindOf } from '@colonnade/policies';
-import type { Merged, MergedKey } from './plan.ts';
+import { kindOf } from '@colonnade/policies/kinds';
+import type { Merged, MergedKey } from './winners.ts';
 
 /** A name that a minion gets, and the records whose values make it, the most general first. */
 export type LayeredKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };
@@ -13,12 +13,15 @@ export function layeredKeys(merged: Merged): LayeredKey[] {
   const keys: LayeredKey[] = [];
   for (const [name, key] of merged) {
     if (name === MERGE_OPTIONS) continue;
-    const chosen = strategies?.get(name);
-    // A definition of a policy was checked as a whole.
-    const strategy = chosen === undefined || kindOf(name) !== undefined ? 'whole' : chosen;
+    const strategy = strategyOf(name, strategies?.get(name));
     keys.push({ name, strategy, layers: strategy === 'whole' ? [key.winner] : allOf(key) });
   }
   return keys;
+}
+
+/** How a name is merged, given what the merge options choose for it. A policy definition was checked as a whole, so it stays whole. */
+export function strategyOf(name: string, chosen: MergeStrategy | undefined): MergeStrategy {
+  return chosen === undefined || kindOf(name) !== undefined ? 'whole' : chosen;
 }
 
 function allOf({ winner, overrode }: MergedKey): PillarRecord[] {

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type CollectionRecord, TASK_STATES, type TaskRecord } from '@colonnade/estate-store';
 import { fc } from '../../../test/support/property.ts';
-import { createCollectionTree } from './estate-view.ts';
-import { findForbiddenEnv, resolveScopes } from './plan.ts';
+import { findForbiddenEnv } from './entitlement.ts';
+import { resolveScopes } from './scopes.ts';
+import { createCollectionTree } from './tree.ts';
 
 const ME = { master: 'm1', id: 'web-1' };
 const OWN_SCOPE = 'minion_id:web-1;master:m1';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { createCollectionTree } from './estate-view.ts';
-import { resolveScopes } from './plan.ts';
+import { resolveScopes } from './scopes.ts';
+import { createCollectionTree } from './tree.ts';
 
 const minion = { master: 'm1', id: 'web-1', collections: ['web', 'eu'], registeredBy: 't', tick: 1 };
 const tree = createCollectionTree([

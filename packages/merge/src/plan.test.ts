@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fc } from '../../../test/support/property.ts';
-import { createCollectionTree, type EstateView } from './estate-view.ts';
-import { type Merged, mergeScopes, planMerge } from './plan.ts';
+import { type EstateView, planMerge } from './plan.ts';
+import { createCollectionTree } from './tree.ts';
+import { type Merged, mergeScopes } from './winners.ts';
 
 /** Few of each, so that scopes, names and ids meet often; some look like something else on purpose. */
 const IDS = ['a', 'b', 'c', 'd', 'e', 'user', 'base', '__proto__'] as const;

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { MergeStrategy } from '@colonnade/contracts';
 import { orderedText, parseValue, type Value } from '@colonnade/value';
-import { type MergeStrategy, mergeValues, traceMerge } from './deep-merge.ts';
+import { mergeValues, traceMerge } from './deep-merge.ts';
 
 const CASES: [MergeStrategy, values: string, merged: string, traced: string][] = [
   ['whole', '{"a":1},{"b":2}', '{"b":2}', 'b=1'],

@@ -1,0 +1,8 @@
+export { mergeValues, traceMerge } from './deep-merge.ts';
+export { PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
+export { type LayeredKey, layeredKeys, strategyOf } from './layers.ts';
+export { type EstateView, type Plan, planMerge } from './plan.ts';
+export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
+export { targetOfEnv } from './target.ts';
+export { type CollectionTree, createCollectionTree } from './tree.ts';
+export { type Merged, type MergedKey, mergeScopes } from './winners.ts';

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  collectionTarget,
+  minionTarget,
+  rootTarget,
+  taskTarget,
+  taskTemplateTarget,
+} from '@colonnade/contracts';
+import { targetOfEnv } from './target.ts';
+
+test('every target is found again from its pillarenv', () => {
+  const targets = [
+    rootTarget,
+    { ...rootTarget, pillarenv: 'dev' },
+    collectionTarget('web', 'ann'),
+    minionTarget('web-1', 'east'),
+    taskTarget('t1'),
+    taskTemplateTarget('deploy', 'ann'),
+  ];
+  for (const target of targets) assert.deepEqual(targetOfEnv(target.pillarenv), target);
+});
+
+test('a malformed pillarenv has no target', () => {
+  for (const env of ['', 'task:', 'task_tpl:deploy', 'minion_id:web-1', 'a,b'])
+    assert.equal(targetOfEnv(env), undefined, env);
+});

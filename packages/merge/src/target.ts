@@ -1,0 +1,20 @@
+import { parseEnv, type ResolvedTarget, ROOT_TGT_ID } from '@colonnade/contracts';
+
+/** The target of the pillars that have this pillarenv. Undefined if it has none of the canonical forms. */
+export function targetOfEnv(pillarenv: string): ResolvedTarget | undefined {
+  const env = parseEnv(pillarenv);
+  switch (env.kind) {
+    case 'plain':
+      return { tgtType: 'root', tgtId: ROOT_TGT_ID, pillarenv };
+    case 'collection':
+      return { tgtType: 'collection', tgtId: env.collectionId, pillarenv };
+    case 'minion':
+      return { tgtType: 'minion', tgtId: env.minionId, pillarenv };
+    case 'task':
+      return { tgtType: 'task', tgtId: env.taskId, pillarenv };
+    case 'task_tpl':
+      return { tgtType: 'task_tpl', tgtId: env.templateId, pillarenv };
+    case 'other':
+      return undefined;
+  }
+}

@@ -1,0 +1,40 @@
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import type { CollectionRecord } from '@colonnade/estate-store';
+
+/** The collections of the estate, ready to be walked upwards. */
+export type CollectionTree = {
+  get(id: string): CollectionRecord | undefined;
+  /**
+   * The ids from the root down to the collection itself. Empty for an unknown collection.
+   * @throws ColonnadeError `internal` for a missing parent, a cycle, or a tree that is deeper than its limit
+   */
+  branch(id: string): readonly string[];
+};
+
+export function createCollectionTree(records: readonly CollectionRecord[]): CollectionTree {
+  const byId = new Map(records.map((record) => [record.id, record]));
+  return {
+    get: (id) => byId.get(id),
+    branch(id) {
+      const branch: string[] = [];
+      for (let at = byId.get(id); at !== undefined; at = parentOf(at, byId)) {
+        if (branch.push(at.id) > LIMITS.collectionDepth) {
+          throw new ColonnadeError('internal', 'the collection tree is deeper than its limit');
+        }
+      }
+      return branch.reverse();
+    },
+  };
+}
+
+/** A missing parent is an error, because the merge would silently lack the pillars of a whole branch. */
+function parentOf(
+  record: CollectionRecord,
+  byId: ReadonlyMap<string, CollectionRecord>,
+): CollectionRecord | undefined {
+  if (record.parentId === undefined) return undefined;
+  const parent = byId.get(record.parentId);
+  if (parent === undefined)
+    throw new ColonnadeError('internal', 'a collection has a parent that does not exist');
+  return parent;
+}
