@@ -1,6 +1,5 @@
 import {
   AUDIT_ALERT,
-  AUDIT_ALERT_SUBJECT,
   AUDIT_ANCHOR_STREAM,
   AUDIT_ANCHOR_SUBJECTS,
   AUDIT_DEAD_STREAM,
@@ -9,6 +8,7 @@ import {
   AUDIT_SUBJECTS,
 } from '../../packages/contracts/src/audit.ts';
 import { CONSUMERS } from '../../packages/contracts/src/consumers.ts';
+import { type AnyEventType, EVENT_DATA } from '../../packages/contracts/src/event-data.ts';
 import {
   cloudEventType,
   EVENT_TYPES,
@@ -65,7 +65,8 @@ export function busPage(): string {
     ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
-  ].map(([type, by]) => [code(cloudEventType(type as never)), code(eventSubject(type)), by]);
+    [AUDIT_ALERT, 'audit-sink'] as const,
+  ].map(([type, by]) => [code(cloudEventType(type)), code(eventSubject(type)), by, fieldsOf(type)]);
   return page(
     'NATS subjects',
     'Each service has a NATS user of its own, with the rights that its subjects need and no others. `infra/nats/colonnade.conf` has all rights, `packages/contracts/asyncapi.generated.json` the schema of every message.',
@@ -86,11 +87,15 @@ export function busPage(): string {
       ]),
     ),
     '## Events',
-    table(
-      ['type', 'subject', 'published by'],
-      [...events, [code(`colonnade.${AUDIT_ALERT}.v1`), code(AUDIT_ALERT_SUBJECT), 'audit-sink']],
-    ),
+    'A field with `?` may be missing. Later releases may add fields. The AsyncAPI document has the type of each field.',
+    table(['type', 'subject', 'published by', 'fields of `data`'], events),
   );
+}
+
+function fieldsOf(type: AnyEventType): string {
+  return Object.entries(EVENT_DATA[type].shape)
+    .map(([name, field]) => code(field.type === 'optional' ? `${name}?` : name))
+    .join(', ');
 }
 
 function consumersOf(stream: string): string {

@@ -1,7 +1,5 @@
 import { z } from 'zod';
 import {
-  AUDIT_ALERT,
-  AUDIT_ALERT_SUBJECT,
   AUDIT_ANCHOR_SUBJECTS,
   AUDIT_DEAD_SUBJECTS,
   AUDIT_SUBJECTS,
@@ -10,14 +8,8 @@ import {
   zAuditEventList,
 } from './audit.ts';
 import { zDeadLetter } from './dead-letters.ts';
-import {
-  EVENT_TYPES,
-  eventSubject,
-  GENERATION_EVENT_TYPES,
-  KEY_EVENT_TYPES,
-  TLS_EVENT_TYPES,
-  zCloudEvent,
-} from './events.ts';
+import { type AnyEventType, EVENT_DATA } from './event-data.ts';
+import { eventSubject, zCloudEvent } from './events.ts';
 import { ENDPOINTS } from './permissions.ts';
 import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS, zServiceEvent } from './service-events.ts';
 
@@ -40,16 +32,11 @@ export function buildAsyncApi(): Json {
       reply: { messages: [{ $ref: `#/channels/${endpoint.name}/messages/answer` }] },
     };
   }
-  const events = [
-    ...[...EVENT_TYPES, ...TLS_EVENT_TYPES, ...KEY_EVENT_TYPES, ...GENERATION_EVENT_TYPES].map((type) => ({
-      type,
-      subject: eventSubject(type),
-    })),
-    { type: AUDIT_ALERT, subject: AUDIT_ALERT_SUBJECT },
-  ];
-  for (const { type, subject } of events) {
+  for (const [type, data] of Object.entries(EVENT_DATA)) {
     const name = `event-${type}`;
-    channels[name] = channel(subject, { event: message(zCloudEvent) });
+    channels[name] = channel(eventSubject(type as AnyEventType), {
+      event: message(zCloudEvent.extend({ data })),
+    });
     operations[name] = { action: 'send', channel: { $ref: `#/channels/${name}` } };
   }
   channels.audit = channel(AUDIT_SUBJECTS, {

@@ -2,81 +2,33 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { zValue } from './codec.ts';
 import { subjectOf } from './endpoints.ts';
+import {
+  type AnyEventType,
+  ESTATE_EVENTS,
+  type EventData,
+  GENERATION_EVENTS,
+  KEY_EVENTS,
+  TLS_EVENTS,
+} from './event-data.ts';
 
 export const EVENTS_STREAM = 'EVENTS';
 export const EVENTS_SUBJECTS = subjectOf('events', '>');
 
-/** Types of events: aggregate and what happened to it. The NATS subject ends in the same words. */
-export const EVENT_TYPES = [
-  'pillar.created',
-  'pillar.updated',
-  'pillar.deleted',
-  /** Another name; its data also says which it was. */
-  'pillar.renamed',
-  /** Another target; its data also says which it was. */
-  'pillar.moved',
-  'collection.created',
-  'collection.updated',
-  'collection.deleted',
-  'minion.registered',
-  'minion.updated',
-  'minion.deleted',
-  /** To another master; its pillars have events of their own. */
-  'minion.moved',
-  'minion.inventory-received',
-  'minion.inventory-failed',
-  'minion.inventory-deleted',
-  'master.registered',
-  'master.updated',
-  'master.deleted',
-  'template.created',
-  'template.updated',
-  'template.deleted',
-  'task.created',
-  'task.state_changed',
-  'task.deleted',
-  /** Many pillars at once: their scopes, in parts, and no event for each. */
-  'estate.imported',
-] as const;
-export type EventType = (typeof EVENT_TYPES)[number];
+export type EventType = keyof typeof ESTATE_EVENTS;
+type GenerationEventType = keyof typeof GENERATION_EVENTS;
+export type KeyEventType = keyof typeof KEY_EVENTS;
+export type TlsEventType = keyof typeof TLS_EVENTS;
 
-/** What hook-runner publishes when a generation ends. */
-export const GENERATION_EVENT_TYPES = ['generation.finished', 'generation.failed'] as const;
-type GenerationEventType = (typeof GENERATION_EVENT_TYPES)[number];
+export const EVENT_TYPES = Object.keys(ESTATE_EVENTS) as readonly EventType[];
+export const GENERATION_EVENT_TYPES = Object.keys(GENERATION_EVENTS) as readonly GenerationEventType[];
+export const KEY_EVENT_TYPES = Object.keys(KEY_EVENTS) as readonly KeyEventType[];
+export const TLS_EVENT_TYPES = Object.keys(TLS_EVENTS) as readonly TlsEventType[];
 
-/** What crypto-kms tells of its keyring on the stream EVENTS. The subject ends in the same words. */
-export const KEY_EVENT_TYPES = [
-  /** A next version was made, by hand or by age; it seals later. */
-  'key.rotated',
-  'key.activated',
-  'key.retired',
-  /** The least version was raised: older ones open nothing. */
-  'key.barred',
-  /** It was lowered: some of them open again. */
-  'key.unbarred',
-  'key.destroyed',
-  'key.undestroyed',
-  /** Destroyed for so long that it cannot be taken back. */
-  'key.erased',
-] as const;
-export type KeyEventType = (typeof KEY_EVENT_TYPES)[number];
-
-/** CloudEvents `source` of them. */
+/** CloudEvents `source` of the events of keys. */
 export const KEYS_SOURCE = 'urn:colonnade:keys';
 
-/** What the rotation of TLS material tells on the stream EVENTS. The subject ends in the same words. */
-export const TLS_EVENT_TYPES = [
-  'tls.secrets_synced',
-  'tls.node_rotated',
-  'tls.rollout_stopped',
-  'tls.source_refused',
-  'tls.expires_soon',
-  'tls.recovered',
-] as const;
-export type TlsEventType = (typeof TLS_EVENT_TYPES)[number];
-
-/** `colonnade.events.v1.pillar.created`; of what a service tells of itself, `colonnade.events.v1.tls.node_rotated` */
-export function eventSubject(type: EventType | GenerationEventType | KeyEventType | TlsEventType): string {
+/** `colonnade.events.v1.pillar.created` */
+export function eventSubject(type: AnyEventType): string {
   return subjectOf('events', type);
 }
 
@@ -103,31 +55,40 @@ export type CloudEvent = z.infer<typeof zCloudEvent>;
 /** CloudEvents `source` of everything the estate publishes. */
 export const ESTATE_SOURCE = 'urn:colonnade:estate';
 
-/** The subject an event is told on: that of its type. Whoever may publish on some subjects of EVENTS may tell no other types. */
+/** The subject that belongs to an event's type. Rights to publish are rights on subjects, so readers compare the two. */
 export function subjectOfEvent({ type }: Pick<CloudEvent, 'type'>): string {
   return subjectOf('events', type.replace(/^colonnade\.(.+)\.v\d+$/u, '$1'));
 }
 
 /** CloudEvents `type`: `colonnade.pillar.created.v1` */
-export function cloudEventType(type: EventType): string {
+export function cloudEventType(type: AnyEventType): string {
   return `colonnade.${type}.v1`;
 }
 
-/** What a service tells on EVENTS of itself. */
-export type OwnEvent = Pick<CloudEvent, 'id' | 'source' | 'type' | 'subject' | 'incarnation' | 'data'> & {
+/** An event that a service publishes about itself. */
+export type OwnEvent<Type extends AnyEventType> = Pick<
+  CloudEvent,
+  'id' | 'source' | 'subject' | 'incarnation'
+> & {
+  type: Type;
+  data: EventData<Type>;
   /** When it happened, RFC 3339; now unless given. */
   time?: string;
 };
 
 /** An event that is not of the estate: its clock is 0, for it has no place in the order of the estate's changes. */
-export function buildOwnEvent({ time = new Date().toISOString(), type, ...event }: OwnEvent): CloudEvent {
+export function buildOwnEvent<Type extends AnyEventType>({
+  time = new Date().toISOString(),
+  type,
+  ...event
+}: OwnEvent<Type>): CloudEvent {
   return {
     specversion: '1.0',
     datacontenttype: 'application/json',
     clock: '0',
     time,
     ...event,
-    type: `colonnade.${type}.v1`,
+    type: cloudEventType(type),
   };
 }
 
@@ -137,5 +98,5 @@ export function eventMsgId(event: Pick<CloudEvent, 'source' | 'id'>): string {
 }
 
 export function isEventType(text: string): text is EventType {
-  return (EVENT_TYPES as readonly string[]).includes(text);
+  return Object.hasOwn(ESTATE_EVENTS, text);
 }

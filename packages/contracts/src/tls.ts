@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { Value } from '@colonnade/value';
 import { z } from 'zod';
 import { int } from './codec.ts';
 import { defineEndpoint, subjectOf } from './endpoints.ts';
+import type { EventData } from './event-data.ts';
 import { buildOwnEvent, type CloudEvent, type TlsEventType } from './events.ts';
 
 /** CloudEvents `source`: they have no place in the order of the estate's changes. */
@@ -15,7 +15,7 @@ export const TLS_SOURCE = 'urn:colonnade:tls';
 export function buildTlsEvent(
   type: TlsEventType,
   about: { name: string; uid: string },
-  data: Value,
+  data: EventData<TlsEventType>,
   time = new Date().toISOString(),
 ): CloudEvent {
   const { name, uid } = about;

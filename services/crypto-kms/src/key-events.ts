@@ -91,6 +91,7 @@ async function publish(bus: Options['bus'], event: CloudEvent): Promise<void> {
 
 /** What a version goes through, in this order. Only a destroyed one may be retired again. */
 const PHASES = ['prepublished', 'active', 'retired', 'destroyed', 'erased'] as const;
+type VersionEventType = Exclude<KeyEventType, 'key.barred' | 'key.unbarred'>;
 type Phase = (typeof PHASES)[number];
 
 const REACHED = {
@@ -155,7 +156,7 @@ function toldOf({ version, state, destroyed_at_ms, erase_after_ms }: KeyVersion,
 }
 
 /** What happened to a version meanwhile, in its order. */
-function stepsOf(was: ToldVersion | undefined, is: ToldVersion): KeyEventType[] {
+function stepsOf(was: ToldVersion | undefined, is: ToldVersion): VersionEventType[] {
   const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
   const from = isTakenBack ? 'retired' : was?.phase;
   const reached = PHASES.slice(placeOf(from) + 1, placeOf(is.phase) + 1).map((phase) => REACHED[phase]);
@@ -173,7 +174,7 @@ function placeOf(phase: Phase | undefined): number {
 }
 
 function versionEvent(
-  type: KeyEventType,
+  type: VersionEventType,
   { name, versions }: Seen,
   is: KeyVersion,
   was: ToldVersion | undefined,

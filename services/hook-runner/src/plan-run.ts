@@ -1,6 +1,12 @@
-import { type CloudEvent, ColonnadeError, eventMsgId, subjectOfEvent } from '@colonnade/contracts';
+import {
+  type CloudEvent,
+  ColonnadeError,
+  EVENT_DATA,
+  eventMsgId,
+  subjectOfEvent,
+} from '@colonnade/contracts';
 import { canonicalText, type Value } from '@colonnade/value';
-import { z } from 'zod';
+import type { z } from 'zod';
 import type { HookEventName } from './run/hook-events.ts';
 
 /** The hooks an event asks for. */
@@ -17,30 +23,9 @@ export type PlannedRun = {
   isRetry?: boolean;
 };
 
-const zText = z.string().catch('');
-const zTexts = z.array(z.string()).catch([]);
-
-/** What events say of a minion; what no inventory has told is absent. */
-const zMinionData = z.object({
-  master: z.string(),
-  id: z.string(),
-  state: z.enum(['pending', 'accepted']).optional(),
-  facts: z
-    .object({
-      hostname: zText,
-      os_name: zText,
-      os_version: zText,
-      os_service_pack: zText,
-      os_string: zText,
-      ips: zTexts,
-      agent_type: zText,
-      roles: zTexts,
-    })
-    .optional(),
-});
+/** What hooks get from the events of minions and of inventories. Only the latter always have a state and facts. */
+const zMinionData = EVENT_DATA['minion.inventory-received'].partial({ state: true, facts: true });
 type MinionData = z.infer<typeof zMinionData>;
-
-const zFailedInventory = z.object({ inventory: z.string(), reason: zText });
 
 /**
  * Which hooks an event of the stream is for, with their parameters; undefined: none.
@@ -51,7 +36,7 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
   const id = `event:${eventMsgId(event)}`;
   const { subject, data } = event;
   if (type === 'minion.inventory-failed') {
-    const { inventory, reason } = zFailedInventory.parse(data);
+    const { inventory, reason } = EVENT_DATA[type].parse(data);
     const parameters = { COLONNADE_ERROR_MESSAGE: reason };
     return { id, event: 'node-inventory-received-failed', subject, parameters, inventory };
   }

@@ -198,9 +198,10 @@ describe('a runner', () => {
     const left = () => prepared.logged('event cannot be read, and is left out').length;
     const before = left();
     const kms = await prepared.bus.as('crypto-kms');
-    const tell = async (type: string, id: string) => {
+    const tell = async (type: 'minion.deleted' | 'key.rotated', id: string) => {
       const about = { source: KEYS_SOURCE, subject: '/keys/pillars', incarnation: '1', id };
-      const event = buildOwnEvent({ ...about, type, data: { master: 'east', id: 'web-1' } });
+      const data = { master: 'east', id: 'web-1', collections: [], registered_by: 'ann' };
+      const event = buildOwnEvent({ ...about, type, data });
       const payload = encode(zCloudEvent, event);
       await kms.publishDurable({ subject: eventSubject('key.rotated'), msgId: id, payload }, startCall(5000));
     };

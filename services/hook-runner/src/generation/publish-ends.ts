@@ -8,7 +8,6 @@ import {
   zCloudEvent,
 } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
-import { fromPlain } from '@colonnade/value';
 import type { GenerationRecord, GenerationStore } from '../store/generation-store.ts';
 import type { Telemetry } from '../telemetry.ts';
 
@@ -50,7 +49,7 @@ function messageOf({ id, endedAt, status, updated, failed }: GenerationRecord) {
     subject: `/generations/${id}`,
     time: endedAt,
     incarnation: id,
-    data: fromPlain({ id, updated_count: updated.length, failed_count: failed.length }),
+    data: { id, updated_count: BigInt(updated.length), failed_count: BigInt(failed.length) },
   });
   return {
     subject: eventSubject(type),

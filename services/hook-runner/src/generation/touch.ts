@@ -1,23 +1,32 @@
-import { type CloudEvent, cloudEventType, parseEnv, type Touched, zTouched } from '@colonnade/contracts';
-import { z } from 'zod';
+import {
+  type CloudEvent,
+  cloudEventType,
+  EVENT_DATA,
+  parseEnv,
+  type Touched,
+  zPillarEventPlace,
+  zTouched,
+} from '@colonnade/contracts';
+import type { z } from 'zod';
 import type { MinionName } from '../store/touches.ts';
 
 const IMPORTED = cloudEventType('estate.imported');
 const DELETED = cloudEventType('minion.deleted');
 const MOVED = cloudEventType('minion.moved');
-const zPillarData = z.object({ tgt_type: z.string(), tgt_id: z.string(), pillarenv: z.string() });
+const zPillarData = zPillarEventPlace.omit({ name: true });
+const zMinionData = EVENT_DATA['minion.updated'].pick({ master: true, id: true });
+const zMovedData = EVENT_DATA['minion.moved'].pick({ id: true, from_master: true });
+const zNamedData = zPillarEventPlace.pick({ name: true });
+const zCollectionData = EVENT_DATA['collection.updated'].pick({ id: true });
+const zMasterData = EVENT_DATA['master.updated'].pick({ serve: true });
+const zImportData = EVENT_DATA['estate.imported'].pick({ scopes: true });
 const zPillarMovedData = zPillarData.extend({ from: zPillarData });
-const zMinionData = z.object({ master: z.string(), id: z.string() });
-const zMovedData = zMinionData.extend({ from_master: z.string() });
-const zNamedData = z.object({ name: z.string() });
-const zCollectionData = z.object({ id: z.string() });
-const zServingMaster = z.object({ serve: z.literal('generation') });
+
 export const EVERYBODY: readonly Touched[] = [{ kind: 'all' }];
-const zImportData = z.object({ scopes: z.array(z.string()) });
 
 /**
- * Whom an event of the estate touches; none: nobody. What masters list and what inventories tell is in no pillar, and
- * pillars of tasks are in no policy. What cannot be told concerns everybody.
+ * The minions whose policies an event may change. Masters' environments, inventories and pillars of tasks are in no
+ * policy. An event that cannot be read touches everybody.
  */
 export function touchedBy(event: CloudEvent): readonly Touched[] {
   try {
@@ -49,12 +58,16 @@ function readTouched({ type, data }: CloudEvent): readonly Touched[] {
   }
   if (aggregate === 'minion') {
     if (what?.startsWith('inventory-')) return [];
-    // Of one that has moved the old place is nobody's now: see `goneBy`.
+    // After a move, only the new place is compiled. `goneBy` names the old place.
     const { master, id } = zMinionData.parse(data);
     return [zTouched.parse({ kind: 'minion', master, id })];
   }
   // Its minions need a generation that says where their secrets come from.
-  if (aggregate === 'master' && what === 'updated' && zServingMaster.safeParse(data).success)
+  if (
+    aggregate === 'master' &&
+    what === 'updated' &&
+    zMasterData.safeParse(data).data?.serve === 'generation'
+  )
     return EVERYBODY;
   if (aggregate !== 'pillar') return [];
   if (what !== 'moved') return touchedByPillar(zPillarData.parse(data));
@@ -72,7 +85,7 @@ function touchedByPillar({ tgt_type, tgt_id, pillarenv }: z.infer<typeof zPillar
   return [zTouched.parse({ kind: 'minion', master, id: tgt_id })];
 }
 
-/** An import tells the scopes of its pillars. Of any other scope it cannot be told. */
+/** An import names the scopes of its pillars. A plain or unknown scope touches everybody. */
 function touchedByScopes(scopes: readonly string[]): readonly Touched[] {
   const touched = scopes.flatMap((scope): Touched[] => {
     const env = parseEnv(scope);

@@ -1,6 +1,5 @@
 import type { OutboxDraft } from '@colonnade/estate-store';
-import { fromPlain } from '@colonnade/value';
-import { masterEvent, minionEvent } from '../estate/estate-events.ts';
+import { estateEvent, masterEvent, minionEvent } from '../estate/estate-events.ts';
 import type { Planned } from './planned.ts';
 
 /** Scopes told in one event: also with the longest names it fits a parameter of a hook. */
@@ -17,7 +16,7 @@ export function createImportEvents(importId: string): {
 } {
   const scopes = new Set<string>();
   const others: OutboxDraft[] = [];
-  const pillars = { created: 0, updated: 0 };
+  const pillars = { created: 0n, updated: 0n };
   return {
     add({ change, scope, event }) {
       if (event !== undefined) others.push(event);
@@ -34,7 +33,7 @@ export function createImportEvents(importId: string): {
           return;
         case 'pillar.create':
         case 'pillar.update':
-          pillars[change.kind === 'pillar.create' ? 'created' : 'updated'] += 1;
+          pillars[change.kind === 'pillar.create' ? 'created' : 'updated'] += 1n;
           if (scope !== undefined) scopes.add(scope);
       }
     },
@@ -43,8 +42,13 @@ export function createImportEvents(importId: string): {
       const parts = Math.ceil(all.length / SCOPES_PER_EVENT);
       const told = Array.from({ length: parts }, (_, part) => {
         const some = all.slice(part * SCOPES_PER_EVENT, (part + 1) * SCOPES_PER_EVENT);
-        const data = { import_id: importId, part: part + 1, parts, scopes: some, pillars: { ...pillars } };
-        return { type: 'estate.imported', subject: '/import', data: fromPlain(data) };
+        return estateEvent('estate.imported', '/import', {
+          import_id: importId,
+          part: BigInt(part + 1),
+          parts: BigInt(parts),
+          scopes: some,
+          pillars: { ...pillars },
+        });
       });
       return [...others, ...told];
     },

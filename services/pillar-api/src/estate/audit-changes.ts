@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Changed, pillarRef } from '@colonnade/audit';
-import { AUDIT_MINION, type Operation, parseEnv } from '@colonnade/contracts';
+import { AUDIT_MINION, EVENT_DATA, type Operation, parseEnv } from '@colonnade/contracts';
 import type { OutboxDraft } from '@colonnade/estate-store';
 
 /** Collects what a request changes, so that no handler of a batch can forget to tell the audit. */
@@ -27,7 +27,13 @@ export function noteChange(change: Changed): void {
 export function notePillars(events: readonly OutboxDraft[]): void {
   for (const { type, data } of events) {
     if (!type.startsWith('pillar.')) continue;
-    const { pid, name, tgt_type: tgtType, tgt_id: tgtId, pillarenv } = data as Record<string, string>;
+    const {
+      pid,
+      name,
+      tgt_type: tgtType,
+      tgt_id: tgtId,
+      pillarenv,
+    } = EVENT_DATA['pillar.updated'].parse(data);
     noteChange({
       verb: VERBS[type] ?? 'update',
       objectRef: pillarRef({ pid, name, tgtType, tgtId }),

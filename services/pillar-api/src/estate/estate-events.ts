@@ -1,4 +1,5 @@
-import type { EventType, InventoryFacts } from '@colonnade/contracts';
+// The events of changes to the estate. None holds a value: a subscriber that needs one asks for it, with its own rights.
+import type { EventData, EventType, InventoryFacts } from '@colonnade/contracts';
 import type {
   CollectionRecord,
   MasterRecord,
@@ -9,33 +10,38 @@ import type {
   TaskRecord,
   TemplateRecord,
 } from '@colonnade/estate-store';
-import { fromPlain, type Value } from '@colonnade/value';
+import { fromPlain } from '@colonnade/value';
 import { serveField } from './view-fields.ts';
-
-/** What the outbox gets. Never a value: a subscriber that needs one asks for it, with rights of its own. */
 
 /** The events of one kind of thing. */
 type Of<Kind extends string> = Extract<EventType, `${Kind}.${string}`>;
+type Relocation = 'pillar.renamed' | 'pillar.moved';
+type NamedPillar = Pick<PillarRecord, 'pid' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret'>;
 
-export function pillarEvent(
-  type: Of<'pillar'>,
-  pillar: Pick<PillarRecord, 'pid' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret'>,
+/** An event for the outbox, whose data has the type that its schema gives. */
+export function estateEvent<Type extends EventType>(
+  type: Type,
+  subject: string,
+  data: EventData<Type>,
 ): OutboxDraft {
-  const { pid, tgtType, tgtId, pillarenv, name, isSecret } = pillar;
-  const data = { pid, tgt_type: tgtType, tgt_id: tgtId, pillarenv, name, is_secret: isSecret };
-  return { type, subject: `/pillars/${pid}`, data: fromPlain(data) };
+  return { type, subject, data: fromPlain(data) };
 }
 
-/** `pillar`: as it is from now on. */
-export function pillarMovedEvent(
-  type: Of<'pillar'>,
-  pillar: Parameters<typeof pillarEvent>[1],
-  from: PillarPlace,
-): OutboxDraft {
-  const { subject, data } = pillarEvent('pillar.updated', pillar);
-  const { tgtType, tgtId, pillarenv, name } = from;
-  const was = fromPlain({ tgt_type: tgtType, tgt_id: tgtId, pillarenv, name });
-  return { type, subject, data: { ...(data as { [key: string]: Value }), from: was } };
+export function pillarEvent(type: Exclude<Of<'pillar'>, Relocation>, pillar: NamedPillar): OutboxDraft {
+  return estateEvent(type, `/pillars/${pillar.pid}`, pillarData(pillar));
+}
+
+/** @param pillar at its new place */
+export function pillarMovedEvent(type: Relocation, pillar: NamedPillar, from: PillarPlace): OutboxDraft {
+  return estateEvent(type, `/pillars/${pillar.pid}`, { ...pillarData(pillar), from: placeData(from) });
+}
+
+function pillarData(pillar: NamedPillar): EventData<'pillar.updated'> {
+  return { pid: pillar.pid, ...placeData(pillar), is_secret: pillar.isSecret };
+}
+
+function placeData({ tgtType, tgtId, pillarenv, name }: PillarPlace): EventData<Relocation>['from'] {
+  return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
 }
 
 /** @param before if it had another parent, the event names that parent in `from` */
@@ -47,7 +53,7 @@ export function collectionEvent(
   const { id, name, parentId, owner } = collection;
   const moved = before.parentId === parentId ? {} : { from: { parent_id: before.parentId ?? null } };
   const data = { id, name, parent_id: parentId ?? null, owner, ...moved };
-  return { type, subject: `/collections/${encodeURIComponent(id)}`, data: fromPlain(data) };
+  return estateEvent(type, `/collections/${encodeURIComponent(id)}`, data);
 }
 
 export function masterEvent(
@@ -56,38 +62,47 @@ export function masterEvent(
 ): OutboxDraft {
   const { id, envs, onUnknownMinion } = master;
   const data = { id, envs: [...envs], on_unknown_minion: onUnknownMinion, ...serveField(master.serve) };
-  return { type, subject: `/masters/${id}`, data: fromPlain(data) };
+  return estateEvent(type, `/masters/${id}`, data);
 }
 
 export function minionEvent(
-  type: Of<'minion'>,
+  type: 'minion.registered' | 'minion.updated' | 'minion.deleted',
   minion: Omit<MinionRecord, 'tick'>,
   facts?: InventoryFacts,
-  fromMaster?: string,
 ): OutboxDraft {
-  const { master, id, collections, registeredBy } = minion;
-  const told = {
-    ...(facts === undefined ? {} : { facts: factsData(facts) }),
-    ...(fromMaster === undefined ? {} : { from_master: fromMaster }),
-  };
-  const data = { master, id, collections: [...collections], registered_by: registeredBy, ...told };
-  return { type, subject: minionPath(master, id), data: fromPlain(data) };
+  const data = { ...minionData(minion), ...(facts === undefined ? {} : { facts: factsData(facts) }) };
+  return estateEvent(type, minionPath(minion.master, minion.id), data);
+}
+
+/** @param minion at its new master */
+export function minionMovedEvent(minion: Omit<MinionRecord, 'tick'>, fromMaster: string): OutboxDraft {
+  const data = { ...minionData(minion), from_master: fromMaster };
+  return estateEvent('minion.moved', minionPath(minion.master, minion.id), data);
+}
+
+function minionData({
+  master,
+  id,
+  collections,
+  registeredBy,
+}: Omit<MinionRecord, 'tick'>): EventData<'minion.updated'> {
+  return { master, id, collections: [...collections], registered_by: registeredBy };
 }
 
 export function inventoryEvent(
-  type: Of<'minion'>,
+  type: 'minion.inventory-received' | 'minion.inventory-deleted',
   inventory: { master: string; id: string; facts: InventoryFacts; state: 'pending' | 'accepted' },
 ): OutboxDraft {
   const { master, id, facts, state } = inventory;
   const data = { master, id, state, facts: factsData(facts) };
-  return { type, subject: minionPath(master, id), data: fromPlain(data) };
+  return estateEvent(type, minionPath(master, id), data);
 }
 
 function minionPath(master: string, id: string): string {
   return `/masters/${master}/minions/${encodeURIComponent(id)}`;
 }
 
-/** What hooks are told; properties are for whoever asks for them. */
+/** The facts that hooks get. The free `properties` of an inventory are left out. */
 function factsData({ hostname, os, ips, agent_type, roles }: InventoryFacts) {
   return {
     hostname: hostname ?? '',
@@ -105,7 +120,7 @@ export function templateEvent(
   type: Of<'template'>,
   { id, name }: Pick<TemplateRecord, 'id' | 'name'>,
 ): OutboxDraft {
-  return { type, subject: `/tasks/templates/${encodeURIComponent(id)}`, data: fromPlain({ id, name }) };
+  return estateEvent(type, `/tasks/templates/${encodeURIComponent(id)}`, { id, name });
 }
 
 export function taskEvent(
@@ -115,5 +130,5 @@ export function taskEvent(
   const { id, templateId, state, minions, collections } = task;
   const targets = { minions: minions.map((one) => ({ master: one.master, minion_id: one.id })) };
   const data = { id, tpl_id: templateId, state, ...targets, collections: [...collections] };
-  return { type, subject: `/tasks/${encodeURIComponent(id)}`, data: fromPlain(data) };
+  return estateEvent(type, `/tasks/${encodeURIComponent(id)}`, data);
 }

@@ -11,7 +11,7 @@ import type { InventoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { requireOn, type Target } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { inventoryEvent } from '../estate/estate-events.ts';
+import { estateEvent, inventoryEvent } from '../estate/estate-events.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
 import { createRates } from '../http/rates.ts';
@@ -105,7 +105,7 @@ function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
       await estate.write({
         by: principal.sub,
         mutations: [],
-        events: [{ type: 'minion.inventory-failed', subject: '/inventories', data }],
+        events: [estateEvent('minion.inventory-failed', '/inventories', data)],
       });
     };
   };

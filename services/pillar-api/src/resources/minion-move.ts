@@ -10,7 +10,7 @@ import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { minionEvent, pillarMovedEvent } from '../estate/estate-events.ts';
+import { minionMovedEvent, pillarMovedEvent } from '../estate/estate-events.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { resealAll } from '../secrets/seal.ts';
@@ -44,10 +44,7 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
           // Refused while a pillar is left, so one that was made meanwhile makes it all fail.
           { kind: 'minion.delete', master: from, id, expect: tick },
         ],
-        events: [
-          minionEvent('minion.moved', moved, undefined, from),
-          ...pillars.map((pillar) => movedEvent(pillar, body.master)),
-        ],
+        events: [minionMovedEvent(moved, from), ...pillars.map((pillar) => movedEvent(pillar, body.master))],
       });
       const view = await settledView(estate, moved, clock, principal.sub);
       return { body: view, location: minionPath(moved) };

@@ -1,7 +1,7 @@
 import type { Bus, StoredMessage } from '@colonnade/bus';
-import { ColonnadeError, EVENTS_STREAM, eventSubject, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, EVENT_DATA, EVENTS_STREAM, eventSubject, LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import type { Value, ValueObject } from '@colonnade/value';
+import type { Value } from '@colonnade/value';
 import { readEvent } from '../estate/read-event.ts';
 import type { BranchOf } from './select.ts';
 
@@ -15,6 +15,7 @@ type Place = { id: string; parentId: string | undefined; until: number };
 
 /** The events that can end a place. */
 const ENDING = ['collection.deleted', 'collection.updated'] as const;
+const zParents = EVENT_DATA['collection.updated'].pick({ id: true, parent_id: true, from: true });
 
 /**
  * The tree of collections as it was at each event after `afterSeq`. A collection that was moved or deleted since an
@@ -60,10 +61,10 @@ async function* readEnded(bus: BranchParts['bus'], type: (typeof ENDING)[number]
 
 /** The place that an event ends, if any. A deletion belongs to the last place, and a move to the new one. */
 function endedBy(type: string, data: Value, clock: number): Place[] {
-  const { id, from } = data as ValueObject;
-  const place = ({ parent_id: parent }: ValueObject, until: number) => [
-    { id: String(id), parentId: typeof parent === 'string' ? parent : undefined, until },
-  ];
-  if (type === 'collection.deleted') return place(data as ValueObject, clock);
-  return type === 'collection.updated' && from !== undefined ? place(from as ValueObject, clock - 1) : [];
+  if (!ENDING.some((ending) => ending === type)) return [];
+  const collection = zParents.safeParse(data).data;
+  if (collection === undefined) return [];
+  const { id, parent_id, from } = collection;
+  if (type === 'collection.deleted') return [{ id, parentId: parent_id ?? undefined, until: clock }];
+  return from === undefined ? [] : [{ id, parentId: from.parent_id ?? undefined, until: clock - 1 }];
 }

@@ -1,14 +1,16 @@
 import type { StoredMessage } from '@colonnade/bus';
 import {
+  EVENT_DATA,
   type EventType,
   eventNameOf,
   matchesEvent,
   rootTarget,
   type Subscription,
   type TgtType,
+  zPillarEventPlace,
 } from '@colonnade/contracts';
 import { targetOfEnv } from '@colonnade/merge';
-import type { ValueObject } from '@colonnade/value';
+import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 import { isInScope, type Target } from '../auth/rights.ts';
 import { readEvent } from '../estate/read-event.ts';
 
@@ -21,6 +23,11 @@ const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
   template: 'task_tpl',
   task: 'task',
 };
+
+const zPlace = zPillarEventPlace.omit({ pillarenv: true });
+const zScopes = EVENT_DATA['estate.imported'].pick({ scopes: true });
+/** Events of collections, minions, templates and tasks name their subject in `id`. That of a failed inventory has none. */
+const zId = EVENT_DATA['minion.updated'].pick({ id: true }).partial();
 
 /** Events that change many pillars at once, each without an event of its own. A subscriber of pillars gets these too. */
 const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
@@ -51,7 +58,7 @@ export function selectEvents(
       const branch = target.tgtType === 'collection' ? branchOf(target.tgtId, clock) : [];
       return isInScope({ role: 'viewer', ...scope }, 'estate:read', target, branch);
     };
-    const data = (whole.data ?? {}) as ValueObject;
+    const data = isMapping(whole.data) ? whole.data : {};
     if (!isNamed && type === 'collection.updated' && !crossesScope(data, maySee)) return [];
     if (scope === undefined) return [{ message, event: whole }];
     const visible = withinScope(type, data, maySee);
@@ -59,28 +66,43 @@ export function selectEvents(
   });
 }
 
-function crossesScope({ id, from }: ValueObject, maySee: MaySee): boolean {
-  const target = { tgtType: 'collection', tgtId: String(id) } as const;
-  return from !== undefined && maySee(target) !== maySee(target, 'before');
+function crossesScope(data: ValueObject, maySee: MaySee): boolean {
+  const { now, before } = targetsOf('collection', data);
+  return now !== undefined && before !== undefined && maySee(now) !== maySee(before, 'before');
 }
 
-/** The part of an event's data that is in the scope. An event without a target, such as that of a key, is in no scope. */
-function withinScope(type: string, { from, ...data }: ValueObject, maySee: MaySee): ValueObject | undefined {
+/**
+ * The part of an event's data that is in the scope. An event without a target, such as that of a key, is in no scope.
+ * Fields of later releases are passed on.
+ */
+function withinScope(type: string, whole: ValueObject, maySee: MaySee): ValueObject | undefined {
+  const { from = null, ...data } = whole;
   if (type === 'estate.imported') {
-    const scopes = (data.scopes as readonly string[]).filter((env) => maySee(targetOfEnv(env) ?? rootTarget));
+    const all = zScopes.safeParse(data).data?.scopes ?? [];
+    const scopes = all.filter((env) => maySee(targetOfEnv(env) ?? rootTarget));
     // The numbers of parts and of pillars are about the whole estate.
     return scopes.length === 0 ? undefined : { import_id: data.import_id ?? null, scopes };
   }
   const [kind = ''] = type.split('.');
-  const tgtType = TARGET_TYPES[kind];
-  if (kind !== 'pillar' && tgtType === undefined) return undefined;
-  const placeOf = ({ tgt_type, tgt_id, name }: ValueObject): Target =>
-    tgtType === undefined
-      ? { tgtType: tgt_type as TgtType, tgtId: String(tgt_id), name: String(name) }
-      : { tgtType, tgtId: String(data.id) };
-  // Of a pillar or collection that enters or leaves the scope, only the place inside is shown.
-  const before = from !== undefined && maySee(placeOf(from as ValueObject), 'before') ? { from } : undefined;
-  if (maySee(placeOf(data))) return { ...data, ...before };
+  const { now, before } = targetsOf(kind, whole);
+  // If a pillar or a collection enters or leaves the scope, the subscriber sees only the place inside.
+  const origin = before !== undefined && maySee(before, 'before') ? { from } : undefined;
+  if (now !== undefined && maySee(now)) return { ...data, ...origin };
   const key = kind === 'pillar' ? 'pid' : 'id';
-  return before && { [key]: data[key] ?? null, ...before };
+  return origin && { [key]: data[key] ?? null, ...origin };
+}
+
+/** What an event is about, and where that was before a move. Data that cannot be read has no target. */
+function targetsOf(kind: string, data: ValueObject): { now?: Target; before?: Target } {
+  if (kind === 'pillar') return { now: pillarTarget(data), before: pillarTarget(data.from) };
+  const tgtType = TARGET_TYPES[kind];
+  const named = zId.safeParse(data).data;
+  if (tgtType === undefined || named === undefined) return {};
+  const now = { tgtType, tgtId: named.id ?? '' };
+  return { now, before: data.from === undefined ? undefined : now };
+}
+
+function pillarTarget(data: Value | undefined): Target | undefined {
+  const place = data === undefined ? undefined : zPlace.safeParse(data).data;
+  return place && { tgtType: place.tgt_type, tgtId: place.tgt_id, name: place.name };
 }

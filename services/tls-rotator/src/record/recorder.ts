@@ -9,7 +9,6 @@ import {
   toColonnadeError,
   zCloudEvent,
 } from '@colonnade/contracts';
-import { fromPlain } from '@colonnade/value';
 import { FIELD_MANAGER, GROUP, type KubeClient, VERSION } from '../kube/client.ts';
 import type { IngressTls } from '../spec.ts';
 import { type ConditionType, type NodeStatus, nowInSeconds, type Status } from '../status.ts';
@@ -91,7 +90,7 @@ async function record(
 function busEvent({ metadata }: IngressTls, { event, reason, message }: Note) {
   if (event === undefined) return undefined;
   const { name, uid } = metadata;
-  const built = buildTlsEvent(event, { name, uid }, fromPlain({ reason, message }));
+  const built = buildTlsEvent(event, { name, uid }, { reason, message });
   return { subject: eventSubject(event), msgId: eventMsgId(built), payload: encode(zCloudEvent, built) };
 }
 
