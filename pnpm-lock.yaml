@@ -113,6 +113,10 @@ importers:
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
+    devDependencies:
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   packages/audit:
     dependencies:
@@ -249,6 +253,9 @@ importers:
 
   packages/console:
     dependencies:
+      '@colonnade/api-client':
+        specifier: workspace:*
+        version: link:../api-client
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts

@@ -1,3 +1,4 @@
+import type { OperationName } from '@colonnade/contracts';
 import type { Session } from './session.ts';
 
 /** One option of a command. Without `value` it is a flag. */
@@ -53,7 +54,7 @@ export type Command = {
   /** Command lines that work, without the word `colonnade`; at least one. */
   examples: readonly (readonly [line: string, what: string])[];
   /** The operation of the API that it is, where it is one. */
-  calls?: string;
+  calls?: OperationName;
   /** @returns its exit code; 0 unless it says otherwise. @throws ColonnadeError */
   run(session: Session, given: Given): Promise<number> | Promise<void>;
 };

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
-import { type ApiClient, createApiClient } from '@colonnade/api-client';
+import { type Api, createApi } from '@colonnade/api-client';
 import type { Inspector } from '@colonnade/bus';
 import { usageError } from './errors.ts';
 import { apiSettings, busSettings, type Chosen } from './host/profiles.ts';
@@ -17,7 +17,7 @@ export type Session = {
   readonly env: NodeJS.ProcessEnv;
   readonly chosen: Chosen;
   /** @throws ColonnadeError `misconfigured` without a profile */
-  api(): ApiClient;
+  api(): Api;
   /** As the NATS user `operator`. @throws ColonnadeError `misconfigured` | `bus_unavailable` */
   inspector(): Promise<Inspector>;
 };
@@ -31,7 +31,7 @@ export function createSession(
   options: { json: boolean; csv?: boolean; profile: string | undefined; url: string | undefined },
 ): Session {
   const chosen = { profile: options.profile, url: options.url };
-  let api: ApiClient | undefined;
+  let api: Api | undefined;
   return {
     out: createOutput({ csv: options.csv }),
     json: options.json,
@@ -43,7 +43,7 @@ export function createSession(
       if (api !== undefined) return api;
       const { url, token, caFile } = apiSettings(env, chosen);
       trustAuthority(caFile);
-      api = createApiClient(url, token, { signal, timeoutMs: TIMEOUT_MS });
+      api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS });
       return api;
     },
     async inspector() {

@@ -47,7 +47,7 @@ export async function runWithStub(words: readonly string[], answers: Answers, ty
       'content-type': 'application/json',
       ...(etag === undefined ? {} : { etag }),
     });
-    response.end(JSON.stringify(body));
+    response.end(JSON.stringify(etag === undefined ? body : { ...(body as object), etag }));
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -1,7 +1,6 @@
-import { createKeyFinder, type Value, type ValueObject } from '@colonnade/value';
+import { createKeyFinder, isMapping, type Value, type ValueObject } from '@colonnade/value';
 import { fitsGlob } from './globs.ts';
 import type { Problem } from './problem.ts';
-import { isMapping } from './read-sls.ts';
 
 /** What a target of a top file stands for, with the names of its SLS files in their order. */
 export type TopEntry = { match: string; names: readonly string[] } & (

@@ -2,4 +2,4 @@
 export { orderedText } from './canonical.ts';
 export { entriesOf, valuesIdentical } from './order.ts';
 export { parseValue } from './parse.ts';
-export type { Value, ValueObject } from './value.ts';
+export { isMapping, type Value, type ValueObject } from './value.ts';

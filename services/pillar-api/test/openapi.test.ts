@@ -2,9 +2,20 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { OPERATIONS } from '@colonnade/contracts';
+import {
+  type AnyEventType,
+  BULK_MEDIA_TYPES,
+  cloudEventType,
+  decodeTree,
+  EVENT_DATA,
+  EVENT_TYPES,
+  encodeTree,
+  OPERATIONS,
+  type Operation,
+} from '@colonnade/contracts';
 import type { ApiAnswer } from '@colonnade/embedded';
-import { fromPlain } from '@colonnade/value';
+import { canonicalText, fromPlain, type Value } from '@colonnade/value';
+import { z } from 'zod';
 import { stackForTests, type TestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -46,6 +57,17 @@ test('a new pillar links to its change, which requires If-Match', () => {
     .map(({ operation }) => operation.name);
   assert.ok(required.includes('PUT /pillars/:pid'));
   assert.ok(!required.includes('POST /pillars/:pid/restore'), 'a deleted pillar has no ETag');
+});
+
+test('If-Match takes the ETag of a record that can be read, at the beginning of the operation’s path', () => {
+  const all: readonly Operation[] = OPERATIONS;
+  const tagged = all.filter(({ ifMatch }) => ifMatch !== undefined);
+  assert.ok(tagged.length > 20);
+  for (const { name, path: route, ifMatch } of tagged) {
+    assert.ok(`${route}/`.startsWith(`${ifMatch}/`), name);
+    const record = all.find((one) => one.name === `GET ${ifMatch}`)?.answer;
+    assert.ok(record instanceof z.ZodObject && 'etag' in record.shape, name);
+  }
 });
 
 test('each event of /changes has a shape', () => {
@@ -105,10 +127,15 @@ describe('the document, served', () => {
     const { operation, example } = step;
     const { name: route, status } = operation;
     test(`${route}: ${operation.summary}`, async () => {
-      const { refused, ifMatch, ifNoneMatch, keep = {} } = example;
+      const { refused, ifNoneMatch, keep = {} } = example;
+      const ifMatch = ifNoneMatch ? undefined : operation.ifMatch;
       const headers: Record<string, string> = ifNoneMatch === true ? { 'if-none-match': '*' } : {};
       if (ifMatch !== undefined) {
-        headers['if-match'] = etagOfAnswer(await stack.api.send('GET', fill(ifMatch)));
+        const record = urlOf({
+          operation: { ...operation, path: ifMatch },
+          example: { params: example.params },
+        });
+        headers['if-match'] = etagOfAnswer(await stack.api.send('GET', record));
       }
       if (example.bearer !== undefined) headers.authorization = `Bearer ${fill(example.bearer)}`;
       if (ifMatch !== undefined && refused === undefined && requiresIfMatch(step)) {
@@ -134,6 +161,47 @@ describe('the document, served', () => {
       }
     });
   }
+
+  test('the events of all these requests fit their schemas, and have no other fields', async () => {
+    const { api } = stack;
+    await sendPlain(api, 'POST', '/inventories', { master: 7 });
+    const records = [
+      { kind: 'collection', id: 'above', name: 'Above' },
+      { kind: 'collection', id: 'below', name: 'Below' },
+      { kind: 'pillar', tgt_type: 'root', name: 'imported', value: 1 },
+    ];
+    const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
+    await api.stream('POST', '/import?format=json', {
+      body,
+      headers: { 'content-type': BULK_MEDIA_TYPES.json },
+    });
+    await api.call('PATCH', '/collections/below', { parent_id: 'above' }, { 'if-match': '*' });
+    await api.call('DELETE', '/collections/below', undefined, { 'if-match': '*' });
+    await api.call(
+      'PUT',
+      '/masters/salt-north/minions/new.example',
+      { collections: [] },
+      { 'if-none-match': '*' },
+    );
+    await api.call(
+      'PUT',
+      '/masters/salt-north/minions/new.example',
+      { collections: ['above'] },
+      { 'if-match': '*' },
+    );
+
+    const dataOf = async (type: AnyEventType) => {
+      const { value } = await api.call('GET', `/events?match=${type}`);
+      return (value as { items: { event: { data: Value } }[] }).items.map(({ event }) => event.data);
+    };
+    for (const type of [...EVENT_TYPES, 'key.rotated', 'generation.finished'] as const) {
+      await waitFor(`an event ${cloudEventType(type)}`, async () => (await dataOf(type)).length > 0);
+      const schema: z.ZodType = EVENT_DATA[type];
+      // Decoding drops unknown fields and fills in missing facts, so only data that fits exactly comes back the same.
+      for (const data of await dataOf(type))
+        assert.equal(canonicalText(encodeTree(schema, decodeTree(schema, data))), canonicalText(data), type);
+    }
+  });
 
   test('a wrong method or path is answered with the right one', async () => {
     assert.equal((await stack.api.send('PATCH', '/pillars/list')).headers.get('allow'), 'POST');

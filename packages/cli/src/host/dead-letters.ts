@@ -48,8 +48,12 @@ export const DEAD_LETTERS = [
     async run(session, { options: { service, subscriber } }) {
       if (subscriber !== undefined) {
         if (service !== undefined) throw usageError('give --service or --subscriber, not both');
-        const path = `/services/${encodeURIComponent(subscriber)}/dead-letters`;
-        return await showList(session, path, { limit: undefined }, EVENT_COLUMNS);
+        return await showList(
+          session,
+          'GET /services/:id/dead-letters',
+          { params: { id: subscriber } },
+          EVENT_COLUMNS,
+        );
       }
       await showDeadLetters(session, 'EVENTS_DEAD', {
         of: 'service',

@@ -13,7 +13,6 @@ import {
 import { fromPlain, orderedText } from '@colonnade/value';
 import { refuseFile, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { asList, asObject, textOf } from '../terminal/answers.ts';
 import { formatOfFile, readTextFile } from '../terminal/input.ts';
 import { recordsFromCsv } from './csv-records.ts';
 import { reviewSecrets } from './likely-secrets.ts';
@@ -109,9 +108,8 @@ async function rootNotes(
   records: readonly BulkRecord[],
 ): Promise<{ file: string; reason: string }[]> {
   if (!records.some((one) => one.kind === 'pillar' && one.tgt_type === 'root')) return [];
-  const { value } = await session.api().call('GET', '/masters?limit=2');
-  const others = asList(asObject(value).items).map((one) => textOf(asObject(one).id));
-  const other = others.find((id) => id !== master);
+  const { items } = await session.api().call('GET /masters', { query: { limit: '2' } });
+  const other = items.find(({ id }) => id !== master)?.id;
   if (other === undefined) return [];
   const reason = `"*" becomes root pillars, which the minions of other masters (${other} …) get too; to limit them to ${master}, name a collection (--collection '*=ID')`;
   return [{ file: 'top.sls', reason }];
@@ -170,9 +168,8 @@ async function readCollections(session: Session, ids: Iterable<string>): Promise
   const stored: StoredCollection[] = [];
   for (const id of ids) {
     try {
-      const { value } = await session.api().call('GET', `/collections/${encodeURIComponent(id)}`);
-      const { name, parent_id: parent, rule } = asObject(value);
-      stored.push({ id, name: String(name), parent_id: typeof parent === 'string' ? parent : null, rule });
+      const { name, parent_id, rule } = await session.api().call('GET /collections/:id', { params: { id } });
+      stored.push({ id, name, parent_id, rule });
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError && thrown.code === 'not_found')) throw thrown;
     }

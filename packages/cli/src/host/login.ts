@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { createApiClient } from '@colonnade/api-client';
+import { createApi } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -170,8 +170,8 @@ async function tokenFrom(file: string | undefined): Promise<string> {
 
 /** A token that is wrong is better known now. One that may not list collections is still a token. */
 async function tryToken({ signal }: Session, url: string, token: string): Promise<void> {
-  const api = createApiClient(url, token, { signal, timeoutMs: 30_000 });
-  await api.call('GET', '/collections?limit=1').catch((thrown: unknown) => {
+  const api = createApi(url, token, { signal, timeoutMs: 30_000 });
+  await api.call('GET /collections', { query: { limit: '1' } }).catch((thrown: unknown) => {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'forbidden') throw thrown;
   });
 }

@@ -1,9 +1,9 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Value } from '@colonnade/value';
+import type { ValueObject } from '@colonnade/value';
 import type { Session } from '../session.ts';
-import { allFields, asObject, show, textOf } from '../terminal/answers.ts';
+import { allFields, show, textOf } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 
 /** Writes what is shown only once, each into a new file of mode 0600 in a folder of mode 0700. */
@@ -41,15 +41,15 @@ export const SAVE_OPTION = {
 export async function makeToken(
   session: Session,
   save: string | undefined,
-  make: () => Promise<{ value: Value | undefined }>,
+  make: () => Promise<ValueObject>,
 ): Promise<void> {
   if (save !== undefined) await checkFolder(save, ['token']);
-  const { value } = await make();
+  const value = await make();
   if (save === undefined) {
     session.out.note('the token is shown only once: save it now');
     return await show(session, value, allFields);
   }
-  const { token, ...rest } = asObject(value);
+  const { token, ...rest } = value;
   await saveCredentials(save, { token: textOf(token) });
   session.out.note(`token is in ${save}`);
   await show(session, rest, allFields);

@@ -1,11 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
-import { ColonnadeError, decodeTree, zMinionPolicies } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
 import { checkCompliance, type StateReturn } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, refuseFile } from '../errors.ts';
-import { asObject, columnsOf } from '../terminal/answers.ts';
+import { showTable } from '../terminal/answers.ts';
+import { mappingOf } from './documents.ts';
 import { generationLines } from './explain.ts';
 
 export const compliance = defineCommand({
@@ -27,15 +28,15 @@ export const compliance = defineCommand({
     const { out } = session;
     const returned = returnOf(await readJson(returns), id);
     const states = statesOf(returned);
-    const url = `/masters/${encodeURIComponent(master)}/minions/${encodeURIComponent(id)}/policies`;
-    const answer = asObject((await session.api().call('GET', url)).value);
-    const items = checkCompliance(decodeTree(zMinionPolicies, answer).expected, states);
+    const answer = await session
+      .api()
+      .call('GET /masters/:master/minions/:id/policies', { params: { master, id } });
+    const items = checkCompliance(answer.expected, states);
     for (const line of generationLines(answer)) out.note(line);
     if (states.length === 0) out.note(`the returns hold no states of ${id}${whyNoStates(returned)}`);
     if (items.length === 0) out.note('no accepted generation has a rule for this minion');
-    if (session.json) await out.json({ generation: answer.generation ?? null, items });
-    else
-      await out.table(columnsOf({ 'RULE/DIRECTIVE': 'id', STATUS: 'status', DETAIL: 'detail' })).add(items);
+    if (session.json) await out.json({ generation: answer.generation, items });
+    else await showTable(session, items, { 'RULE/DIRECTIVE': 'id', STATUS: 'status', DETAIL: 'detail' });
     return items.some(({ status }) => status === 'failed' || status === 'missing') ? EXIT.differs : EXIT.ok;
   },
 });
@@ -55,8 +56,8 @@ async function readJson(file: string): Promise<Value> {
 
 /** salt names the minion, salt-call says `local`, and a runner wraps all minions in `data`. */
 function returnOf(document: Value, minion: string): Value | undefined {
-  const top = asObject(document);
-  return asObject(top.data)[minion] ?? top[minion] ?? top.local;
+  const top = mappingOf(document);
+  return mappingOf(top.data)[minion] ?? top[minion] ?? top.local;
 }
 
 /** Salt answers with text if a minion is silent, and with a list of texts if its states do not render. */
@@ -66,13 +67,13 @@ function whyNoStates(returned: Value | undefined): string {
 }
 
 function statesOf(returned: Value | undefined): StateReturn[] {
-  return Object.entries(asObject(returned))
+  return Object.entries(mappingOf(returned))
     .filter(([key]) => key.includes('_|-'))
-    .sort(([, a], [, b]) => Number(asObject(a).__run_num__) - Number(asObject(b).__run_num__))
+    .sort(([, a], [, b]) => Number(mappingOf(a).__run_num__) - Number(mappingOf(b).__run_num__))
     .map(([key, state]) => {
       // A state whose requisite failed may have its ID only in the key.
       const [, id = '', name = ''] = key.split('_|-');
-      const { __sls__: sls, result, comment } = asObject(state);
+      const { __sls__: sls, result, comment } = mappingOf(state);
       return {
         id,
         name,

@@ -1,14 +1,15 @@
-import type { ApiClient } from '@colonnade/api-client';
+import type { Api } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { pillarPath, requireTarget, TARGET_OPTIONS, type TargetOptions } from '../resources/target.ts';
+import { requireTarget, resolvePid, TARGET_OPTIONS, type TargetOptions } from '../resources/target.ts';
 import type { Session } from '../session.ts';
-import { asList, asObject, columnsOf, PILLAR_COLUMNS, pillarFields, show } from '../terminal/answers.ts';
+import { PILLAR_COLUMNS, type Pillar, pillarFields, show, showTable } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
 import { given } from '../terminal/option-values.ts';
+import { mappingOf } from './documents.ts';
 import { readLoaded } from './techniques.ts';
 
 export const RULES = [
@@ -40,8 +41,8 @@ export const RULES = [
       });
       const made = await session
         .api()
-        .call('POST', '/pillars', { ...target, name: `directive/${id}`, value });
-      await show(session, made.value, pillarFields);
+        .call('POST /pillars', { body: { ...target, name: `directive/${id}`, value } });
+      await show(session, made, pillarFields);
     },
   }),
   defineCommand({
@@ -62,19 +63,17 @@ export const RULES = [
     async run(session, { args: { id }, options }) {
       const { name, directive, collection: collections } = options;
       const fields = given({ name, directives: directive.length > 0 ? [...directive] : undefined });
-      const items: Value[] = [];
+      const items: Pillar[] = [];
       for (const collection of collections.length > 0 ? collections : [undefined]) {
         items.push(await putRule(session, `rule/${id}`, { ...options, collection }, fields));
       }
       await warnOfUnknown(session, directive);
-      await (session.json
-        ? session.out.json({ items })
-        : session.out.table(columnsOf(PILLAR_COLUMNS)).add(items));
+      await (session.json ? session.out.json({ items }) : showTable(session, items, PILLAR_COLUMNS));
     },
   }),
 ];
 
-async function defaultName(api: ApiClient, technique: string): Promise<Value | undefined> {
+async function defaultName(api: Api, technique: string): Promise<Value | undefined> {
   const [id] = technique.split('/');
   const versions = (await readLoaded(api)).filter((one) => one.id.startsWith(`${id}/`));
   const found = versions.find((one) => one.id === technique)?.value;
@@ -91,34 +90,34 @@ async function putRule(
   name: string,
   options: TargetOptions & { yes: boolean },
   fields: ValueObject,
-): Promise<Value> {
+): Promise<Pillar> {
   const api = session.api();
   const target = requireTarget(options);
-  const url = await pillarPath(api, { args: { pillar: name }, options }).catch((thrown) => {
+  const pid = await resolvePid(api, { args: { pillar: name }, options }).catch((thrown) => {
     if (thrown instanceof ColonnadeError && thrown.code === 'not_found') return undefined;
     throw thrown;
   });
-  if (url === undefined) {
+  if (pid === undefined) {
     if (fields.directives === undefined) throw usageError('a new rule needs --directive');
-    return asObject((await api.call('POST', '/pillars', { ...target, name, value: fields })).value);
+    return await api.call('POST /pillars', { body: { ...target, name, value: fields } });
   }
-  const now = await api.call('GET', url);
-  const before = asObject(asObject(now.value).value);
+  const now = await api.call('GET /pillars/:pid', { params: { pid } });
+  const before = mappingOf(now.value);
   const value = { ...before, ...fields };
-  const idsOf = ({ directives }: ValueObject) => asList(directives).map(String);
+  const idsOf = ({ directives }: ValueObject) => (Array.isArray(directives) ? directives.map(String) : []);
   await confirmLoss(session.out, listChange([name, 'directives'], idsOf(before), idsOf(value)), options.yes);
-  return asObject(
-    (await api.call('PUT', url, { value }, { 'if-match': now.headers.get('etag') ?? '' })).value,
-  );
+  return await api.call('PUT /pillars/:pid', {
+    params: { pid },
+    body: { value },
+    headers: { 'if-match': now.etag },
+  });
 }
 
 async function warnOfUnknown(session: Session, directives: readonly string[]): Promise<void> {
   for (const id of directives) {
-    const { value } = await session
-      .api()
-      .call('POST', '/pillars/search', { name: `directive/${id}`, limit: 1n });
-    const { items, next_cursor } = asObject(value);
-    if (asList(items).length === 0 && next_cursor === null)
+    const body = { name: `directive/${id}`, limit: 1n };
+    const { items, next_cursor } = await session.api().call('POST /pillars/search', { body });
+    if (items.length === 0 && next_cursor === null)
       session.out.note(`warning: found no directive ${id}; a minion without it reports a failure`);
   }
 }

@@ -1,13 +1,14 @@
-import type { ApiClient } from '@colonnade/api-client';
+import type { Answer, Api } from '@colonnade/api-client';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { type LibraryEntry, type RepositoryFiles, readDefinition, readLibrary } from '@colonnade/policies';
-import { orderedText, parseValue, type ValueObject, valuesIdentical } from '@colonnade/value';
+import { orderedText, type ValueObject, valuesIdentical } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { asList, asObject, type Columns, columnsOf, textOf } from '../terminal/answers.ts';
+import { type Columns, showTable, textOf } from '../terminal/answers.ts';
 import { given } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { mappingOf } from './documents.ts';
 import { listUncommitted, readCommit, readWorkTree } from './repository.ts';
 
 export const REPOSITORY_OPTION = {
@@ -65,7 +66,7 @@ export const TECHNIQUES = [
       const changed = rows.filter((row) => isSound(row) && row.change !== 'none');
       if (changed.length > 0 && !dryRun) {
         await confirm('load these changes', yes);
-        session.out.note(`loaded, clock ${textOf((await send(api, changed, '')).clock)}`);
+        session.out.note(`loaded, clock ${(await send(api, changed)).clock}`);
       }
       return entries.every(isSound) ? EXIT.ok : EXIT.refused;
     },
@@ -83,33 +84,39 @@ function requireLibrary(repository: string, files: RepositoryFiles): LibraryEntr
 }
 
 /** The techniques among the root pillars that the caller may read, by id. @throws ColonnadeError of the API */
-export async function readLoaded(api: ApiClient): Promise<LibraryEntry[]> {
+export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
   const entries: LibraryEntry[] = [];
-  let page: ValueObject = {};
+  let cursor: string | undefined;
   do {
-    const body = given({ scopes: ['base'], name_prefix: PREFIX, cursor: page.next_cursor });
-    page = asObject((await api.call('POST', '/pillars/search', body)).value);
-    for (const pillar of asList(page.items).map(asObject)) {
-      const [name, value] = [textOf(pillar.name), asObject(pillar.value)];
+    const page = await api.call('POST /pillars/search', {
+      body: { scopes: ['base'], name_prefix: PREFIX, cursor },
+    });
+    cursor = page.next_cursor ?? undefined;
+    for (const pillar of page.items) {
+      const [name, value] = [pillar.name, mappingOf(pillar.value)];
       const found = readDefinition(name, value);
       const faults = typeof found === 'string' ? [`${name}: ${found}`] : [];
       entries.push({ id: name.slice(PREFIX.length), path: textOf(value.path), value, faults });
     }
-  } while (typeof page.next_cursor === 'string');
+  } while (cursor !== undefined);
   return entries.sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Only pillar-api checks JSON Schemas and rights. */
-async function addFaultsOfApi(api: ApiClient, entries: readonly LibraryEntry[]): Promise<void> {
+async function addFaultsOfApi(api: Api, entries: readonly LibraryEntry[]): Promise<void> {
   if (entries.length === 0) return;
-  const { problems } = await send(api, entries, '&dry_run=true');
-  for (const { line, detail } of asList(problems).map(asObject)) {
+  const { problems } = await send(api, entries, 'true');
+  for (const { line, detail } of problems) {
     const entry = entries[Number(line) - 1];
-    entry?.faults.push(`${entry.path}: ${textOf(detail)}`);
+    entry?.faults.push(`${entry.path}: ${detail}`);
   }
 }
 
-async function send(api: ApiClient, entries: readonly LibraryEntry[], query: string): Promise<ValueObject> {
+async function send(
+  api: Api,
+  entries: readonly LibraryEntry[],
+  dry_run?: 'true',
+): Promise<Answer<'POST /import'>> {
   const records = entries.map(({ id, value }) => ({
     kind: 'pillar',
     tgt_type: 'root',
@@ -118,8 +125,7 @@ async function send(api: ApiClient, entries: readonly LibraryEntry[], query: str
   }));
   const body = new Blob(records.map((record) => `${orderedText(record)}\n`)).stream();
   const headers = { 'content-type': BULK_MEDIA_TYPES.json };
-  const response = await api.stream('POST', `/import?format=json${query}`, { body, headers });
-  return asObject(parseValue(await response.text()));
+  return await api.upload('POST /import', { query: { format: 'json', dry_run }, body, headers });
 }
 
 /** `refused`, `new`, `none`, or the fields and files that differ. */
@@ -129,7 +135,7 @@ function changeOf(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string 
   if (known === undefined) return 'new';
   const differing = (a: ValueObject, b: ValueObject) =>
     Object.keys({ ...a, ...b }).filter((key) => !valuesIdentical(a[key] ?? null, b[key] ?? null));
-  const files = differing(asObject(known.value.files), asObject(entry.value.files));
+  const files = differing(mappingOf(known.value.files), mappingOf(entry.value.files));
   return (
     differing(known.value, entry.value)
       .flatMap((key) => (key === 'files' ? files : key))
@@ -137,15 +143,18 @@ function changeOf(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string 
   );
 }
 
-async function showRows({ out, json }: Session, rows: readonly Row[], more: Columns = {}): Promise<void> {
+async function showRows(
+  session: Session,
+  rows: readonly Row[],
+  more: Columns<ValueObject> = {},
+): Promise<void> {
+  const { out, json } = session;
   const items = rows.map(({ value: { name, instances, default_name, enabled = true }, ...row }) =>
     given({ ...row, name, instances, default_name, enabled }),
   );
   if (json) return await out.json({ items });
   const STATE = ({ faults, enabled }: ValueObject) =>
-    asList(faults).length > 0 ? 'faulty' : enabled ? 'ok' : 'disabled';
-  await out
-    .table(columnsOf({ TECHNIQUE: 'id', INSTANCES: 'instances', NAME: 'name', STATE, ...more }))
-    .add(items);
+    Array.isArray(faults) && faults.length > 0 ? 'faulty' : enabled ? 'ok' : 'disabled';
+  await showTable(session, items, { TECHNIQUE: 'id', INSTANCES: 'instances', NAME: 'name', STATE, ...more });
   for (const fault of rows.flatMap(({ faults }) => faults)) out.note(fault);
 }

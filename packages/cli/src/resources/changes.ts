@@ -1,12 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError, isErrorCode, LIMITS } from '@colonnade/contracts';
-import { parseValue, type ValueObject } from '@colonnade/value';
+import { parseValue } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { asList, asObject, textOf } from '../terminal/answers.ts';
+import { textOf } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { queryOf } from '../terminal/option-values.ts';
 
 export const changes = defineCommand({
   path: 'changes',
@@ -52,8 +51,10 @@ const WAITS_MS = [1000, 1000, 2000, 5000, 10_000, 10_000];
 
 async function* listen({ api }: Session, last: string | undefined, once: boolean) {
   const headers: Record<string, string> = last === undefined ? {} : { 'last-event-id': last };
-  const query = queryOf({ once: once ? 'true' : undefined });
-  const response = await api().stream('GET', `/changes${query}`, { headers });
+  const response = await api().stream('GET /changes', {
+    query: { once: once ? 'true' : undefined },
+    headers,
+  });
   yield* readEvents(response.body ?? new ReadableStream());
 }
 
@@ -79,8 +80,8 @@ function createPrinter({ out, json }: Session, once: boolean) {
     begun = true;
     const clock = textOf(data.clock);
     if (name === 'reset') await line(clock, 'all', 'anything may have changed: read everything again');
-    for (const key of asList(data.changed)) {
-      const [kind = '', ...rest] = textOf(key).split(':');
+    for (const key of data.changed ?? []) {
+      const [kind = '', ...rest] = key.split(':');
       await line(clock, kind, rest.join(':'));
     }
   };
@@ -91,7 +92,7 @@ function endOf({ data }: ServerEvent): ColonnadeError {
   return new ColonnadeError(code, `the stream of changes ended (${code})`);
 }
 
-/** What may be otherwise in a moment; a connection that breaks while it is read is no error of ours. */
+/** Whether another try may succeed. `fetch` throws a TypeError when a connection breaks while it is read. */
 function isPassing(thrown: unknown): boolean {
   return thrown instanceof ColonnadeError ? thrown.retryable : thrown instanceof TypeError;
 }
@@ -103,7 +104,7 @@ function goOnLater(thrown: unknown, last: string | undefined): ColonnadeError {
 }
 
 /** One event of a stream that pillar-api keeps open. */
-type ServerEvent = { name: string; id: string; data: ValueObject };
+type ServerEvent = { name: string; id: string; data: { clock?: bigint; changed?: string[]; code?: string } };
 
 /** Twice what the API lets wait for a reader: no event is as large. */
 const MAX_CHARS = 2 * LIMITS.changeBacklogBytes;
@@ -139,6 +140,6 @@ function readEvent(part: string): ServerEvent | undefined {
   return {
     name: fields.get('event') ?? 'message',
     id: fields.get('id') ?? '',
-    data: asObject(parseValue(data)),
+    data: parseValue(data) as ServerEvent['data'],
   };
 }

@@ -1,14 +1,18 @@
-import { canonicalText, type ValueObject } from '@colonnade/value';
+import type { Item } from '@colonnade/api-client';
+import { canonicalText, isMapping } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
-import { asList, asObject, type Columns, textOf } from '../terminal/answers.ts';
+import { type Columns, textOf } from '../terminal/answers.ts';
 import { listChange } from '../terminal/losses.ts';
 import { countOf, given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
-const attribute = (name: string) => (row: ValueObject) => textOf(asObject(row.event)[name]);
+const attribute =
+  (name: string) =>
+  ({ event }: Item<'GET /events'>) =>
+    textOf(isMapping(event) ? event[name] : undefined);
 
 /** The table of stored events and of dead letters. */
-export const EVENT_COLUMNS: Columns = {
+export const EVENT_COLUMNS: Columns<Item<'GET /events'>> = {
   NUMBER: { right: 'number' },
   STORED: 'stored_at',
   SOURCE: attribute('source'),
@@ -103,12 +107,12 @@ export const EVENTS = [
     ],
     calls: 'PUT /services/:id/subscription',
     effect({ subscription }, { args: { service } }, body) {
-      const partsOf = ({ events, webhook, scope }: ValueObject) =>
-        [...asList(events), webhook, scope]
+      const partsOf = ({ events, webhook, scope }: typeof body) =>
+        [...events, webhook, scope]
           .filter((one) => one !== undefined)
           .map((one) => (typeof one === 'string' ? one : canonicalText(one)));
       if (!subscription) return undefined;
-      return listChange([service, 'settings'], partsOf(asObject(subscription)), partsOf(body as ValueObject));
+      return listChange([service, 'settings'], partsOf(subscription), partsOf(body));
     },
     body({ args: { pattern }, options }) {
       const scope = given({

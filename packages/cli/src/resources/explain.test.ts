@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromPlain, type ValueObject } from '@colonnade/value';
+import type { Answer } from '@colonnade/api-client';
+import { fromPlain } from '@colonnade/value';
 import { explanationLines } from './explain.ts';
 
 const found = (more: object) =>
@@ -12,7 +13,7 @@ const found = (more: object) =>
     keys: [],
     scopes: [],
     ...more,
-  }) as ValueObject;
+  }) as Answer<'GET /explain'>;
 
 test('memberships by rule stand under the head, and only where there are any', () => {
   const head = 'web-1 of east, clock 7, pillarenv base';

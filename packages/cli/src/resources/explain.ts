@@ -1,12 +1,17 @@
-import type { ApiClient } from '@colonnade/api-client';
+import type { Answer, Api, Body } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
-import { orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { isMapping, orderedText, type Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { generationLines, policyLines } from '../policies/explain.ts';
-import { asList, asObject, readAll, showLines, targetText, textOf, valueText } from '../terminal/answers.ts';
+import { showLines, targetText, textOf, valueText } from '../terminal/answers.ts';
 import { formatOfFile, readValue } from '../terminal/input.ts';
-import { given, listIfGiven, momentOf, queryOf } from '../terminal/option-values.ts';
+import { listIfGiven, momentOf } from '../terminal/option-values.ts';
+
+type Explanation = Answer<'GET /explain'>;
+type Key = Explanation['keys'][number];
+type Origin = Key['winner'];
+type Changes = Body<'POST /explain/preview'>['changes'];
 
 export const explain = defineCommand({
   path: 'explain',
@@ -49,50 +54,51 @@ export const explain = defineCommand({
       values,
       at,
       layers: options.layers ? 'show' : undefined,
-    };
+    } as const;
     const changes = file === undefined ? undefined : await readChanges(file);
-    const supposed = given({ changes, collections: listIfGiven(collection) });
+    const collections = listIfGiven(collection);
     const api = session.api();
-    const { value } = await (Object.keys(supposed).length === 0
-      ? api.call('GET', `/explain${queryOf({ ...asked, at: at?.toString() })}`)
-      : api.call('POST', '/explain/preview', { ...given(asked), ...supposed }));
-    await showLines(session, value, (found) => explanationLines(found, name));
+    const explanation = await (changes === undefined && collections === undefined
+      ? api.call('GET /explain', { query: { ...asked, at: at?.toString() } })
+      : api.call('POST /explain/preview', { body: { ...asked, changes, collections } }));
+    await showLines(session, explanation, (found) => explanationLines(found, name));
   },
 });
 
 /** The only master that has a minion. @throws ColonnadeError `not_found` | `misconfigured` if several have it */
-async function findMaster(api: ApiClient, id: string): Promise<string> {
-  const found = await readAll(api, '/minions', { search: id });
-  const [master, ...others] = found.filter((one) => one.id === id).map((one) => textOf(one.master));
+async function findMaster(api: Api, id: string): Promise<string> {
+  const found = await api.readAll('GET /minions', { search: id });
+  const [master, ...others] = found.filter((one) => one.id === id).map((one) => one.master);
   if (master === undefined) throw new ColonnadeError('not_found', `no master has a minion ${id}`);
   if (others.length === 0) return master;
   throw usageError(`several masters have ${id}: add --master ${[master, ...others].join(' or --master ')}`);
 }
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
-async function readChanges(file: string): Promise<Value[]> {
+async function readChanges(file: string): Promise<Changes> {
   const as = formatOfFile(file) === 'json' ? 'json' : 'yaml';
   const found = await readValue({ 'value-file': file, as }, false);
   if (!Array.isArray(found)) throw usageError(`${file}: must hold a list of changes`);
-  return found.map(withoutSecret);
+  // The API checks the changes.
+  return found.map(withoutSecret) as Changes;
 }
 
-/** Nobody needs it to say what the minion gets. */
+/** A preview does not need the value of a secret, so the value is not sent. */
 function withoutSecret(change: Value): Value {
-  const { value: _, ...rest } = asObject(change);
+  if (!isMapping(change)) return change;
+  const { value: _, ...rest } = change;
   return rest.is_secret === true ? rest : change;
 }
 
 /** An explanation as a tree: each key, the scope that won, and those it overrode, nearest first. */
-export function explanationLines(found: ValueObject, only: string | undefined): string[] {
+export function explanationLines(found: Explanation, only: string | undefined): string[] {
   const { minion_id, master, pillarenv, clock, at, rule_collections: ruled } = found;
-  const keys = asList(found.keys).map(asObject);
-  const wanted = keys.filter(({ name }) => only === undefined || name === only);
-  const when = at === undefined ? textOf(clock) : `${textOf(at)} (memberships and tasks of ${textOf(clock)})`;
-  const head = `${textOf(minion_id)} of ${textOf(master)}, clock ${when}, pillarenv ${textOf(pillarenv)}`;
+  const wanted = found.keys.filter(({ name }) => only === undefined || name === only);
+  const when = at === undefined ? clock : `${at} (memberships and tasks of ${clock})`;
+  const head = `${minion_id} of ${master}, clock ${when}, pillarenv ${pillarenv}`;
   const lines = wanted.flatMap((key, i) => keyLines(key, i === wanted.length - 1));
   const none = only === undefined ? '(it gets no pillar)' : `(it does not get "${only}")`;
-  const byRule = ruled === undefined ? [] : [`a member by rule of ${asList(ruled).map(textOf).join(', ')}`];
+  const byRule = ruled === undefined ? [] : [`a member by rule of ${ruled.join(', ')}`];
   const policies = only === undefined ? policyLines(found) : [];
   return [
     head,
@@ -103,38 +109,38 @@ export function explanationLines(found: ValueObject, only: string | undefined): 
   ];
 }
 
-function keyLines(key: ValueObject, last: boolean): string[] {
-  const { name, value, is_secret, purged, winner, overrode, merge, paths } = key;
+function keyLines(key: Key, last: boolean): string[] {
+  const { name, value, is_secret, purged, winner, overrode, merge, paths = [] } = key;
   const [branch, trunk] = last ? ['└─', '  '] : ['├─', '│ '];
-  const plain = purged === true ? '(purged)' : orderedText(value ?? null);
-  const shown = is_secret === true ? textOf(value) : plain;
-  const origins = [winner, ...asList(overrode)].map(asObject);
+  const plain = purged === true ? '(purged)' : orderedText(value);
+  const shown = is_secret ? textOf(value) : plain;
+  const origins = [winner, ...overrode];
   const below = merge === undefined ? 'over' : 'with';
   const lines = [
     ...origins.map(
       (origin, i) =>
         `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}${layerText(origin)}`,
     ),
-    ...asList(paths).map((one) => pathLine(asObject(one), origins)),
+    ...paths.map((one) => pathLine(one, origins)),
   ];
   return [
-    `${branch} ${textOf(name)} = ${shown}`,
+    `${branch} ${name} = ${shown}`,
     ...lines.map((line, i) => `${trunk} ${i === lines.length - 1 ? '└─' : '├─'} ${line}`),
   ];
 }
 
-function pathLine({ path, from }: ValueObject, origins: readonly ValueObject[]): string {
-  const giving = origins.filter(({ pillarenv }) => asList(from).includes(pillarenv ?? null));
-  return `${asList(path).map(textOf).join(':') || '*'} from ${giving.toReversed().map(targetText).join(', ')}`;
+function pathLine({ path, from }: NonNullable<Key['paths']>[number], origins: readonly Origin[]): string {
+  const giving = origins.filter(({ pillarenv }) => from.includes(pillarenv));
+  return `${path.map(textOf).join(':') || '*'} from ${giving.toReversed().map(targetText).join(', ')}`;
 }
 
-function pidText({ pid, change, version }: ValueObject): string {
-  if (version !== undefined) return `${textOf(pid)} clock ${textOf(version)}`;
+function pidText({ pid, change, version }: Origin): string {
+  if (version !== undefined) return `${textOf(pid)} clock ${version}`;
   if (change === undefined) return textOf(pid);
   return pid === null ? '(not saved)' : `${textOf(pid)} (not saved)`;
 }
 
-function layerText(origin: ValueObject): string {
+function layerText(origin: Origin): string {
   if (origin.by === undefined) return '';
   return `  ${textOf(origin.by)} ${textOf(origin.at)}${origin.value === undefined ? '' : `  ${valueText(origin)}`}`;
 }

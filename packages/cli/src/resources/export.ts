@@ -4,7 +4,6 @@ import { defineCommand } from '../command.ts';
 import { refuseFile } from '../errors.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { formatOfFile } from '../terminal/input.ts';
-import { queryOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 
 const MIB = 1024 * 1024;
@@ -30,8 +29,7 @@ export const exportCommand = defineCommand({
     const file = options['output-file'];
     const named = file === undefined ? undefined : formatOfFile(file);
     const format = options.format ?? (json || named === 'json' ? 'json' : 'yaml');
-    const path = `/export${queryOf({ format, secrets: options.secrets })}`;
-    const response = await api().stream('GET', path);
+    const response = await api().stream('GET /export', { query: { format, secrets: options.secrets } });
     const draft = file === undefined ? undefined : await openDraft(file);
     using progress = createProgress();
     let bytes = 0;

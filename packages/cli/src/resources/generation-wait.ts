@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ColonnadeError, decodeTree, quantity, zGenerationProgress } from '@colonnade/contracts';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 const LOOK_EVERY_MS = 500;
@@ -10,8 +10,7 @@ const LOOK_EVERY_MS = 500;
  * @throws ColonnadeError `expired` after `limitS` seconds
  */
 export async function waitForGeneration(session: Session, limitS: number): Promise<string> {
-  const look = async () =>
-    decodeTree(zGenerationProgress, (await session.api().call('GET', '/generations/current')).value);
+  const look = () => session.api().call('GET /generations/current');
   const deadlineMs = performance.now() + limitS * 1000;
   const first = await look();
   // If the request is still due, this generation began too early for it.
@@ -23,7 +22,7 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
     const text =
       running === null
         ? 'waiting for it to begin'
-        : `${running.done} of ${quantity(running.minions, 'minion')}: ${running.step}`;
+        : `${running.done} of ${quantity(Number(running.minions), 'minion')}: ${running.step}`;
     if (text !== told) session.out.note(text);
     told = text;
     await sleep(LOOK_EVERY_MS);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromPlain, type ValueObject } from '@colonnade/value';
+import type { Answer } from '@colonnade/api-client';
+import { fromPlain } from '@colonnade/value';
 import { generationFields } from './generations.ts';
 
 const shown = (names_left_out: number) =>
@@ -11,7 +12,7 @@ const shown = (names_left_out: number) =>
       names_left_out,
       updated: [{ master: 'east', minion_id: 'web-1' }],
       failed: [],
-    }) as ValueObject,
+    }) as Answer<'GET /generations/:id'>,
   );
 
 test('names that are left out are told of, and nothing is said of none', () => {

@@ -1,7 +1,7 @@
+import type { Answer } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { ValueObject } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
-import { allFields, asList, asObject, show, textOf } from '../terminal/answers.ts';
+import { allFields, type Field, show, textOf } from '../terminal/answers.ts';
 import { waitForGeneration } from './generation-wait.ts';
 
 const WAIT_S = 3600;
@@ -50,37 +50,30 @@ export const GENERATIONS = [
       if (!wait)
         return session.json ? await session.out.json({ asked: true }) : session.out.note('asked for');
       const id = await waitForGeneration(session, WAIT_S);
-      const { value } = await session.api().call('GET', `/generations/${id}`);
-      await show(session, value, generationFields);
-      if (asObject(value).status === 'failed')
-        throw new ColonnadeError('conflict', `generation ${id} has failed`);
+      const generation = await session.api().call('GET /generations/:id', { params: { id } });
+      await show(session, generation, generationFields);
+      if (generation.status === 'failed') throw new ColonnadeError('conflict', `generation ${id} has failed`);
     },
   }),
   apiCommand('generation status', {
     summary: 'show the running generation with its progress',
     examples: [['generation status', 'what runs now, and whether another is due']],
     calls: 'GET /generations/current',
-    fields: ({ running = null, ...rest }) => {
-      const { id = null, ...progress } = running === null ? {} : asObject(running);
+    fields: ({ running, ...rest }) => {
+      const { id = null, ...progress } = running ?? {};
       return [{ running: id }, progress, rest].flatMap(allFields);
     },
   }),
 ];
 
-/** What is shown of a generation, row by row. */
-export function generationFields({ updated, failed, names_left_out, timing = [], ...rest }: ValueObject) {
-  const nameOf = (one: ValueObject) => `${textOf(one.master)}/${textOf(one.minion_id)}`;
-  const more = Number(names_left_out);
+export function generationFields(generation: Answer<'GET /generations/:id'>): Field[] {
+  const { updated, failed, names_left_out: more, timing = [], ...rest } = generation;
+  const nameOf = (one: (typeof updated)[number]) => `${one.master}/${one.minion_id}`;
   return [
     ...allFields(rest),
-    ['updated', textOf(asList(updated).map((one) => nameOf(asObject(one))))] as const,
-    ...asList(failed).map((one) => {
-      const { reason, refresh } = asObject(one);
-      return [nameOf(asObject(one)), `${textOf(reason)}; refresh ${textOf(refresh)}`] as const;
-    }),
-    ...asList(timing)
-      .map(asObject)
-      .map(({ step, ms }) => [textOf(step), `${textOf(ms)} ms`] as const),
+    ['updated', textOf(updated.map(nameOf))],
+    ...failed.map((one): Field => [nameOf(one), `${textOf(one.reason)}; refresh ${one.refresh}`]),
+    ...timing.map(({ step, ms }): Field => [step, `${ms} ms`]),
     ...(more > 0 ? [['not shown', `${more} more, included in the counts`] as const] : []),
   ];
 }

@@ -1,10 +1,9 @@
-import { orderedText, type Value, type ValueObject } from '@colonnade/value';
+import type { Answer } from '@colonnade/api-client';
+import { orderedText, type Value } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import {
   allFields,
-  asList,
-  asObject,
   type Columns,
   LIMIT_OPTION,
   show,
@@ -14,9 +13,12 @@ import {
   textOf,
   valueText,
 } from '../terminal/answers.ts';
-import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, pillarPath, TARGET_OPTIONS } from './target.ts';
+import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, resolvePid, TARGET_OPTIONS } from './target.ts';
 
-const COLUMNS: Columns = {
+export type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
+export type Diff = Answer<'GET /pillars/:pid/diff'>;
+
+const COLUMNS: Columns<Version> = {
   CLOCK: { right: 'clock' },
   AT: 'at',
   BY: 'by',
@@ -62,10 +64,13 @@ export const HISTORY = [
     ],
     async run(session, given) {
       const { clock, limit } = given.options;
-      const versions = `${await pillarPath(session.api(), given, { orDeleted: true })}/versions`;
-      if (clock === undefined) return await showList(session, versions, { limit }, COLUMNS);
-      const { value } = await session.api().call('GET', `${versions}/${encodeURIComponent(clock)}`);
-      await show(session, value, allFields);
+      const pid = await resolvePid(session.api(), given, { orDeleted: true });
+      if (clock === undefined)
+        return await showList(session, 'GET /pillars/:pid/versions', { params: { pid }, limit }, COLUMNS);
+      const version = await session
+        .api()
+        .call('GET /pillars/:pid/versions/:tick', { params: { pid, tick: clock } });
+      await show(session, version, allFields);
     },
   }),
   apiCommand('pillar purge', {
@@ -111,13 +116,12 @@ export const HISTORY = [
   }),
 ];
 
-function versionValue(version: ValueObject): string {
-  return version.purged === true ? '(purged)' : valueText(version);
+export function versionValue(version: Version): string {
+  return version.purged ? '(purged)' : valueText(version);
 }
 
 /** The answer of `GET /pillars/:pid/diff` for a person. */
-export function diffLines({ from, to, value_changed, changes, changes_more }: ValueObject): string[] {
-  const [before, after, found] = [asObject(from), asObject(to), asList(changes)];
+export function diffLines({ from: before, to: after, value_changed, changes, changes_more }: Diff): string[] {
   if (before.clock === after.clock) return [`+++ ${versionText(after)}`, 'no other version to compare with'];
   const state =
     value_changed === null
@@ -131,22 +135,19 @@ export function diffLines({ from, to, value_changed, changes, changes_more }: Va
     ...(before.pillarenv === after.pillarenv
       ? []
       : [`moved from ${targetText(before)} to ${targetText(after)}`]),
-    ...(found.length > 0
-      ? found.flatMap(changeLines)
+    ...(changes.length > 0
+      ? changes.flatMap(changeLines)
       : [after.op === 'delete' ? 'the pillar was deleted' : state]),
-    ...(changes_more === true ? ['… and more'] : []),
+    ...(changes_more ? ['… and more'] : []),
   ];
 }
 
-function versionText({ clock, at, by, op, name }: ValueObject): string {
-  return [name, `clock ${textOf(clock)}`, at, `${textOf(op)} by ${textOf(by)}`]
-    .map((one) => textOf(one))
-    .join('  ');
+function versionText({ clock, at, by, op, name }: Diff['to']): string {
+  return `${name}  clock ${clock}  ${at}  ${op} by ${textOf(by)}`;
 }
 
-function changeLines(change: Value): string[] {
-  const { path, before, after } = asObject(change);
+function changeLines({ path, before, after }: Diff['changes'][number]): string[] {
   const line = (mark: string, value: Value | undefined) =>
-    value === undefined ? [] : [`${mark} ${path === '' ? '' : `${textOf(path)}: `}${orderedText(value)}`];
+    value === undefined ? [] : [`${mark} ${path === '' ? '' : `${path}: `}${orderedText(value)}`];
   return [...line('-', before), ...line('+', after)];
 }

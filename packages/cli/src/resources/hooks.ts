@@ -1,11 +1,13 @@
-import type { ApiClient } from '@colonnade/api-client';
+import type { Answer, Api, Item } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Value, ValueObject } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { asList, asObject, LIMIT_OPTION, show, showList, textOf } from '../terminal/answers.ts';
+import { allFields, type Field, LIMIT_OPTION, show, showList, textOf } from '../terminal/answers.ts';
+
+type Folder = Item<'GET /hooks'>;
+type Run = Answer<'POST /hooks/:event/run'>;
 
 const args = { event: { help: 'name of the folder, such as node-post-acceptance' } } as const;
 const options = {
@@ -40,12 +42,17 @@ export const HOOKS = [
     async run(session, given) {
       if (given.args.event !== undefined)
         return await show(session, await hookFolder(session.api(), given.args.event), folderFields);
-      await showList(session, '/hooks', given.options, {
-        EVENT: 'event',
-        'CAN STOP IT': ({ veto }) => (veto === true ? 'yes' : 'no'),
-        HOOKS: ({ fault, hooks }) => textOf(fault ?? namesIn(hooks)),
-        IGNORED: ({ ignored }) => textOf(namesIn(ignored)),
-      });
+      await showList(
+        session,
+        'GET /hooks',
+        { limit: given.options.limit },
+        {
+          EVENT: 'event',
+          'CAN STOP IT': ({ veto }) => (veto ? 'yes' : 'no'),
+          HOOKS: ({ fault, hooks }) => textOf(fault ?? namesIn(hooks)),
+          IGNORED: ({ ignored }) => textOf(namesIn(ignored)),
+        },
+      );
     },
   }),
   defineCommand({
@@ -96,78 +103,69 @@ type Asked = {
   options: { set: readonly string[]; master: string | undefined; minion: string | undefined };
 };
 
-async function askToRun(session: Session, asked: Asked, more: ValueObject): Promise<ValueObject> {
+async function askToRun(session: Session, asked: Asked, more: { dry_run?: true }): Promise<Run> {
   const given = givenParameters(asked);
   const folder = await hookFolder(session.api(), asked.args.event);
-  for (const { name, faults } of asList(folder.hooks).map(asObject)) {
-    for (const fault of asList(faults)) session.out.note(`warning: ${textOf(name)}: ${textOf(fault)}`);
+  for (const { name, faults } of folder.hooks) {
+    for (const fault of faults) session.out.note(`warning: ${name}: ${fault}`);
   }
   const parameters = { ...(await knownParameters(session.api(), folder, asked)), ...given };
-  const path = `/hooks/${encodeURIComponent(asked.args.event)}/run`;
-  return asObject((await session.api().call('POST', path, { parameters, ...more })).value);
+  return await session
+    .api()
+    .call('POST /hooks/:event/run', { params: asked.args, body: { parameters, ...more } });
 }
 
-function namesIn(list: Value | undefined): Value[] {
-  return asList(list).map((one) => asObject(one).name ?? null);
+function namesIn(list: readonly { name: string }[]): string[] {
+  return list.map(({ name }) => name);
 }
 
-function resultsText({ results, not_run, fault }: ValueObject): string {
-  const all = asList(results).map((one) => {
-    const { hook, status, reason, message, slow, duration_ms } = asObject(one);
-    const late = slow === true ? `, slow: ${textOf(duration_ms)} ms` : '';
-    if (status === 'ok') return `${textOf(hook)}${late}`;
-    const said = typeof message === 'string' ? message.slice(message.lastIndexOf('\n') + 1) : '';
-    const why = [textOf(status), textOf(reason), ...(said === '' ? [] : [said])].join(': ');
-    return `${textOf(hook)}${late} (${why})`;
+/** An older pillar-api sends neither `not_run` nor `message`. */
+function resultsText({ results, not_run = [], fault }: Item<'GET /hooks/runs'>): string {
+  const all = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
+    const late = slow ? `, slow: ${duration_ms} ms` : '';
+    if (status === 'ok') return `${hook}${late}`;
+    const said = message.slice(message.lastIndexOf('\n') + 1);
+    const why = [status, textOf(reason), ...(said === '' ? [] : [said])].join(': ');
+    return `${hook}${late} (${why})`;
   });
-  const skipped = asList(not_run).map((hook) => `${textOf(hook)} (not run)`);
+  const skipped = not_run.map((hook) => `${hook} (not run)`);
   return textOf([...all, ...skipped, ...(fault === undefined ? [] : [fault])]);
 }
 
-function folderFields(folder: ValueObject): (readonly [string, string])[] {
-  const { event, when, veto, parameters, hooks, ignored, fault } = folder;
-  const named = (mark: string, list: Value | undefined, field: string) =>
-    asList(list).map(
-      (one) => [`${mark}${textOf(asObject(one).name)}`, textOf(asObject(one)[field])] as const,
-    );
+function folderFields({ event, when, veto, parameters, hooks, ignored, fault }: Folder): Field[] {
   return [
-    ['event', textOf(event)],
-    ['run', textOf(when)],
-    ['can stop it', veto === true ? 'yes' : 'no'],
-    ...(fault === undefined ? [] : ([['fault', textOf(fault)]] as const)),
-    ...asList(hooks).map((one) => {
-      const { name, warn_ms, kill_ms, faults, fault: why } = asObject(one);
-      const times = `warning after ${textOf(warn_ms)} ms, killed after ${textOf(kill_ms)} ms`;
-      const notes = [...asList(faults), ...(why === undefined ? [] : [why])].map(textOf).join('; ');
-      return [`hook ${textOf(name)}`, notes === '' ? times : `${times}; ${notes}`] as const;
+    ['event', event],
+    ['run', when],
+    ['can stop it', veto ? 'yes' : 'no'],
+    ...faultFields(fault),
+    ...hooks.map(({ name, warn_ms, kill_ms, faults, fault: why }): Field => {
+      const times = `warning after ${warn_ms} ms, killed after ${kill_ms} ms`;
+      return [`hook ${name}`, [times, ...faults, ...(why === undefined ? [] : [why])].join('; ')];
     }),
-    ...named('ignored ', ignored, 'why'),
-    ...named('', parameters, 'meaning'),
+    ...ignored.map(({ name, why }): Field => [`ignored ${name}`, why]),
+    ...parameters.map(({ name, meaning }): Field => [name, meaning]),
   ];
 }
 
-function runFields({ run, status, results, not_run, fault }: ValueObject): (readonly [string, string])[] {
+function runFields({ run, status, results, not_run, fault }: Run): Field[] {
   return [
     ['run', textOf(run)],
     ['status', textOf(status)],
-    ...asList(results).map((one) => {
-      const { hook, status: became, reason, duration_ms, message } = asObject(one);
-      const said = message === '' ? '' : `: ${textOf(message)}`;
-      const what = `${textOf(became)}, ${textOf(reason)}, ${textOf(duration_ms)} ms${said}`;
-      return [`hook ${textOf(hook)}`, what] as const;
+    ...results.map(({ hook, status: became, reason, duration_ms, message }): Field => {
+      const said = message === '' ? '' : `: ${message}`;
+      return [`hook ${hook}`, `${became}, ${textOf(reason)}, ${duration_ms} ms${said}`];
     }),
     ['not run', textOf(not_run)],
-    ...(fault === undefined ? [] : ([['fault', textOf(fault)]] as const)),
+    ...faultFields(fault),
   ];
 }
 
-function trialFields({ folder, not_run, environment }: ValueObject): (readonly [string, string])[] {
-  const variables = Object.entries(asObject(environment)).sort(([a], [b]) => (a < b ? -1 : 1));
-  return [
-    ['folder', textOf(folder)],
-    ['would run', textOf(not_run)],
-    ...variables.map(([name, value]) => [name, textOf(value)] as const),
-  ];
+function faultFields(fault: string | undefined): Field[] {
+  return fault === undefined ? [] : [['fault', fault]];
+}
+
+function trialFields({ folder, not_run, environment }: Run): Field[] {
+  return [['folder', textOf(folder)], ['would run', textOf(not_run)], ...allFields(environment)];
 }
 
 /** The variables of `--set`. @throws ColonnadeError `misconfigured` */
@@ -178,7 +176,7 @@ function givenParameters({ options: { set, master, minion } }: Asked): Record<st
 }
 
 /** The event's variables that follow from the minion and the time. @throws ColonnadeError `not_found` */
-async function knownParameters(api: ApiClient, { parameters }: ValueObject, asked: Asked) {
+async function knownParameters(api: Api, { parameters }: Folder, asked: Asked) {
   const { master, minion } = asked.options;
   const names = new Set(namesIn(parameters));
   const now = new Date().toISOString();
@@ -200,34 +198,30 @@ function parseSetting(text: string): [string, string] {
 }
 
 /** One event of `GET /hooks`. @throws ColonnadeError `not_found` */
-async function hookFolder(api: ApiClient, event: string): Promise<ValueObject> {
-  const { value } = await api.call('GET', '/hooks?limit=500');
-  const found = asList(asObject(value).items).map(asObject);
+async function hookFolder(api: Api, event: string): Promise<Folder> {
+  const { items: found } = await api.call('GET /hooks', { query: { limit: '500' } });
   const one = found.find((folder) => folder.event === event);
   if (one !== undefined) return one;
-  const names = found.map((folder) => String(folder.event)).join(', ');
+  const names = found.map((folder) => folder.event).join(', ');
   throw new ColonnadeError('not_found', `there are no hooks of the event ${event}; there are: ${names}`);
 }
 
-/** As hook-runner itself would tell a hook of it. */
-async function minionParameters(api: ApiClient, master: string, id: string): Promise<Record<string, string>> {
-  const path = `/masters/${encodeURIComponent(master)}/minions/${encodeURIComponent(id)}`;
-  await api.call('GET', path);
-  const answer = await api.send('GET', `${path}/inventory`);
-  const facts = answer.status === 200 ? asObject(asObject(answer.value).facts) : {};
-  const os = asObject(facts.os);
-  const text = (value: unknown) => (typeof value === 'string' ? value : '');
-  const list = (value: Value | undefined, by: string) => asList(value).map(text).join(by);
+/** The variables that hook-runner would give a hook for this minion. */
+async function minionParameters(api: Api, master: string, id: string): Promise<Record<string, string>> {
+  const params = { master, id };
+  await api.call('GET /masters/:master/minions/:id', { params });
+  const inventory = await api.tryCall('GET /masters/:master/minions/:id/inventory', { params });
+  const { hostname, agent_type, os, ips = [], roles = [] } = inventory?.facts ?? {};
   return {
     RUDDER_NODE_ID: id,
-    RUDDER_NODE_HOSTNAME: text(facts.hostname) || id,
+    RUDDER_NODE_HOSTNAME: hostname || id,
     RUDDER_NODE_POLICY_SERVER_ID: master,
-    RUDDER_AGENT_TYPE: text(facts.agent_type) || 'salt',
-    RUDDER_NODE_OS_NAME: text(os.name),
-    RUDDER_NODE_OS_VERSION: text(os.version),
-    RUDDER_NODE_OS_SP: text(os.service_pack),
-    RUDDER_NODE_OS_STRING: text(os.string),
-    RUDDER_NODE_IPS: list(facts.ips, ' '),
-    RUDDER_NODE_ROLES: list(facts.roles, ','),
+    RUDDER_AGENT_TYPE: agent_type || 'salt',
+    RUDDER_NODE_OS_NAME: os?.name ?? '',
+    RUDDER_NODE_OS_VERSION: os?.version ?? '',
+    RUDDER_NODE_OS_SP: os?.service_pack ?? '',
+    RUDDER_NODE_OS_STRING: os?.string ?? '',
+    RUDDER_NODE_IPS: ips.join(' '),
+    RUDDER_NODE_ROLES: roles.join(','),
   };
 }

@@ -1,17 +1,23 @@
 import { Readable } from 'node:stream';
+import type { Answer, Query } from '@colonnade/api-client';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
-import { orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { orderedText, type Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { openSource } from '../host/import-source.ts';
 import type { ImportSource } from '../host/record-file.ts';
 import type { Session } from '../session.ts';
-import { asList, asObject, type Columns, columnsOf, textOf } from '../terminal/answers.ts';
-import { queryOf } from '../terminal/option-values.ts';
+import { type Columns, showTable, textOf } from '../terminal/answers.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 
+type Report = Answer<'POST /import'>;
+/** A row of the report's table: a change, or a problem. */
+type Row = Pick<Report['diff'][number], 'line'> &
+  Partial<Report['diff'][number] & Report['problems'][number]>;
+
 const MIB = 1024 * 1024;
+
 export const importCommand = defineCommand({
   path: 'import',
   summary: 'import records from YAML, JSON or CSV, all or nothing, after showing the changes',
@@ -62,25 +68,25 @@ export const importCommand = defineCommand({
     const source = await openSource(session, args.file, options);
     if (source === undefined) return EXIT.refused;
     const replace_secrets = options['replace-secrets'] ? 'true' : undefined;
-    const send = (query: Record<string, string | undefined>) =>
+    const send = (query: Omit<Query<'POST /import'>, 'format'>) =>
       upload(session, source, { replace_secrets, ...query });
     if (!dryRun && args.file === '-') {
       await showReport(session, await send({}), source);
       return EXIT.ok;
     }
     const plan = await send({ dry_run: 'true' });
-    const refused = plan.acceptable !== true;
+    const refused = !plan.acceptable;
     if (dryRun || refused || !session.json) await showReport(session, plan, source);
     if (refused) return EXIT.refused;
     if (dryRun && !session.json) session.out.note('dry run: nothing was imported');
     if (dryRun) return EXIT.ok;
     await confirm('make these changes', yes);
-    const done = await send({ confirm: textOf(plan.confirm) }).finally(() => {
+    const done = await send({ confirm: plan.confirm }).finally(() => {
       if (session.signal.aborted)
         session.out.note('interrupted: either all records or none were imported; --dry-run shows which');
     });
     if (session.json) await session.out.json(done);
-    else session.out.note(`done, clock ${textOf(done.clock)}`);
+    else session.out.note(`done, clock ${done.clock}`);
     return EXIT.ok;
   },
 });
@@ -88,8 +94,8 @@ export const importCommand = defineCommand({
 async function upload(
   session: Session,
   source: ImportSource,
-  query: Record<string, string | undefined>,
-): Promise<ValueObject> {
+  query: Omit<Query<'POST /import'>, 'format'>,
+): Promise<Report> {
   using progress = createProgress();
   let bytes = 0;
   const content = await source.open();
@@ -102,48 +108,42 @@ async function upload(
   };
   const body = Readable.toWeb(Readable.from(counted(), { objectMode: false })) as ReadableStream<Uint8Array>;
   const headers = { 'content-type': BULK_MEDIA_TYPES[source.format] };
-  const path = `/import${queryOf({ format: source.format, ...query })}`;
-  const response = await session.api().stream('POST', path, { body, headers });
-  return asObject(parseValue(new Uint8Array(await response.arrayBuffer())));
+  return await session
+    .api()
+    .upload('POST /import', { query: { format: source.format, ...query }, body, headers });
 }
 
-async function showReport(
-  { out, json }: Session,
-  report: ValueObject,
-  { describe }: ImportSource,
-): Promise<void> {
+async function showReport(session: Session, report: Report, { describe }: ImportSource): Promise<void> {
+  const { out, json } = session;
   if (json) return await out.json(report);
-  const counts = Object.entries(asObject(report.counts)).map(
-    ([kind, count]): ValueObject => ({ kind, ...asObject(count) }),
+  const { problems } = report;
+  const counted = Object.entries(report.counts).filter(
+    ([, count]) => count.created + count.updated + count.unchanged > 0,
   );
-  const counted = counts.filter((count) => [count.created, count.updated, count.unchanged].some(Boolean));
-  const problems = asList(report.problems).map(asObject);
   if (counted.length === 0 && problems.length > 0 && problems.every(lacksKind)) {
     const instead = "for a minion's own YAML use --minion-yaml, for a pillar tree --salt-tree";
     return out.note(`this is not a file of records, each of which has a "kind": ${instead}`);
   }
-  const columns: Columns = {
+  const columns: Columns<Row> = {
     ...(describe === undefined
       ? { LINE: { right: 'line' } }
-      : { RECORD: ({ line }: ValueObject) => describe(Number(textOf(line))) }),
+      : { RECORD: ({ line }: Row) => describe(Number(line)) }),
     WHAT: ({ op, code }) => textOf(op ?? code),
     KIND: ({ kind, field }) => textOf(kind ?? field),
     KEY: ({ key, detail }) => textOf(key ?? detail),
     BEFORE: ({ before }) => valueText(before),
     AFTER: ({ after }) => valueText(after),
   };
-  await out.table(columnsOf(columns)).add([...asList(report.diff), ...problems]);
-  if (report.diff_more === true) out.note('… and more');
-  for (const { kind, created, updated, unchanged } of counted) {
-    out.note(
-      `${textOf(kind)}: ${textOf(created)} new, ${textOf(updated)} changed, ${textOf(unchanged)} as they are`,
-    );
+  await showTable<Row>(session, [...report.diff, ...problems], columns);
+  if (report.diff_more) out.note('… and more');
+  for (const [kind, { created, updated, unchanged }] of counted) {
+    out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} as they are`);
   }
   if (counted.length + problems.length === 0) out.note('the file has no records to import');
 }
 
-function lacksKind({ field, detail }: ValueObject): boolean {
-  return field === 'kind' && /is missing/u.test(textOf(detail));
+function lacksKind({ field, detail }: Report['problems'][number]): boolean {
+  return field === 'kind' && /is missing/u.test(detail);
 }
 
 function valueText(value: Value | undefined): string {

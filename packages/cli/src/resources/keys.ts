@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ValueObject } from '@colonnade/value';
+import type { Answer } from '@colonnade/api-client';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, asObject, show, textOf } from '../terminal/answers.ts';
+import { allFields, show } from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 
@@ -62,9 +62,10 @@ export const KEYS = [
       ['key rewrap pillars --status', 'how much is left'],
     ],
     async run(session, { args: { name }, options: { wait, status } }) {
-      const path = `/keys/${encodeURIComponent(name)}/rewrap`;
-      let now = asObject((await session.api().call(status ? 'GET' : 'POST', path)).value);
-      if (wait && !status) now = await waitForEnd(session, path, now);
+      let now = await session
+        .api()
+        .call(status ? 'GET /keys/:name/rewrap' : 'POST /keys/:name/rewrap', { params: { name } });
+      if (wait && !status) now = await waitForEnd(session, name, now);
       await show(session, now, rewrapFields);
       return wait && now.state === 'idle' && now.left !== 0n ? EXIT.differs : EXIT.ok;
     },
@@ -105,19 +106,21 @@ export const KEYS = [
   }),
 ];
 
+type Rewrap = Answer<'GET /keys/:name/rewrap'>;
+
 const EVERY_MS = 1000;
 
-async function waitForEnd(session: Session, path: string, begun: ValueObject): Promise<ValueObject> {
+async function waitForEnd(session: Session, name: string, begun: Rewrap): Promise<Rewrap> {
   using progress = createProgress();
   let now = begun;
   while (now.state === 'running') {
-    progress.say(`${textOf(asObject(now.run).rewrapped)} rewrapped, ${textOf(now.left)} left`);
+    progress.say(`${now.run?.rewrapped ?? 0} rewrapped, ${now.left} left`);
     await delay(EVERY_MS, undefined, { signal: session.signal });
-    now = asObject((await session.api().call('GET', path)).value);
+    now = await session.api().call('GET /keys/:name/rewrap', { params: { name } });
   }
   return now;
 }
 
-function rewrapFields({ run, ...rest }: ValueObject) {
-  return allFields({ ...rest, ...asObject(run), kid: rest.kid ?? null });
+function rewrapFields({ run, ...rest }: Rewrap) {
+  return allFields({ ...rest, ...run, kid: rest.kid });
 }

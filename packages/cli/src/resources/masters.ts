@@ -1,10 +1,9 @@
-import type { ValueObject } from '@colonnade/value';
 import { apiCommand, changeAsRead, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { checkFolder, ENROL_OPTIONS, enrolBody, saveCredentials } from '../host/token-files.ts';
-import { allFields, asList, asObject, show, textOf } from '../terminal/answers.ts';
+import { allFields, show } from '../terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
-import { given, secondsIfGiven } from '../terminal/option-values.ts';
+import { secondsIfGiven } from '../terminal/option-values.ts';
 
 const args = { id: { help: 'logical master' } } as const;
 const options = {
@@ -50,36 +49,36 @@ export const MASTERS = [
       ['master create salt-west --on-unknown-minion refuse', 'only minions that are registered'],
     ],
     async run(session, { args: { id }, options: { env, save, ...more } }) {
-      const body = given({
+      const body = {
         id,
         envs: [...env],
         on_unknown_minion: more['on-unknown-minion'],
         serve: more.serve,
         token_lifetime_s: secondsIfGiven('token-lifetime', more['token-lifetime']),
-      });
+      };
       const api = session.api();
       if (save !== undefined) await checkFolder(save, ['token', 'redis-password', 'users.acl']);
-      const { value } = await api.call('POST', '/masters', body);
-      const { token, bridge, ...master } = asObject(value);
-      const { redis_user: user = null, redis_password, redis_acl_rules } = asObject(bridge);
-      const rules = asList(redis_acl_rules).map(textOf).join(' ');
+      const created = await api.call('POST /masters', { body });
+      const { token, bridge, ...master } = created;
+      const { redis_user: user, redis_password } = bridge;
+      const rules = bridge.redis_acl_rules.join(' ');
       if (save !== undefined) {
         await saveCredentials(save, {
-          token: textOf(asObject(token).token),
-          'redis-password': textOf(redis_password),
-          'users.acl': `user ${textOf(user)} ${rules}`,
+          token: token.token,
+          'redis-password': redis_password,
+          'users.acl': `user ${user} ${rules}`,
         });
         session.out.note(`token, redis-password and users.acl are in ${save}`);
         return await show(session, { ...master, redis_user: user }, allFields);
       }
       session.out.note('the token and the password are shown only once: save them now');
-      await show(session, value, () => [
+      await show(session, created, () => [
         ...allFields(master),
-        ['token', textOf(asObject(token).token)],
-        ['token_expires_at', textOf(asObject(token).expires_at)],
-        ['redis_user', textOf(user)],
-        ['redis_password', textOf(redis_password)],
-        ['redis_acl', `ACL SETUSER ${textOf(user)} ${rules}`],
+        ['token', token.token],
+        ['token_expires_at', token.expires_at],
+        ['redis_user', user],
+        ['redis_password', redis_password],
+        ['redis_acl', `ACL SETUSER ${user} ${rules}`],
       ]);
     },
   }),
@@ -129,17 +128,16 @@ export const MASTERS = [
     run: (session, { args: { id }, options: { env, yes, ...more } }) =>
       changeAsRead(
         session,
-        `/masters/${encodeURIComponent(id)}`,
-        more['if-match'],
-        async (before): Promise<ValueObject> => {
-          const all = asList(before.envs).map(textOf);
-          const envs = env.length > 0 || more['clear-envs'] ? [...env] : all;
-          const effect = listChange([id, 'environments'], all, envs);
+        'PUT /masters/:id',
+        { params: { id }, etag: more['if-match'] },
+        async (before) => {
+          const envs = env.length > 0 || more['clear-envs'] ? [...env] : before.envs;
+          const effect = listChange([id, 'environments'], before.envs, envs);
           await confirmLoss(session.out, effect, yes);
           return {
-            ...given({ serve: more.serve }),
+            serve: more.serve,
             envs,
-            on_unknown_minion: more['on-unknown-minion'] ?? before.on_unknown_minion ?? null,
+            on_unknown_minion: more['on-unknown-minion'] ?? before.on_unknown_minion,
           };
         },
       ),

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Item } from '@colonnade/api-client';
 import { ColonnadeError, plural, quantity } from '@colonnade/contracts';
 import { fitsGlob } from '@colonnade/estate-files';
-import type { ValueObject } from '@colonnade/value';
 import { changeAsRead } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { asList, columnsOf, readAll, textOf } from '../terminal/answers.ts';
+import { showTable, textOf } from '../terminal/answers.ts';
 import { closest } from '../terminal/closest.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
@@ -56,14 +56,7 @@ export const MEMBERSHIPS = [
   }),
 ];
 
-/** The collections that a minion was added to, in their order. */
-export function collectionsOf(minion: ValueObject): string[] {
-  return asList(minion.collections).map(textOf);
-}
-
 const isGlob = (text: string) => /[*?[]/u.test(text);
-const pathOf = (master: string, id: string) =>
-  `/masters/${encodeURIComponent(master)}/minions/${encodeURIComponent(id)}`;
 
 function apply(action: Action, before: readonly string[], named: readonly string[]): string[] {
   return action === 'add'
@@ -76,30 +69,34 @@ function change(session: Session, given: Given, action: Action): Promise<void> {
   const [id = '', ...more] = args.id;
   if (more.length > 0 || id === '-' || isGlob(args.master + id) || options['dry-run'])
     return changeMany(session, given, action);
-  return changeAsRead(session, pathOf(args.master, id), undefined, async (minion) => {
-    const before = collectionsOf(minion);
-    const other = options.collection.find((one) => !before.includes(one));
-    if (action === 'remove' && other !== undefined)
-      throw new ColonnadeError('not_found', `${id} was not added to ${other}, but to: ${textOf(before)}`);
-    const collections = apply(action, before, options.collection);
-    await confirmLoss(session.out, listChange([id, 'collections'], before, collections), options.yes);
-    return { collections };
-  });
+  const params = { master: args.master, id };
+  return changeAsRead(
+    session,
+    'PUT /masters/:master/minions/:id',
+    { params },
+    async ({ collections: before }) => {
+      const other = options.collection.find((one) => !before.includes(one));
+      if (action === 'remove' && other !== undefined)
+        throw new ColonnadeError('not_found', `${id} was not added to ${other}, but to: ${textOf(before)}`);
+      const collections = apply(action, before, options.collection);
+      await confirmLoss(session.out, listChange([id, 'collections'], before, collections), options.yes);
+      return { collections };
+    },
+  );
 }
 
 async function changeMany(session: Session, { args, options }: Given, action: Action): Promise<void> {
   const { out, json } = session;
   const { collection, 'dry-run': dryRun, yes } = options;
-  for (const id of collection) await session.api().call('GET', `/collections/${encodeURIComponent(id)}`);
+  for (const id of collection) await session.api().call('GET /collections/:id', { params: { id } });
   const minions = await selectMinions(session, args);
-  const changes = minions.flatMap((one): Change[] => {
-    const before = collectionsOf(one);
+  const changes = minions.flatMap(({ master, id, etag, collections: before }): Change[] => {
     const after = apply(action, before, collection);
     if (after.length === before.length) return [];
-    return [{ master: textOf(one.master), id: textOf(one.id), etag: textOf(one.etag), before, after }];
+    return [{ master, id, etag, before, after }];
   });
   if (!json)
-    await out.table(columnsOf({ MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' })).add(changes);
+    await showTable(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
   const count = `${changes.length} of ${quantity(minions.length, 'minion')}`;
   if (!dryRun && changes.length > 0) {
     if (action === 'remove')
@@ -118,16 +115,19 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
 }
 
 /** @throws ColonnadeError `not_found` for an id or a glob that matches no minion */
-async function selectMinions(session: Session, { master, id: ids }: Given['args']): Promise<ValueObject[]> {
+async function selectMinions(
+  session: Session,
+  { master, id: ids }: Given['args'],
+): Promise<Item<'GET /minions'>[]> {
   const lines = ids.includes('-')
     ? (await readTextFile('-')).split(/[\r\n]+/u).map((line) => line.trim())
     : [];
   const patterns = [...ids.filter((id) => id !== '-'), ...lines.filter((line) => /^[^#]/u.test(line))];
   if (patterns.length === 0) throw usageError('standard input names no minion');
-  const all = await readAll(session.api(), '/minions', { master: isGlob(master) ? undefined : master });
+  const all = await session.api().readAll('GET /minions', { master: isGlob(master) ? undefined : master });
   const byId = Map.groupBy(
-    all.filter((one) => fitsGlob(master, textOf(one.master))),
-    (one) => textOf(one.id),
+    all.filter((one) => fitsGlob(master, one.master)),
+    (one) => one.id,
   );
   const known = [...byId.keys()];
   const chosen = patterns.flatMap((pattern) => {
@@ -157,9 +157,11 @@ async function writeAll(session: Session, changes: readonly Change[]): Promise<v
 /** Thousands of minions are more than a caller's rate allows at once, so this waits for its turn. */
 async function write(session: Session, one: Change): Promise<void> {
   try {
-    await session
-      .api()
-      .call('PUT', pathOf(one.master, one.id), { collections: one.after }, { 'if-match': one.etag });
+    await session.api().call('PUT /masters/:master/minions/:id', {
+      params: { master: one.master, id: one.id },
+      body: { collections: one.after },
+      headers: { 'if-match': one.etag },
+    });
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
     await sleep(1000, undefined, { signal: session.signal });

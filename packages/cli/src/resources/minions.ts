@@ -1,12 +1,12 @@
+import type { Answer } from '@colonnade/api-client';
 import { INVENTORY_STATES } from '@colonnade/contracts';
-import { orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { orderedText, type Value } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { asList, asObject, LIMIT_OPTION, showList, textOf } from '../terminal/answers.ts';
+import { LIMIT_OPTION, showList, textOf } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { listChange } from '../terminal/losses.ts';
-import { collectionsOf } from './memberships.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
 
@@ -16,7 +16,7 @@ const COLUMNS = {
   COLLECTIONS: 'collections',
   'REGISTERED BY': 'registered_by',
   'BY RULE': 'rule_collections',
-};
+} as const;
 
 /** Minions, and what they tell of themselves. */
 export const MINIONS = [
@@ -66,7 +66,7 @@ export const MINIONS = [
       const facts = await readDocument(file);
       if (typeof facts !== 'object' || facts === null || Array.isArray(facts))
         throw usageError(`${file} is not an inventory: it must hold a mapping`);
-      return { ...asObject(facts), master, minion_id: id };
+      return { ...facts, master, minion_id: id };
     },
   }),
   apiCommand('minion delete', {
@@ -106,11 +106,16 @@ export const MINIONS = [
       ['minion list --search shop', 'by a part of the id'],
       ['minion list salt-east --collection shop', 'the members of a collection at one master'],
     ],
-    run(session, { args: { master }, options }) {
-      if (master === undefined || options.search !== undefined)
-        return showList(session, '/minions', { master, ...options }, COLUMNS);
+    run(session, { args: { master }, options: { collection, search, limit } }) {
+      if (master === undefined || search !== undefined)
+        return showList(session, 'GET /minions', { query: { master, collection, search }, limit }, COLUMNS);
       // On this path, the audit record names the master.
-      return showList(session, `/masters/${encodeURIComponent(master)}/minions`, options, COLUMNS);
+      return showList(
+        session,
+        'GET /masters/:master/minions',
+        { params: { master }, query: { collection }, limit },
+        COLUMNS,
+      );
     },
   }),
   apiCommand('minion move', {
@@ -141,20 +146,24 @@ export const MINIONS = [
     mayBeMissing: true,
     body: ({ options: { collection } }) => ({ collections: [...collection] }),
     effect: (before, { args: { id }, options: { collection } }) =>
-      listChange([id, 'collections'], collectionsOf(before), collection),
+      listChange([id, 'collections'], before.collections ?? [], collection),
   }),
 ];
 
-function diffFields({ at, before_at, changes: all, values_left_out }: ValueObject) {
-  const rows = asList(all).map((one) => {
-    const { name, kind, is_secret, before, after } = asObject(one);
-    const what = is_secret === true ? `${textOf(kind)} (secret)` : `${textOf(kind)} ${step(before, after)}`;
-    return [textOf(name), what.trimEnd()] as const;
+function diffFields({
+  at,
+  before_at,
+  changes,
+  values_left_out,
+}: Answer<'GET /masters/:master/minions/:id/policies/diff'>) {
+  const rows = changes.map(({ name, kind, is_secret, before, after }) => {
+    const what = is_secret ? `${kind} (secret)` : `${kind} ${step(before, after)}`;
+    return [name, what.trimEnd()] as const;
   });
   return [
     ['in force since', textOf(at)] as const,
     ['before since', textOf(before_at)] as const,
-    ...(values_left_out === true ? [['values', 'left out: they are too large'] as const] : []),
+    ...(values_left_out ? [['values', 'left out: they are too large'] as const] : []),
     ...(rows.length === 0 ? [['changes', 'none'] as const] : rows),
   ];
 }

@@ -1,22 +1,12 @@
 import { AUDIT_KINDS } from '@colonnade/contracts';
-import type { ValueObject } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
-import {
-  asList,
-  asObject,
-  LIMIT_OPTION,
-  showPages,
-  targetText,
-  textOf,
-  valueText,
-} from '../terminal/answers.ts';
-import { queryOf, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { type Field, LIMIT_OPTION, showPages, targetText, textOf } from '../terminal/answers.ts';
+import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { type Version, versionValue } from './history.ts';
 import { PILLAR } from './target.ts';
-
-type Row = readonly [string, string];
 
 const AUDIT_COLUMNS = {
   TIME: 'at',
@@ -26,7 +16,7 @@ const AUDIT_COLUMNS = {
   NAMESPACE: 'namespace',
   NAME: 'name',
   STATUS: 'status',
-};
+} as const;
 
 /** Commands that sum up the estate and the installation. */
 export const OVERVIEW = [
@@ -50,11 +40,14 @@ export const OVERVIEW = [
       const { user, verb, resource, namespace, name, cluster, kind, 'audit-id': audit_id } = options;
       const filter = { user, verb, resource, namespace, name, cluster, kind, audit_id, ...spanOf(options) };
       let unverified = 0;
-      await showPages(session, options.limit, AUDIT_COLUMNS, async (page) => {
-        const { value } = await session.api().call('GET', `/audit${queryOf({ ...filter, ...page })}`);
-        unverified += Number(asObject(value).unverified);
-        return value;
-      });
+      const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
+        const page = await session
+          .api()
+          .call('GET /audit', { query: { ...filter, limit: String(limit), cursor } });
+        unverified += Number(page.unverified);
+        return page;
+      };
+      await showPages(session, options.limit, read, AUDIT_COLUMNS);
       if (unverified === 0) return EXIT.ok;
       session.out.note(
         `warning: lines that do not fit the hash chain were left out: ${unverified}. Run "colonnade audit verify".`,
@@ -70,11 +63,11 @@ export const OVERVIEW = [
     ],
     calls: 'GET /health',
     fields: ({ problems, services, readers, ends }) => [
-      ['problems', String(asList(problems).length)],
-      ...rowsOf(problems, (one) => [textOf(one.urgency), `${one.title}. ${one.detail}`]),
-      ...rowsOf(services, (one) => [textOf(one.name), `${one.version}, since ${one.started_at}`]),
-      ...rowsOf(readers, (one) => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
-      ...rowsOf(ends, (one) => [`${one.kind} ${one.name}`, `ends ${one.at}`]),
+      ['problems', String(problems.length)],
+      ...problems.map((one): Field => [one.urgency, `${one.title}. ${one.detail}`]),
+      ...services.map((one): Field => [one.name, `${one.version}, since ${one.started_at}`]),
+      ...readers.map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
+      ...ends.map((one): Field => [`${one.kind} ${one.name}`, `ends ${one.at}`]),
     ],
   }),
   apiCommand('minion changes', {
@@ -90,7 +83,7 @@ export const OVERVIEW = [
       OP: 'op',
       TARGET: targetText,
       NAME: 'name',
-      BEFORE: ({ previous }) => versionText(asObject(previous)),
+      BEFORE: ({ previous }) => versionText(previous),
       AFTER: versionText,
     },
   }),
@@ -100,8 +93,8 @@ export const OVERVIEW = [
     calls: 'GET /counts',
     fields: ({ minions, masters, collections }) => [
       ['all', textOf(minions)],
-      ...rowsOf(masters, (one) => [`master ${one.id}`, textOf(one.minions)]),
-      ...rowsOf(collections, (one) => [`collection ${one.id}`, textOf(one.minions)]),
+      ...masters.map((one): Field => [`master ${one.id}`, textOf(one.minions)]),
+      ...collections.map((one): Field => [`collection ${one.id}`, textOf(one.minions)]),
     ],
   }),
   apiCommand('pillar impact', {
@@ -112,20 +105,15 @@ export const OVERVIEW = [
     fields: ({ reached, overridden, overrides }) => [
       ['reached', textOf(reached)],
       ['overridden', textOf(overridden)],
-      ...rowsOf(overrides, (one) => [`${one.master}/${one.minion_id}`, textOf(one.pillarenv)]),
+      ...overrides.map((one): Field => [`${one.master}/${one.minion_id}`, one.pillarenv]),
     ],
   }),
 ];
-
-function rowsOf(list: ValueObject[string] | undefined, toRow: (item: ValueObject) => Row): Row[] {
-  return asList(list).map(asObject).map(toRow);
-}
 
 function spanOf({ since, until }: Record<'since' | 'until', string | undefined>) {
   return { since: timeOf('since', since, Date.now()), until: timeOf('until', until, Date.now()) };
 }
 
-function versionText(version: ValueObject): string {
-  if (version.op === undefined || version.op === 'delete') return '-';
-  return version.purged === true ? '(purged)' : valueText(version);
+function versionText(version: Version | undefined): string {
+  return version === undefined || version.op === 'delete' ? '-' : versionValue(version);
 }

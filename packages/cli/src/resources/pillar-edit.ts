@@ -5,13 +5,14 @@ import path from 'node:path';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { type Value, ValueError, valueFromSaltYaml, valuesIdentical, valueToYaml } from '@colonnade/value';
 import { createTwoFilesPatch } from 'diff';
+import { conditionOn } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { asObject, pillarFields, show } from '../terminal/answers.ts';
+import { pillarFields, show } from '../terminal/answers.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { ask, canAsk } from '../terminal/prompt.ts';
-import { PILLAR_ARGUMENT, pillarPath, TARGET_OPTIONS } from './target.ts';
+import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 export const pillarEdit = defineCommand({
   path: 'pillar edit',
@@ -26,34 +27,33 @@ export const pillarEdit = defineCommand({
   ],
   async run(session, given) {
     const api = session.api();
-    const path = await pillarPath(api, given);
-    const read = await api.call('GET', path);
-    const { value: before = null, is_secret, name } = asObject(read.value);
-    if (is_secret === true) {
+    const params = { pid: await resolvePid(api, given) };
+    const { value: before, is_secret, name, etag } = await api.call('GET /pillars/:pid', { params });
+    if (is_secret) {
       throw new ColonnadeError(
         'secret_immutable',
         'a secret is never written to a file: use "pillar replace"',
       );
     }
-    await using draft = await openDraft(String(name), valueToYaml(before), session.env);
+    await using draft = await openDraft(name, valueToYaml(before), session.env);
     const value = await draft.edit();
     if (valuesIdentical(before, value)) return session.out.note('nothing was changed');
-    const etag = read.headers.get('etag') ?? '';
-    const answer = await api.call('PUT', path, { value }, { 'if-match': etag }).catch(async (thrown) => {
+    const request = { params, body: { value }, headers: conditionOn(etag) };
+    const answer = await api.call('PUT /pillars/:pid', request).catch(async (thrown) => {
       const file = draft.keep();
       session.out.note(`your text is kept in ${file}`);
       if (thrown instanceof ColonnadeError && thrown.code === 'precondition_failed') {
-        await showTheirs(session, path, valueToYaml(before));
+        await showTheirs(session, params.pid, valueToYaml(before));
       }
       throw thrown;
     });
-    await show(session, answer.value, pillarFields);
+    await show(session, answer, pillarFields);
   },
 });
 
-async function showTheirs(session: Session, path: string, before: string): Promise<void> {
-  const { value } = await session.api().call('GET', path);
-  const theirs = valueToYaml(asObject(value).value ?? null);
+async function showTheirs(session: Session, pid: string, before: string): Promise<void> {
+  const { value } = await session.api().call('GET /pillars/:pid', { params: { pid } });
+  const theirs = valueToYaml(value);
   const patch = createTwoFilesPatch('as you read it', 'as it is now', before, theirs);
   process.stderr.write(escapeText(patch));
 }

@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { orderedText } from '@colonnade/value';
-import { apiCommand, IF_MATCH_OPTION, ifMatch } from '../api-command.ts';
+import { apiCommand, conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { refuseFile } from '../errors.ts';
-import { asObject, pillarFields, show } from '../terminal/answers.ts';
+import { pillarFields, show } from '../terminal/answers.ts';
 import { escapeLine, escapeText } from '../terminal/escape.ts';
 import {
   PLAIN_VALUE_OPTION,
@@ -13,7 +13,7 @@ import {
   VALUE_OPTIONS,
 } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
-import { PILLAR, PILLAR_ARGUMENT, pillarPath, requireTarget, TARGET_OPTIONS } from './target.ts';
+import { PILLAR, PILLAR_ARGUMENT, requireTarget, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 /** What reads or writes the value of a pillar. */
 export const PILLAR_VALUES = [
@@ -56,7 +56,7 @@ export const PILLAR_VALUES = [
     calls: 'GET /pillars/:pid',
     async shows(session, pillar, { options }) {
       if (!options['value-only']) return await show(session, pillar, pillarFields);
-      const text = orderedText(asObject(pillar).value ?? null);
+      const text = orderedText(pillar.value);
       await session.out.line(session.out.isTerminal ? escapeLine(text) : text);
     },
   }),
@@ -73,8 +73,8 @@ export const PILLAR_VALUES = [
     ],
     async run(session, given) {
       const api = session.api();
-      const path = await pillarPath(api, given);
-      const headers = await ifMatch(api, path, given.options['if-match']);
+      const params = { pid: await resolvePid(api, given) };
+      const etag = given.options['if-match'] ?? (await api.call('GET /pillars/:pid', { params })).etag;
       // Asked for only when there is something to replace.
       const value = await readValue(given.options, true);
       const doubt = typeWarning(value, given.options);
@@ -82,8 +82,12 @@ export const PILLAR_VALUES = [
         const text = `the secret may change its type (${doubt})`;
         await confirmLoss(session.out, { text, isLoss: true }, given.options.yes);
       }
-      const answer = await api.call('POST', `${path}/replace`, { value }, headers);
-      await show(session, answer.value, pillarFields);
+      const answer = await api.call('POST /pillars/:pid/replace', {
+        params,
+        body: { value },
+        headers: conditionOn(etag),
+      });
+      await show(session, answer, pillarFields);
     },
   }),
   apiCommand('pillar reveal', {
@@ -102,7 +106,7 @@ export const PILLAR_VALUES = [
     calls: 'POST /pillars/:pid/reveal',
     async shows({ out, json }, answer, { options: { 'output-file': file } }) {
       if (json && file === undefined) return await out.json(answer);
-      const secret = json ? answer : (asObject(answer).value ?? null);
+      const secret = json ? answer : answer.value;
       const text = typeof secret === 'string' ? secret : orderedText(secret);
       if (file === undefined) return await out.write(out.isTerminal ? `${escapeText(text)}\n` : text);
       await writeFile(file, text, { mode: 0o600, flag: 'wx' }).catch(refuseFile(file, 'cannot be created'));

@@ -1,20 +1,19 @@
+import type { Body } from '@colonnade/api-client';
 import { TGT_TYPES } from '@colonnade/contracts';
-import type { ValueObject } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import {
-  asList,
-  asObject,
-  columnsOf,
   LIMIT_OPTION,
   PILLAR_COLUMNS,
+  type Pillar,
   pillarFields,
   secretText,
   showPages,
+  showTable,
 } from '../terminal/answers.ts';
-import { given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import {
   DESTINATION_NAMES,
   PILLAR,
@@ -50,9 +49,9 @@ export const PILLARS = [
     ],
     calls: 'GET /pillars/for-target',
     query({ args: { type, id }, options: { user, pillarenv } }) {
-      if (!(TGT_TYPES as readonly string[]).includes(type))
-        throw usageError(`"${type}" is not one of ${TGT_TYPES.join(', ')}`);
-      return { pillarenv, user_sub: user, tgt_type: type, tgt_id: id };
+      const tgt_type = TGT_TYPES.find((one) => one === type);
+      if (tgt_type === undefined) throw usageError(`"${type}" is not one of ${TGT_TYPES.join(', ')}`);
+      return { pillarenv, user_sub: user, tgt_type, tgt_id: id };
     },
     columns: PILLAR_COLUMNS,
   }),
@@ -77,9 +76,11 @@ export const PILLARS = [
       if (collection !== undefined) return await showNamesIn(session, collection, options);
       // A master alone is a filter; with a minion it is part of the target.
       const target = readTarget({ ...options, master: minion === undefined ? undefined : master });
-      const filter = { ...target, ...given({ name, master: minion === undefined ? master : undefined }) };
-      const isAll = target === undefined && master === undefined;
-      await showFound(session, isAll ? '/pillars/search' : '/pillars/list', filter, limit);
+      if (target === undefined && master === undefined)
+        return await showFound(session, 'POST /pillars/search', { name }, limit);
+      // `--collection` was answered above.
+      const filter = { ...target, name, master } as Body<'POST /pillars/list'>;
+      await showFound(session, 'POST /pillars/list', filter, limit);
     },
   }),
   apiCommand('pillar move', {
@@ -139,7 +140,7 @@ export const PILLARS = [
     examples: [['pillar seal db_password --collection shop', 'by name and target']],
     calls: 'POST /pillars/:pid/seal',
     effect: ({ is_secret }, { args: { pillar } }) =>
-      is_secret === true
+      is_secret
         ? undefined
         : { text: `the history of ${pillar} loses its plain values, for good`, isLoss: true },
     fields: pillarFields,
@@ -171,7 +172,7 @@ export const PILLARS = [
       ['pillar search --name motd --updated-by ann --since 7d', 'what she changed this week'],
     ],
     async run(session, { options: { name, value, scope, since, until, limit, ...more } }) {
-      const filter = given({
+      const filter = {
         name,
         name_prefix: more['name-prefix'],
         value,
@@ -181,8 +182,8 @@ export const PILLARS = [
         updated_by: more['updated-by'],
         since: timeOf('since', since, Date.now()),
         until: timeOf('until', until, Date.now()),
-      });
-      await showFound(session, '/pillars/search', filter, limit);
+      };
+      await showFound(session, 'POST /pillars/search', filter, limit);
     },
   }),
   apiCommand('pillar unseal', {
@@ -196,12 +197,24 @@ export const PILLARS = [
   }),
 ];
 
-/** Pillars that a query finds which is sent as a body, since it may hold names. */
-function showFound(session: Session, path: string, filter: ValueObject, limit: string | undefined) {
-  return showPages(session, limit, PILLAR_COLUMNS, async (page) => {
-    const body = { ...filter, limit: BigInt(page.limit), ...given({ cursor: page.cursor }) };
-    return (await session.api().call('POST', path, body)).value;
-  });
+type Finder = 'POST /pillars/list' | 'POST /pillars/search';
+
+/** Prints the pillars that a filter finds. The filter is a body, not a query, because it may hold names. */
+function showFound<Name extends Finder>(
+  session: Session,
+  name: Name,
+  filter: Body<Name>,
+  limit: string | undefined,
+): Promise<void> {
+  return showPages<Pillar>(
+    session,
+    limit,
+    (page) =>
+      session.api().call<Finder>(name, {
+        body: { ...(filter as Body<Finder>), limit: BigInt(page.limit), cursor: page.cursor },
+      }),
+    PILLAR_COLUMNS,
+  );
 }
 
 async function showNamesIn(
@@ -211,10 +224,9 @@ async function showNamesIn(
 ): Promise<void> {
   const api = session.api();
   readTarget(options);
-  const { value } = await api.call('GET', `/collections/${encodeURIComponent(collection)}`);
-  if (session.json) return await session.out.json(value ?? null);
-  const { pillars, pillars_more } = asObject(value);
-  const wanted = asList(pillars).filter((one) => [undefined, asObject(one).name].includes(options.name));
-  await session.out.table(columnsOf({ PID: 'pid', NAME: 'name', SECRET: secretText })).add(wanted);
-  if (pillars_more === true) session.out.note('the list is incomplete: there are more pillars');
+  const found = await api.call('GET /collections/:id', { params: { id: collection } });
+  if (session.json) return await session.out.json(found);
+  const wanted = found.pillars.filter(({ name }) => options.name === undefined || name === options.name);
+  await showTable(session, wanted, { PID: 'pid', NAME: 'name', SECRET: secretText });
+  if (found.pillars_more) session.out.note('the list is incomplete: there are more pillars');
 }

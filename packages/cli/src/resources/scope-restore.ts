@@ -1,12 +1,15 @@
+import type { Answer, Body } from '@colonnade/api-client';
 import { plural, quantity } from '@colonnade/contracts';
-import type { Value, ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { asList, asObject, columnsOf, textOf } from '../terminal/answers.ts';
+import { showTable } from '../terminal/answers.ts';
 import { momentOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+
+type Restore = Body<'POST /scopes/restore'>;
+type Part = Answer<'POST /scopes/restore'>;
 
 export const scopeRestore = defineCommand({
   path: 'scope restore',
@@ -31,80 +34,83 @@ export const scopeRestore = defineCommand({
   ],
   async run(session, { args, options }) {
     const at = momentOf('at', options.at);
-    const body: ValueObject = {
+    const body: Restore = {
       pillarenv: args.pillarenv,
       at,
       ...(options.pid.length === 0 ? {} : { pids: [...options.pid] }),
     };
     const preview = await readPreview(session, body);
-    const blocked = asList(preview.conflicts).length > 0;
+    const blocked = preview.conflicts.length > 0;
     if (!session.json || options['dry-run'] || blocked) await showPlan(session, preview);
     if (blocked) return EXIT.differs;
     if (options['dry-run']) return EXIT.ok;
     await confirm(`restore ${args.pillarenv} as shown`, options.yes);
-    const done = await restoreParts(session, { ...body, at: preview.at ?? at }, preview);
+    const done = await restoreParts(session, { ...body, at: preview.at }, preview);
     if (session.json) await session.out.json(done);
-    else session.out.note(`restored, clock ${textOf(done.clock)}`);
+    else session.out.note(`restored, clock ${done.clock}`);
     return EXIT.ok;
   },
 });
 
-const LISTS = ['create', 'update', 'delete', 'conflicts'] as const;
-
-async function askPart({ api }: Session, body: ValueObject, headers?: Record<string, string>) {
-  return asObject((await api().call('POST', '/scopes/restore', body, headers)).value);
+function askPart({ api }: Session, body: Restore, headers?: Record<string, string>): Promise<Part> {
+  return api().call('POST /scopes/restore', { body, headers });
 }
 
 /** All parts as one. */
-async function readPreview(session: Session, body: ValueObject): Promise<ValueObject> {
+async function readPreview(session: Session, body: Restore): Promise<Part> {
   using progress = createProgress();
   const ask = { ...body, dry_run: true };
   let all = await askPart(session, ask);
   while (typeof all.next_cursor === 'string') {
     progress.say(`${quantity(countOf(all), 'change')} found`);
-    all = join(all, await askPart(session, { ...ask, at: all.at ?? null, cursor: all.next_cursor }));
+    all = join(all, await askPart(session, { ...ask, at: all.at, cursor: all.next_cursor }));
   }
   return all;
 }
 
-/** Part by part, each one on the state that the one before left. @throws what stopped it, having told how to go on */
-async function restoreParts(session: Session, body: ValueObject, preview: ValueObject): Promise<ValueObject> {
+/** Restores part by part, each with the ETag of the part before. After a fault, it says how to continue and rethrows. */
+async function restoreParts(session: Session, body: Restore, preview: Part): Promise<Part> {
   using progress = createProgress();
   const total = countOf(preview);
-  const one = (etag: Value | undefined, more: ValueObject) =>
-    askPart(session, { ...body, ...more }, { 'if-match': textOf(etag) });
-  let all = await one(preview.etag, {});
+  const one = (etag: string, cursor?: string) => askPart(session, { ...body, cursor }, { 'if-match': etag });
+  let all = await one(preview.etag);
   try {
     while (typeof all.next_cursor === 'string') {
       progress.say(`${countOf(all)} of ${total} restored`);
-      all = join(all, await one(all.etag, { cursor: all.next_cursor }));
+      all = join(all, await one(all.etag, all.next_cursor));
     }
   } catch (thrown) {
     session.out.note(
-      `${countOf(all)} of ${total} ${plural(countOf(all), 'is', 'are')} restored; to continue, run the same command with --at ${textOf(body.at)}`,
+      `${countOf(all)} of ${total} ${plural(countOf(all), 'is', 'are')} restored; to continue, run the same command with --at ${body.at}`,
     );
     throw thrown;
   }
   return all;
 }
 
-function countOf(part: ValueObject): number {
-  return ['create', 'update', 'delete'].reduce((sum, what) => sum + asList(part[what]).length, 0);
+function countOf(part: Part): number {
+  return part.create.length + part.update.length + part.delete.length;
 }
 
-function join(all: ValueObject, part: ValueObject): ValueObject {
-  const lists = LISTS.map((what) => [what, [...asList(all[what]), ...asList(part[what])]]);
-  const unchanged = BigInt(textOf(all.unchanged)) + BigInt(textOf(part.unchanged));
-  return { ...all, ...part, ...Object.fromEntries(lists), unchanged };
+function join(all: Part, part: Part): Part {
+  return {
+    ...part,
+    create: [...all.create, ...part.create],
+    update: [...all.update, ...part.update],
+    delete: [...all.delete, ...part.delete],
+    unchanged: all.unchanged + part.unchanged,
+    conflicts: [...all.conflicts, ...part.conflicts],
+  };
 }
 
-async function showPlan({ out, json }: Session, preview: ValueObject): Promise<void> {
-  if (json) return await out.json(preview);
-  const rows = LISTS.flatMap((list) => {
-    const what = list === 'conflicts' ? 'IN THE WAY' : list;
-    return asList(preview[list]).map((one) => ({ ...asObject(one), what }));
-  });
-  const why = (row: ValueObject) => textOf(row.reason ?? row.version);
-  await out.table(columnsOf({ WHAT: 'what', NAME: 'name', PID: 'pid', VERSION: why })).add(rows);
-  out.note(`as at clock ${textOf(preview.at)}; ${textOf(preview.unchanged)} stay as they are`);
+async function showPlan(session: Session, preview: Part): Promise<void> {
+  if (session.json) return await session.out.json(preview);
+  const rows = [
+    ...preview.create.map((one) => ({ ...one, what: 'create', why: one.version })),
+    ...preview.update.map((one) => ({ ...one, what: 'update', why: one.version })),
+    ...preview.delete.map((one) => ({ ...one, what: 'delete', why: null })),
+    ...preview.conflicts.map((one) => ({ ...one, what: 'IN THE WAY', why: one.reason })),
+  ];
+  await showTable(session, rows, { WHAT: 'what', NAME: 'name', PID: 'pid', VERSION: 'why' });
+  session.out.note(`as at clock ${preview.at}; ${preview.unchanged} stay as they are`);
 }

@@ -1,10 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ApiClient } from '@colonnade/api-client';
+import type { Api, Item } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
-import type { Value, ValueObject } from '@colonnade/value';
 import type { OptionSpec } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { asList, asObject, readAll, textOf } from '../terminal/answers.ts';
+import type { Pillar } from '../terminal/answers.ts';
 
 /** Names the target of a pillar. */
 export const TARGET_OPTIONS = {
@@ -48,9 +47,10 @@ export const PILLAR = {
 /** For a command that also takes a deleted pillar by its name. */
 export const PILLAR_OR_DELETED = {
   ...PILLAR,
-  find: (api: ApiClient, given: Parameters<typeof resolvePid>[1]) =>
-    resolvePid(api, given, { orDeleted: true }),
+  find: (api: Api, given: Parameters<typeof resolvePid>[1]) => resolvePid(api, given, { orDeleted: true }),
 } as const;
+
+type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
 
 type Target =
   | { tgt_type: 'root' }
@@ -89,7 +89,7 @@ function choicesOf({ root, collection, minion, master }: typeof TARGET_NAMES): s
 
 /** The pid of a pillar given by pid, or by name and target. @throws ColonnadeError `not_found` */
 export async function resolvePid(
-  api: ApiClient,
+  api: Api,
   { args: { pillar }, options }: { args: { pillar: string }; options: TargetOptions },
   { orDeleted = false } = {},
 ): Promise<string> {
@@ -100,20 +100,20 @@ export async function resolvePid(
   }
   const found =
     target.tgt_type === 'collection'
-      ? await findInCollection(api, textOf(target.collection_id), pillar)
-      : await findInList(api, { ...target, name: pillar });
+      ? await findInCollection(api, target.collection_id, pillar)
+      : await findInList(api, target, pillar);
   if (found !== undefined) return found;
   const last = (await findDeleted(api, pillar)).find((one) => isDeepStrictEqual(targetOf(one), target));
-  if (last !== undefined && orDeleted) return textOf(last.pid);
+  if (last !== undefined && orDeleted) return last.pid;
   const why = `there is no pillar of this name on ${describe(target)}`;
   if (last === undefined) throw new ColonnadeError('not_found', why);
-  const deleted = `${textOf(last.by)} deleted it at ${textOf(last.at)} (pid ${textOf(last.pid)})`;
+  const deleted = `${last.by} deleted it at ${last.at} (pid ${last.pid})`;
   throw new ColonnadeError('not_found', `${why}: ${deleted}; "colonnade pillar restore" brings it back`);
 }
 
 /** Deleted pillars of a name, the last deletion first. An older pillar-api knows none. */
-async function findDeleted(api: ApiClient, name: string): Promise<ValueObject[]> {
-  const found = await readAll(api, '/history/deleted', { name }).catch((thrown: ColonnadeError) => {
+async function findDeleted(api: Api, name: string): Promise<Item<'GET /history/deleted'>[]> {
+  const found = await api.readAll('GET /history/deleted', { name }).catch((thrown: ColonnadeError) => {
     if (thrown.retryable) throw thrown;
     return [];
   });
@@ -121,31 +121,30 @@ async function findDeleted(api: ApiClient, name: string): Promise<ValueObject[]>
 }
 
 /** The target of a pillar or a version. Undefined for those of tasks and templates. */
-export function targetOf({ tgt_type, tgt_id, pillarenv }: ValueObject): Target | undefined {
-  if (tgt_type === 'root') return pillarenv === 'base' ? { tgt_type } : { tgt_type, env: textOf(pillarenv) };
-  if (tgt_type === 'collection') return { tgt_type, collection_id: textOf(tgt_id) };
-  const env = parseEnv(textOf(pillarenv));
+export function targetOf({ tgt_type, tgt_id, pillarenv }: Place): Target | undefined {
+  if (tgt_type === 'root') return pillarenv === 'base' ? { tgt_type } : { tgt_type, env: pillarenv };
+  if (tgt_type === 'collection') return { tgt_type, collection_id: tgt_id };
+  const env = parseEnv(pillarenv);
   return env.kind === 'minion'
     ? { tgt_type: 'minion', minion_id: env.minionId, master: env.master }
     : undefined;
 }
 
-/** As they are made here. Adopted pillars may have others. */
+/** The form of the pids that Colonnade makes. Adopted pillars may have others. */
 const PID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/iu;
 const MOST_NAMED = 10;
 
 /** A name without a target may stand for several pillars. @throws ColonnadeError `not_found` that says how to name each */
-async function refuseName(api: ApiClient, name: string): Promise<void> {
+async function refuseName(api: Api, name: string): Promise<void> {
   const body = { name, limit: BigInt(MOST_NAMED) };
-  const { status, value } = await api.send('POST', '/pillars/search', body);
-  const { items, next_cursor } = asObject(value);
-  const found = status < 400 ? asList(items).map((one) => wayTo(asObject(one))) : [];
+  const page = await api.tryCall('POST /pillars/search', { body });
+  const found = page?.items.map(wayTo) ?? [];
   if (found.length === 0)
     found.push(
       ...new Set((await findDeleted(api, name)).slice(0, MOST_NAMED).map((one) => `${wayTo(one)} (deleted)`)),
     );
   if (found.length === 0) return;
-  const more = typeof next_cursor === 'string' ? ['…'] : [];
+  const more = typeof page?.next_cursor === 'string' ? ['…'] : [];
   throw new ColonnadeError(
     'not_found',
     `"${name}" is the name of a pillar, not a pid; add where it is:\n    ${[...found, ...more].join('\n    ')}`,
@@ -153,43 +152,37 @@ async function refuseName(api: ApiClient, name: string): Promise<void> {
 }
 
 /** What names a pillar beside its own name. */
-function wayTo(pillar: ValueObject): string {
+function wayTo(pillar: Place & { pid: string }): string {
   const target = targetOf(pillar);
-  if (target === undefined) return `${textOf(pillar.pid)} instead of the name`;
+  if (target === undefined) return `${pillar.pid} instead of the name`;
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;
   if ('env' in target) return `--env ${target.env}`;
   return target.tgt_type === 'root' ? '--root' : `--collection ${target.collection_id}`;
 }
 
-/** The path of a pillar given by pid, or by name and target. @throws ColonnadeError `not_found` */
-export async function pillarPath(...asked: Parameters<typeof resolvePid>): Promise<string> {
-  return `/pillars/${encodeURIComponent(await resolvePid(...asked))}`;
-}
-
-async function findInList(api: ApiClient, filter: ValueObject): Promise<string | undefined> {
-  const page = asObject((await api.call('POST', '/pillars/list', filter)).value);
+async function findInList(
+  api: Api,
+  target: Exclude<Target, { tgt_type: 'collection' }>,
+  name: string,
+): Promise<string | undefined> {
+  const { items } = await api.call('POST /pillars/list', { body: { ...target, name } });
   // The root has a name once in each environment.
-  const first = asList(page.items).find((one) => {
-    const { tgt_type, pillarenv } = asObject(one);
-    return tgt_type !== 'root' || pillarenv === (filter.env ?? 'base');
-  });
-  return first === undefined ? undefined : textOf(asObject(first).pid);
+  const env = 'env' in target ? target.env : 'base';
+  return items.find(({ tgt_type, pillarenv }) => tgt_type !== 'root' || pillarenv === env)?.pid;
 }
 
-async function findInCollection(api: ApiClient, id: string, name: string): Promise<string | undefined> {
-  const { value } = await api.call('GET', `/collections/${encodeURIComponent(id)}`);
-  const { pillars, pillars_more } = asObject(value);
-  const found = asList(pillars).find((one: Value) => asObject(one).name === name);
-  if (found !== undefined) return textOf(asObject(found).pid);
-  if (pillars_more !== true) return undefined;
+async function findInCollection(api: Api, id: string, name: string): Promise<string | undefined> {
+  const { pillars, pillars_more } = await api.call('GET /collections/:id', { params: { id } });
+  const found = pillars.find((one) => one.name === name);
+  if (found !== undefined || !pillars_more) return found?.pid;
   throw new ColonnadeError(
     'conflict',
     'the collection has too many pillars to look up by name: give the pid',
   );
 }
 
-function describe({ tgt_type, env, collection_id, minion_id, master }: ValueObject): string {
-  if (tgt_type === 'root') return env === undefined ? 'the root' : `environment ${textOf(env)}`;
-  if (tgt_type === 'collection') return `collection ${textOf(collection_id)}`;
-  return `minion ${textOf(minion_id)} of ${textOf(master)}`;
+function describe(target: Target): string {
+  if (target.tgt_type === 'root') return 'env' in target ? `environment ${target.env}` : 'the root';
+  if (target.tgt_type === 'collection') return `collection ${target.collection_id}`;
+  return `minion ${target.minion_id} of ${target.master}`;
 }

@@ -1,13 +1,17 @@
+import type { Body } from '@colonnade/api-client';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { checkFolder, saveCredentials } from '../host/token-files.ts';
-import { allFields, asObject, show, textOf } from '../terminal/answers.ts';
+import { allFields, show, textOf } from '../terminal/answers.ts';
 import { NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
-import { given, listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
+import { listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
+
+/** The API checks what the file holds. */
+type IdentityBlock = Body<'POST /tasks'>['identity'];
 
 const args = { id: { help: 'task' } } as const;
-/** That a person may say of a task. */
+/** The states that a person may report. */
 const STATES = ['running', 'succeeded', 'failed', 'cancelled'] as const;
 
 export const TASKS = [
@@ -52,25 +56,26 @@ export const TASKS = [
     async run(session, { args: { template }, options }) {
       const { minion, collection, save } = options;
       const minions = minion.map(readMinion);
-      const body = given({
+      const body = {
         tpl_id: template,
         pillars: await readNamedValues(options),
         minions: minions.length === 0 ? undefined : minions,
         collections: listIfGiven(collection),
         from_defaults: listIfGiven(options.default),
         save_as_defaults: options['save-as-defaults'] || undefined,
-        identity: options.identity === undefined ? undefined : await readDocument(options.identity),
+        identity:
+          options.identity === undefined
+            ? undefined
+            : ((await readDocument(options.identity)) as IdentityBlock),
         expires_in_s: secondsIfGiven('expires-in', options['expires-in']),
-      });
+      };
       const api = session.api();
       if (save !== undefined) await checkFolder(save, ['token']);
-      const { value } = await api.call('POST', '/tasks', body);
       // Its identity is for whatever runs the task, and is not to be seen on a screen that shows a task.
-      const { identity, identity_refused: refused, ...task } = asObject(value);
-      if (identity === null)
-        session.out.note(`the task has no identity: ${textOf(asObject(refused).detail)}`);
+      const { identity, identity_refused: refused, ...task } = await api.call('POST /tasks', { body });
+      if (identity === null) session.out.note(`the task has no identity: ${textOf(refused?.detail)}`);
       else if (save !== undefined) {
-        await saveCredentials(save, { token: textOf(asObject(identity).token) });
+        await saveCredentials(save, { token: identity.token });
         session.out.note(`token is in ${save}`);
       }
       await show(session, task, allFields);

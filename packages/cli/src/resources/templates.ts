@@ -1,9 +1,8 @@
-import type { ValueObject } from '@colonnade/value';
 import { apiCommand, changeAsRead, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { allFields, asList, asObject, columnsOf, PILLAR_COLUMNS, show } from '../terminal/answers.ts';
+import { allFields, PILLAR_COLUMNS, show, showTable } from '../terminal/answers.ts';
 import { NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
-import { given, listIfGiven } from '../terminal/option-values.ts';
+import { listIfGiven } from '../terminal/option-values.ts';
 
 const args = { id: { help: 'template' } } as const;
 
@@ -40,13 +39,15 @@ export const TEMPLATES = [
     ],
     async run(session, { args: { id }, options }) {
       const api = session.api();
-      const path = `/tasks/template/${encodeURIComponent(id)}/defaults`;
+      const params = { tpl_id: id };
       const pillars = await readNamedValues(options);
       const isChange = pillars.length > 0 || options.remove.length > 0;
-      const body = given({ pillars, remove: listIfGiven(options.remove) });
-      const { value } = await (isChange ? api.call('PUT', path, body) : api.call('GET', path));
-      if (session.json) return await session.out.json(value ?? null);
-      await session.out.table(columnsOf(PILLAR_COLUMNS)).add(asList(asObject(value).items));
+      const body = { pillars, remove: listIfGiven(options.remove) };
+      const defaults = await (isChange
+        ? api.call('PUT /tasks/template/:tpl_id/defaults', { params, body })
+        : api.call('GET /tasks/template/:tpl_id/defaults', { params }));
+      if (session.json) return await session.out.json(defaults);
+      await showTable(session, defaults.items, PILLAR_COLUMNS);
     },
   }),
   apiCommand('template delete', {
@@ -68,11 +69,10 @@ export const TEMPLATES = [
       ['template get deploy --with-defaults', 'with your defaults in it'],
     ],
     async run(session, { args, options }) {
-      const id = encodeURIComponent(args.id);
-      const path = options['with-defaults']
-        ? `/tasks/template/${id}/with-defaults`
-        : `/tasks/templates/${id}`;
-      await show(session, (await session.api().call('GET', path)).value, allFields);
+      const name = options['with-defaults']
+        ? 'GET /tasks/template/:tpl_id/with-defaults'
+        : 'GET /tasks/templates/:tpl_id';
+      await show(session, await session.api().call(name, { params: { tpl_id: args.id } }), allFields);
     },
   }),
   apiCommand('template list', {
@@ -92,16 +92,11 @@ export const TEMPLATES = [
     },
     examples: [['template set deploy --schema deploy.json', 'another schema']],
     run(session, { args: { id }, options }) {
-      const path = `/tasks/templates/${encodeURIComponent(id)}`;
-      return changeAsRead(
-        session,
-        path,
-        options['if-match'],
-        async (before): Promise<ValueObject> => ({
-          name: options.name ?? before.name ?? id,
-          schema: options.schema === undefined ? (before.schema ?? null) : await readDocument(options.schema),
-        }),
-      );
+      const record = { params: { tpl_id: id }, etag: options['if-match'] };
+      return changeAsRead(session, 'PUT /tasks/templates/:tpl_id', record, async (before) => ({
+        name: options.name ?? before.name,
+        schema: options.schema === undefined ? before.schema : await readDocument(options.schema),
+      }));
     },
   }),
 ];

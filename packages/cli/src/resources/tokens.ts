@@ -1,7 +1,7 @@
 import { ROLES, type ScopedRole } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { usageError } from '../errors.ts';
-import { allFields, asObject } from '../terminal/answers.ts';
+import { allFields } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 
 /** Who may do what, and how much of it. */
@@ -10,7 +10,7 @@ export const TOKENS = [
     summary: 'show every limit of the API and the rates it allows',
     examples: [['limits', 'all of them']],
     calls: 'GET /limits',
-    fields: ({ limits, rates }) => [...allFields(asObject(rates)), ...allFields(asObject(limits))],
+    fields: ({ limits, rates }) => [...allFields(rates), ...allFields(limits)],
   }),
   apiCommand('revocation create', {
     group: 'revoked OpenID Connect tokens',

@@ -1,13 +1,13 @@
+import type { Body } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { ValueObject } from '@colonnade/value';
-import { IF_MATCH_OPTION, readCondition } from '../api-command.ts';
+import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { allFields, asObject, pillarFields, show, targetText, textOf } from '../terminal/answers.ts';
+import { allFields, pillarFields, show, targetText } from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { diffLines } from './history.ts';
-import { PILLAR_ARGUMENT, pillarPath, TARGET_OPTIONS, targetOf } from './target.ts';
+import { type Diff, diffLines } from './history.ts';
+import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, targetOf } from './target.ts';
 
 /** Commands that take a change of one pillar back. */
 export const UNDO = [
@@ -33,15 +33,15 @@ export const UNDO = [
       const { clock, 'if-match': etag } = given.options;
       const wanted = clock === undefined ? undefined : BigInt(countOf('clock', clock));
       const api = session.api();
-      const path = await pillarPath(api, given, { orDeleted: true });
-      const { headers } = await readCondition(api, path, { etag, mayBeMissing: true });
-      if (wanted === undefined && 'if-match' in headers)
+      const params = { pid: await resolvePid(api, given, { orDeleted: true }) };
+      const present = etag ?? (await api.tryCall('GET /pillars/:pid', { params }))?.etag;
+      if (wanted === undefined && present !== undefined)
         throw usageError(
           'the pillar is not deleted: give --clock, or revert its last change with "pillar undo"',
         );
-      const tick =
-        wanted ?? asObject(asObject((await api.call('GET', `${path}/diff`)).value).to).clock ?? null;
-      await show(session, (await api.call('POST', `${path}/restore`, { tick }, headers)).value, pillarFields);
+      const tick = wanted ?? (await api.call('GET /pillars/:pid/diff', { params })).to.clock;
+      const request = { params, body: { tick }, headers: conditionOn(present) };
+      await show(session, await api.call('POST /pillars/:pid/restore', request), pillarFields);
     },
   }),
   defineCommand({
@@ -57,30 +57,37 @@ export const UNDO = [
     ],
     async run(session, given) {
       const api = session.api();
-      const path = await pillarPath(api, given, { orDeleted: true });
+      const params = { pid: await resolvePid(api, given, { orDeleted: true }) };
       // Read before the diff, so that a later change makes the undo fail.
-      const { headers } = await readCondition(api, path, { mayBeMissing: true });
-      const diff = asObject((await api.call('GET', `${path}/diff`)).value);
-      const { question, post } = planUndo(asObject(diff.from), asObject(diff.to));
+      const headers = conditionOn((await api.tryCall('GET /pillars/:pid', { params }))?.etag);
+      const diff = await api.call('GET /pillars/:pid/diff', { params });
+      const { question, post } = planUndo(diff);
       for (const line of ['the last change:', ...diffLines(diff)]) session.out.note(line);
       await confirm(question, given.options.yes);
-      if (post !== undefined) {
-        const { value } = await api.call('POST', `${path}/${post.action}`, post.body, headers);
-        return await show(session, value, pillarFields);
-      }
-      await api.call('DELETE', path, undefined, headers);
-      await show(session, { pid: diff.pid ?? null, deleted: true }, allFields);
+      if (post !== undefined)
+        return await show(
+          session,
+          await api.call(post.name, { params, body: post.body, headers }),
+          pillarFields,
+        );
+      await api.call('DELETE /pillars/:pid', { params, headers });
+      await show(session, { pid: diff.pid, deleted: true }, allFields);
     },
   }),
 ];
 
+type Reverting = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;
+type Post = { [Name in Reverting]: { name: Name; body: Body<Name> } }[Reverting];
 /** Without `post`, the pillar is deleted. */
-type Undo = { question: string; post?: { action: 'restore' | 'rename' | 'move'; body: ValueObject } };
+type Undo = { question: string; post?: Post };
 
 /** The request that reverts the change between two versions. @throws ColonnadeError `conflict` if no single request does */
-function planUndo(from: ValueObject, to: ValueObject): Undo {
-  const [name, oldName, target] = [textOf(to.name), textOf(from.name), targetOf(from)];
-  const restore = ({ clock = null }: ValueObject) => ({ action: 'restore', body: { tick: clock } }) as const;
+function planUndo({ from, to }: Diff): Undo {
+  const [name, oldName, target] = [to.name, from.name, targetOf(from)];
+  const restore = ({ clock }: Diff['to']): Post => ({
+    name: 'POST /pillars/:pid/restore',
+    body: { tick: clock },
+  });
   const refuse = (why: string) => new ColonnadeError('conflict', `the last change cannot be undone: ${why}`);
   if (to.op === 'delete') return { question: `bring ${name} back`, post: restore(to) };
   if (to.op === 'create' || from.op === 'delete') return { question: `delete ${name}` };
@@ -88,10 +95,16 @@ function planUndo(from: ValueObject, to: ValueObject): Undo {
   if (from.is_secret !== to.is_secret)
     throw refuse(`use "colonnade pillar ${to.is_secret ? 'unseal' : 'seal'}"`);
   if (name === oldName && from.pillarenv === to.pillarenv)
-    return { question: `give ${name} its value of clock ${textOf(from.clock)}`, post: restore(from) };
+    return { question: `give ${name} its value of clock ${from.clock}`, post: restore(from) };
   if (to.op === 'move' && name !== oldName)
-    return { question: `rename ${name} to ${oldName}`, post: { action: 'rename', body: { name: oldName } } };
+    return {
+      question: `rename ${name} to ${oldName}`,
+      post: { name: 'POST /pillars/:pid/rename', body: { name: oldName } },
+    };
   if (to.op === 'move' && target !== undefined)
-    return { question: `move ${name} to ${targetText(from)}`, post: { action: 'move', body: target } };
+    return {
+      question: `move ${name} to ${targetText(from)}`,
+      post: { name: 'POST /pillars/:pid/move', body: target },
+    };
   throw refuse('it changed more than the value; use "colonnade scope restore"');
 }

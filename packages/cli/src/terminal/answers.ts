@@ -1,20 +1,15 @@
-import type { ApiClient } from '@colonnade/api-client';
-import { LIMITS } from '@colonnade/contracts';
+import type { Answer, Item, Request } from '@colonnade/api-client';
+import { LIMITS, type OperationName } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import type { OptionSpec } from '../command.ts';
 import type { Session } from '../session.ts';
 import { escapeLine } from './escape.ts';
-import { countOf, queryOf } from './option-values.ts';
+import { countOf } from './option-values.ts';
 import type { Column } from './table.ts';
 
-/** An object of the API's answer. */
-export function asObject(value: Value | undefined): ValueObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : {};
-}
-
-export function asList(value: Value | undefined): readonly Value[] {
-  return Array.isArray(value) ? value : [];
-}
+export type Pillar = Answer<'GET /pillars/:pid'>;
+/** A name and its text, as one line of a result. */
+export type Field = readonly [name: string, text: string];
 
 /** A field for a person: text as it is, lists of texts with commas, everything else as JSON; `-` for nothing. */
 export function textOf(value: Value | undefined): string {
@@ -25,28 +20,39 @@ export function textOf(value: Value | undefined): string {
   return value.every((one) => typeof one === 'string') ? value.join(', ') : orderedText(value);
 }
 
-/** Titles, and below each a field of the API as textOf shows it, a number to the right, or a text made of the row. */
-export type Columns = Readonly<Record<string, string | { right: string } | ((row: ValueObject) => string)>>;
+/** Titles, and below each a field of the row, a number aligned to the right, or a text made from the row. */
+export type Columns<Row> = Readonly<
+  Record<string, keyof Row | { right: keyof Row } | ((row: Row) => string)>
+>;
 
 /** Columns as a table takes them. */
-export function columnsOf(columns: Columns): Column<Value>[] {
+export function columnsOf<Row>(columns: Columns<Row>): Column<Row>[] {
   return Object.entries(columns).map(([title, cell]) => {
-    if (typeof cell === 'function') return { title, of: (row) => cell(asObject(row)) };
-    if (typeof cell === 'string') return { title, of: (row) => textOf(asObject(row)[cell]) };
-    return { title, of: (row) => textOf(asObject(row)[cell.right]), align: 'right' };
+    if (typeof cell === 'function') return { title, of: cell };
+    if (typeof cell === 'object')
+      return { title, of: (row) => textOf(row[cell.right] as Value), align: 'right' };
+    return { title, of: (row) => textOf(row[cell] as Value) };
   });
 }
 
+export function showTable<Row>(
+  { out }: Session,
+  rows: readonly Row[],
+  columns: Columns<NoInfer<Row>>,
+): Promise<void> {
+  return out.table(columnsOf(columns)).add(rows);
+}
+
 /** The value of a pillar: JSON, so that `"1"` is not `1`. */
-export function valueText({ value, is_secret }: ValueObject): string {
+export function valueText({ value, is_secret }: Partial<Pick<Pillar, 'value' | 'is_secret'>>): string {
   return is_secret === true ? textOf(value) : orderedText(value ?? null);
 }
 
-export function secretText({ is_secret }: ValueObject): string {
-  return is_secret === true ? 'yes' : 'no';
+export function secretText({ is_secret }: Pick<Pillar, 'is_secret'>): string {
+  return is_secret ? 'yes' : 'no';
 }
 
-export const PILLAR_COLUMNS: Columns = {
+export const PILLAR_COLUMNS: Columns<Pillar> = {
   PID: 'pid',
   TARGET: targetText,
   NAME: 'name',
@@ -56,43 +62,46 @@ export const PILLAR_COLUMNS: Columns = {
   CHANGED: 'updated_at',
 };
 
-export function targetText({ tgt_type, tgt_id, pillarenv }: ValueObject): string {
-  if (tgt_type === 'root') return (pillarenv ?? 'base') === 'base' ? 'root' : `env:${textOf(pillarenv)}`;
+export function targetText({
+  tgt_type,
+  tgt_id,
+  pillarenv,
+}: Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>): string {
+  if (tgt_type === 'root') return pillarenv === 'base' ? 'root' : `env:${pillarenv}`;
   // A minion's environment names its master, which its id alone does not.
-  return tgt_type === 'minion' ? textOf(pillarenv) : `${textOf(tgt_type)}:${textOf(tgt_id)}`;
+  return tgt_type === 'minion' ? pillarenv : `${tgt_type}:${tgt_id}`;
 }
 
 /** The result of a command: the API's JSON, or names and values in the order given. */
-export async function show(
+export async function show<Shown extends ValueObject>(
   { out, json }: Session,
-  value: Value | undefined,
-  fields: (found: ValueObject) => readonly (readonly [string, string])[],
+  value: Shown,
+  fields: (found: Shown) => readonly Field[],
 ): Promise<void> {
-  if (json) return await out.json(value ?? null);
-  await out.fields(fields(asObject(value)));
+  await (json ? out.json(value) : out.fields(fields(value)));
 }
 
 /** The result of a command: the API's JSON, or lines made of it. */
-export async function showLines(
+export async function showLines<Shown extends ValueObject>(
   { out, json }: Session,
-  value: Value | undefined,
-  lines: (found: ValueObject) => readonly string[],
+  value: Shown,
+  lines: (found: Shown) => readonly string[],
 ): Promise<void> {
-  if (json) return await out.json(value ?? null);
-  for (const line of lines(asObject(value))) await out.line(escapeLine(line));
+  if (json) return await out.json(value);
+  for (const line of lines(value)) await out.line(escapeLine(line));
 }
 
 /** Every field of an answer, sorted by name: scripts rely on this order. */
-export function allFields(found: ValueObject): (readonly [string, string])[] {
+export function allFields(found: ValueObject): Field[] {
   return Object.keys(found)
     .sort()
     .map((name) => [name, textOf(found[name])] as const);
 }
 
-export function pillarFields(found: ValueObject): (readonly [string, string])[] {
-  const names = ['pid', 'name', 'tgt_type', 'tgt_id', 'pillarenv', 'is_secret'];
-  const later = ['created_by', 'created_at', 'updated_by', 'updated_at', 'clock', 'etag'];
-  const row = (name: string) => [name, textOf(found[name])] as const;
+export function pillarFields(found: Pillar): Field[] {
+  const names = ['pid', 'name', 'tgt_type', 'tgt_id', 'pillarenv', 'is_secret'] as const;
+  const later = ['created_by', 'created_at', 'updated_by', 'updated_at', 'clock', 'etag'] as const;
+  const row = (name: keyof Pillar) => [name, textOf(found[name])] as const;
   return [...names.map(row), ['value', valueText(found)], ...later.map(row)];
 }
 
@@ -100,31 +109,15 @@ export const LIMIT_OPTION = {
   limit: { value: 'N', help: 'maximum number of rows (default: all)' },
 } satisfies Record<string, OptionSpec>;
 
-export type PageRequest = { limit: number; cursor: string | undefined };
-
-/** Every item of a list, however many pages it takes. @throws ColonnadeError of the API */
-export async function readAll(
-  api: ApiClient,
-  path: string,
-  filters: Readonly<Record<string, string | undefined>>,
-): Promise<ValueObject[]> {
-  const all: ValueObject[] = [];
-  let cursor: string | undefined;
-  do {
-    const { value } = await api.call('GET', path + queryOf({ ...filters, limit: LIMITS.pageRows, cursor }));
-    const { items, next_cursor } = asObject(value);
-    all.push(...asList(items).map(asObject));
-    cursor = typeof next_cursor === 'string' ? next_cursor : undefined;
-  } while (cursor !== undefined);
-  return all;
-}
+type PageRequest = { limit: number; cursor: string | undefined };
+type Page<Row> = { items: readonly Row[]; next_cursor?: string | null };
 
 /** Prints a list page by page, so that a long one needs no memory. */
-export async function showPages(
+export async function showPages<Row extends ValueObject>(
   { out, json, signal }: Session,
   limit: string | undefined,
-  columns: Columns,
-  read: (page: PageRequest) => Promise<Value | undefined>,
+  read: (page: PageRequest) => Promise<Page<Row>>,
+  columns: Columns<NoInfer<Row>>,
 ): Promise<void> {
   let left = limit === undefined ? Number.POSITIVE_INFINITY : countOf('limit', limit);
   const table = out.table(columnsOf(columns));
@@ -133,29 +126,30 @@ export async function showPages(
   if (json) await out.write('{"items":[');
   do {
     signal.throwIfAborted();
-    const page = asObject(await read({ limit: Math.min(left, LIMITS.pageRows), cursor }));
-    const items = asList(page.items).slice(0, left);
+    const page = await read({ limit: Math.min(left, LIMITS.pageRows), cursor });
+    const items = page.items.slice(0, left);
     if (json)
       await out.write(`${printed > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`);
     // The first rows decide the widths, so an empty page waits unless it is the last.
     else if (items.length > 0 || typeof page.next_cursor !== 'string') await table.add(items);
     printed += items.length;
     left -= items.length;
-    cursor = typeof page.next_cursor === 'string' ? page.next_cursor : undefined;
+    cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined && left > 0);
   if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : orderedText(cursor)}}\n`);
   else if (cursor !== undefined) out.note(`there are more: raise --limit ${printed}`);
 }
 
-/** A list that the API gives for a GET. */
-export function showList(
+/** Prints a list whose query takes `limit` and `cursor`. */
+export function showList<Name extends OperationName>(
   session: Session,
-  path: string,
-  options: { limit: string | undefined } & Record<string, string | undefined>,
-  columns: Columns,
+  name: Name,
+  { limit, ...request }: Request<Name> & { limit?: string | undefined },
+  columns: Columns<Item<Name>>,
 ): Promise<void> {
-  const { limit, ...filters } = options;
-  return showPages(session, limit, columns, async (page) => {
-    return (await session.api().call('GET', path + queryOf({ ...filters, ...page }))).value;
-  });
+  const read = async (page: PageRequest) => {
+    const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
+    return (await session.api().call(name, { ...request, query } as Request<Name>)) as Page<ValueObject>;
+  };
+  return showPages(session, limit, read, columns as Columns<ValueObject>);
 }

@@ -2,11 +2,10 @@ import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { parseValue, type Value, ValueError, type ValueObject, valueFromSaltYaml } from '@colonnade/value';
+import { parseValue, type Value, ValueError, valueFromSaltYaml } from '@colonnade/value';
 import type { OptionSpec } from '../command.ts';
 import { refuseFile, usageError } from '../errors.ts';
 import { readPrivate } from '../host/profiles.ts';
-import { asObject } from './answers.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
 
 const FORMATS = ['json', 'yaml', 'text'] as const;
@@ -136,13 +135,13 @@ export const NAMED_VALUES_OPTIONS = {
 export async function readNamedValues(options: {
   values: string | undefined;
   secrets: string | undefined;
-}): Promise<ValueObject[]> {
+}): Promise<{ name: string; value: Value; is_secret: boolean }[]> {
   const { values, secrets } = options;
   const rows = (file: string, text: string | Buffer, is_secret: boolean) => {
     const found = parseDocument(file, text);
     if (typeof found !== 'object' || found === null || Array.isArray(found))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
-    return Object.entries(asObject(found)).map(([name, value]) => ({ name, value, is_secret }));
+    return Object.entries(found).map(([name, value]) => ({ name, value, is_secret }));
   };
   const plain = values === undefined ? [] : rows(values, await readInput(values), false);
   if (secrets === undefined) return plain;

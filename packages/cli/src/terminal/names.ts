@@ -1,8 +1,8 @@
-import type { ApiClient } from '@colonnade/api-client';
+import type { Api } from '@colonnade/api-client';
 import { LIMITS } from '@colonnade/contracts';
 import type { Command } from '../command.ts';
-import { asList, asObject } from './answers.ts';
-import { given, queryOf } from './option-values.ts';
+
+type Named = { items: readonly { id?: string; name?: string }[] };
 
 const SYNONYMS: Readonly<Record<string, string>> = { parent: 'collection', to: 'master' };
 
@@ -20,25 +20,27 @@ export function kindOf({ path, args }: Command, field: string): string {
  * @param near narrows the long lists, of pillars and minions: how the name begins, and the master
  */
 export async function namesOf(
-  api: () => ApiClient,
+  api: () => Api,
   commands: readonly Command[],
   kind: string,
   near: { start: string; master?: string | undefined },
 ): Promise<string[]> {
   const start = near.start || undefined;
   const limit = LIMITS.pageRows;
-  const ask = async () => {
+  const ask = async (): Promise<Named | undefined> => {
     if (kind === 'pillar')
-      return api().call('POST', '/pillars/search', given({ name_prefix: start, limit: BigInt(limit) }));
+      return api().call('POST /pillars/search', { body: { name_prefix: start, limit: BigInt(limit) } });
     if (kind === 'minion')
-      return api().call('GET', `/minions${queryOf({ master: near.master, search: start, limit })}`);
+      return api().call('GET /minions', {
+        query: { master: near.master, search: start, limit: String(limit) },
+      });
     const list = commands.find(({ path }) => path.join(' ') === `${kind} list`);
-    const path = /^GET ([^:]+)$/u.exec(list?.calls ?? '')?.[1];
-    return path === undefined
-      ? undefined
-      : api().call('GET', path + queryOf(list?.options.limit ? { limit } : {}));
+    if (list?.calls === undefined || !/^GET [^:]+$/u.test(list.calls)) return undefined;
+    return (await api().call(list.calls, {
+      query: list.options.limit ? { limit: String(limit) } : {},
+    })) as Named;
   };
   const answer = await ask().catch(() => undefined);
-  const names = asList(asObject(answer?.value).items).map((one) => asObject(one).id ?? asObject(one).name);
-  return [...new Set(names.filter((name) => typeof name === 'string'))].sort();
+  const names = (answer?.items ?? []).flatMap(({ id, name }) => id ?? name ?? []);
+  return [...new Set(names)].sort();
 }

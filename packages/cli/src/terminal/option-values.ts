@@ -63,22 +63,13 @@ export function secondsIfGiven(option: string, text: string | undefined): bigint
   );
 }
 
-/** Of an option that may be given several times: undefined when it was not given. */
+/** The values of a repeatable option, or undefined if it was not given. */
 export function listIfGiven(texts: readonly string[]): string[] | undefined {
   return texts.length === 0 ? undefined : [...texts];
 }
 
-/** The fields that have a value: what was not given is no part of a request. */
+/** The fields that have a value. */
 export function given(fields: Readonly<Record<string, Value | undefined>>): ValueObject {
   const found = Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined);
   return Object.fromEntries(found);
-}
-
-/** A query string of the fields that have a value. */
-export function queryOf(fields: Readonly<Record<string, string | number | undefined>>): string {
-  const found = Object.entries(fields).filter(([, value]) => value !== undefined);
-  const text = new URLSearchParams(
-    found.map(([name, value]): [string, string] => [name, String(value)]),
-  ).toString();
-  return text === '' ? '' : `?${text}`;
 }

@@ -1,18 +1,12 @@
-import type { OPERATIONS, OperationName, Permission, Problem } from '@colonnade/contracts';
+import { type OperationOf, type Request, toHttpRequest } from '@colonnade/api-client/operations';
+import type { OperationName, Permission, Problem } from '@colonnade/contracts';
 import { orderedText, parseValue, type Value } from '@colonnade/value/json';
 import { signal } from '@preact/signals';
 import type { z } from 'zod';
 
-type ByName = { [O in (typeof OPERATIONS)[number] as O['name']]: O };
-export type Answer<N extends OperationName> = z.output<ByName[N]['answer']>;
+/** Unlike an answer on the wire, it has the API's own integers as numbers. */
+export type Answer<N extends OperationName> = z.output<OperationOf<N>['answer']>;
 export type Item<N extends OperationName> = Answer<N> extends { items: (infer T)[] } ? T : never;
-type Request<N extends OperationName> = {
-  params?: z.output<ByName[N]['params']>;
-  query?: z.input<ByName[N]['query']>;
-  body?: z.input<ByName[N]['body']>;
-  headers?: Record<string, string>;
-  signal?: AbortSignal;
-};
 
 /** A request that failed. The status is 0 if no answer came. */
 export class ApiError extends Error {
@@ -57,20 +51,15 @@ export function seesEstate(): boolean {
 }
 
 /** Calls an operation of pillar-api. @throws ApiError */
-export async function call<N extends OperationName>(name: N, request: Request<N> = {}): Promise<Answer<N>> {
-  const [method, route = ''] = name.split(' ');
-  const params = (request.params ?? {}) as Record<string, string>;
-  const path = route.replace(/:(\w+)/gu, (_, param: string) => encodeURIComponent(params[param] ?? ''));
-  const query = String(new URLSearchParams(withoutUndefined<string>(request.query)));
-  const body = request.body === undefined ? undefined : orderedText(withoutUndefined<Value>(request.body));
-  const headers = {
-    ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-    ...request.headers,
-  };
-  const response = await send(query === '' ? path : `${path}?${query}`, {
+export async function call<N extends OperationName>(
+  name: N,
+  request: Request<N> & { signal?: AbortSignal } = {},
+): Promise<Answer<N>> {
+  const { method, path, body, headers } = toHttpRequest(name, request);
+  const response = await send(path, {
     method,
-    body,
-    headers,
+    body: body === undefined ? undefined : orderedText(body),
+    headers: { ...(body === undefined ? {} : { 'content-type': 'application/json' }), ...headers },
     signal: request.signal,
   });
   const text = await response.text().catch(throwNoAnswer);
@@ -98,10 +87,6 @@ export function hasStatus(thrown: unknown, status: number): boolean {
 
 function throwNoAnswer(): never {
   throw new ApiError(0, 'pillar-api does not answer');
-}
-
-function withoutUndefined<T>(fields: unknown): Record<string, T> {
-  return Object.fromEntries(Object.entries(fields ?? {}).filter(([, value]) => value !== undefined));
 }
 
 /** Fields that hold a user's value, whose integers, floats and order of keys must stay exact. */

@@ -166,13 +166,15 @@ export const COLLECTION_OPERATIONS = [
     body: zCollectionPatch,
     answer: zCollectionView,
     fields: { name: 'Display name. This or `parent_id` is required.' },
-    example: { params: { id: 'web' }, ifMatch: '/collections/web', body: { name: 'Web' } },
+    ifMatch: '/collections/:id',
+    example: { params: { id: 'web' }, body: { name: 'Web' } },
   }),
   operation('DELETE /collections/:id', {
     summary: 'Deletes a collection that has no children, members or pillars',
     permission: 'collection:write',
     scope: 'target',
-    example: { params: { id: 'web' }, ifMatch: '/collections/web' },
+    ifMatch: '/collections/:id',
+    example: { params: { id: 'web' } },
   }),
   operation('PUT /collections/:id/rule', {
     summary:
@@ -181,9 +183,9 @@ export const COLLECTION_OPERATIONS = [
     scope: 'target',
     body: zCollectionRule,
     answer: zCollectionView,
+    ifMatch: '/collections/:id',
     example: {
       params: { id: 'web' },
-      ifMatch: '/collections/web',
       body: {
         all: [
           { field: 'os.name', op: 'in', values: ['Debian', 'Ubuntu'] },
@@ -198,6 +200,7 @@ export const COLLECTION_OPERATIONS = [
     permission: 'collection:write',
     scope: 'target',
     answer: zCollectionView,
-    example: { params: { id: 'web' }, ifMatch: '/collections/web' },
+    ifMatch: '/collections/:id',
+    example: { params: { id: 'web' } },
   }),
 ] as const;

@@ -147,7 +147,8 @@ export const HISTORY_OPERATIONS = [
     scope: 'target',
     body: zPillarReplace,
     answer: zPillarView,
-    example: { params: { pid: '$key' }, ifMatch: '/pillars/$key', body: { value: 'n3w' } },
+    ifMatch: '/pillars/:pid',
+    example: { params: { pid: '$key' }, body: { value: 'n3w' } },
   }),
   operation('POST /pillars/:pid/rename', {
     summary: 'Renames a pillar. A secret needs `secret:reveal` too',
@@ -155,7 +156,8 @@ export const HISTORY_OPERATIONS = [
     scope: 'target',
     body: zPillarRename,
     answer: zPillarView,
-    example: { params: { pid: '$key' }, ifMatch: '/pillars/$key', body: { name: 'db_password' } },
+    ifMatch: '/pillars/:pid',
+    example: { params: { pid: '$key' }, body: { name: 'db_password' } },
   }),
   operation('POST /pillars/:pid/move', {
     summary: 'Moves a pillar to another target. A secret needs `secret:reveal` too',
@@ -163,10 +165,10 @@ export const HISTORY_OPERATIONS = [
     scope: 'target',
     body: zPillarMove,
     answer: zPillarView,
+    ifMatch: '/pillars/:pid',
     example: {
       after: ['POST /collections'],
       params: { pid: '$key' },
-      ifMatch: '/pillars/$key',
       body: { tgt_type: 'collection', collection_id: 'db' },
     },
   }),
@@ -207,13 +209,14 @@ export const HISTORY_OPERATIONS = [
     permission: 'pillar:write',
     scope: 'target',
     body: zPillarRestore,
+    ifMatch: '/pillars/:pid',
     conditions: {
       'If-Match': 'The ETag that was read. Required unless the pillar is deleted.',
       'If-None-Match': '`*`. Required if the pillar is deleted.',
     },
     answer: zPillarView,
     fields: { tick: 'Clock of the version to restore.' },
-    example: { params: { pid: '$key' }, ifMatch: '/pillars/$key', body: { tick: '$key_clock' } },
+    example: { params: { pid: '$key' }, body: { tick: '$key_clock' } },
   }),
   operation('POST /scopes/restore', {
     summary:
@@ -238,13 +241,13 @@ export const HISTORY_OPERATIONS = [
   }),
   operation('POST /pillars/:pid/purge', {
     summary: 'Removes a pillar with all its history for good',
+    ifMatch: '/pillars/:pid',
     conditions: { 'If-Match': 'The ETag that was read. Required unless the pillar is deleted.' },
     permission: 'pillar:purge-history',
     scope: 'estate',
     example: {
       after: ['POST /pillars/:pid/move', 'POST /pillars/:pid/reveal'],
       params: { pid: '$key' },
-      ifMatch: '/pillars/$key',
     },
   }),
   operation('GET /history/deleted', {

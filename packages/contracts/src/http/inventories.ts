@@ -126,9 +126,9 @@ export const INVENTORY_OPERATIONS = [
     permission: 'minion:write',
     scope: 'target',
     params: zInventoryPath,
+    ifMatch: '/masters/:master/minions/:id/inventory',
     example: {
       params: { master: 'salt-west', id: 'web-9.example' },
-      ifMatch: '/masters/salt-west/minions/web-9.example/inventory',
     },
   }),
 ] as const;

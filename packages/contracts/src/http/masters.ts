@@ -99,9 +99,9 @@ export const MASTER_OPERATIONS = [
     scope: 'estate',
     body: zMasterUpdate,
     answer: zMasterView,
+    ifMatch: '/masters/:id',
     example: {
       params: { id: 'salt-west' },
-      ifMatch: '/masters/salt-west',
       body: { envs: ['prod', 'qa'], on_unknown_minion: 'refuse' },
     },
   }),
@@ -109,7 +109,8 @@ export const MASTER_OPERATIONS = [
     summary: 'Deletes a master that has no minions, and revokes its tokens. Its Redis user stays',
     permission: 'master:write',
     scope: 'estate',
-    example: { params: { id: 'salt-west' }, ifMatch: '/masters/salt-west' },
+    ifMatch: '/masters/:id',
+    example: { params: { id: 'salt-west' } },
   }),
   operation('POST /masters/:id/tokens', {
     summary: 'Creates another token of a master, shown once',

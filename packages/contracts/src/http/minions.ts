@@ -3,7 +3,7 @@ import { int } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { pageOf, zCursor, zPageLimitText } from './common.ts';
-import { operation } from './operation.ts';
+import { CREATE_OR_CHANGE, operation } from './operation.ts';
 
 /** `PUT /masters/{master}/minions/{id}`: direct memberships in their order, a later one wins. */
 export const zMinionPut = z.strictObject({
@@ -60,6 +60,8 @@ export const MINION_OPERATIONS = [
     status: 201,
     otherStatus: 200,
     fields: { collections: 'Collections of the minion. A later one wins.' },
+    ifMatch: '/masters/:master/minions/:id',
+    conditions: CREATE_OR_CHANGE,
     example: {
       params: { master: 'salt-west', id: 'web-1.example' },
       ifNoneMatch: true,
@@ -100,9 +102,9 @@ export const MINION_OPERATIONS = [
     summary: 'Deletes a minion without pillars, if the hooks of `node-pre-deletion` agree',
     permission: 'minion:write',
     scope: 'target',
+    ifMatch: '/masters/:master/minions/:id',
     example: {
       params: { master: 'salt-west', id: 'web-1.example' },
-      ifMatch: '/masters/salt-west/minions/web-1.example',
     },
   }),
   operation('POST /masters/:master/minions/:id/move', {
@@ -114,9 +116,9 @@ export const MINION_OPERATIONS = [
     body: zMinionMove,
     answer: zMinionView,
     fields: { master: 'The new master.' },
+    ifMatch: '/masters/:master/minions/:id',
     example: {
       params: { master: 'salt-north', id: 'db-1.example' },
-      ifMatch: '/masters/salt-north/minions/db-1.example',
       body: { master: 'salt-south' },
     },
   }),

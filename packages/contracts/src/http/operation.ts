@@ -30,9 +30,7 @@ export type Example = {
   body?: Readonly<Record<string, unknown>>;
   /** Of a body that is no JSON. */
   text?: { type: string; body: string };
-  /** Sends If-Match with the ETag of this path, which is read first. */
-  ifMatch?: string;
-  /** Makes what must not be there yet: If-None-Match: *. */
+  /** Sends `If-None-Match: *`. Other examples send the present ETag if their operation has `ifMatch`. */
   ifNoneMatch?: true;
   /** Comes with this token, which was kept, in place of the reader's own. */
   bearer?: string;
@@ -77,7 +75,12 @@ type Description<P, Q, B, A> = {
   answers?: readonly string[];
   /** The data of each server-sent event, by the name of the event. */
   events?: Readonly<Record<string, z.ZodType>>;
-  /** Headers that only some requests need, and when. Left out: If-Match is required if the example sends it. */
+  /**
+   * The path of the record whose ETag a request sends in If-Match: the operation's own path, or its beginning.
+   * The server requires the header, unless `conditions` says otherwise. Commands read the ETag from this path.
+   */
+  ifMatch?: string;
+  /** Headers that only some requests need, and when. The handler checks them. */
   conditions?: { 'If-Match'?: string; 'If-None-Match'?: string };
   /** What fields of the query and the body mean, where `field-texts.ts` does not say it. */
   fields?: Readonly<Record<string, string>>;
@@ -102,6 +105,17 @@ export type Operation<
   };
 type Defaulted = 'floor' | 'idempotency' | 'params' | 'query' | 'body' | 'answer' | 'status';
 
+/** The `conditions` of a PUT that creates a record or changes it. */
+export const CREATE_OR_CHANGE = {
+  'If-Match': 'The ETag that was read. Required to change a record that exists.',
+  'If-None-Match': '`*`. Required to create the record.',
+};
+
+/** Whether every request of an operation needs If-Match. */
+export function requiresIfMatch({ ifMatch, conditions }: Operation): boolean {
+  return ifMatch !== undefined && conditions === undefined;
+}
+
 const zAnyParams = z.record(z.string(), z.string());
 
 /** Describes one operation, by its method and its path: `DELETE /services/:id`. */
@@ -113,7 +127,11 @@ export function operation<
   Q extends z.ZodType = typeof zNothing,
   B extends z.ZodType = typeof zNothing,
   A extends z.ZodType = typeof zNothing,
->(name: Name, description: Description<P, Q, B, A>): Operation<Name, P, Q, B, A> {
+  const Tagged extends string = never,
+>(
+  name: Name,
+  description: Description<P, Q, B, A> & { ifMatch?: Tagged },
+): Operation<Name, P, Q, B, A> & { ifMatch?: NoInfer<Tagged> } {
   const [method, path] = name.split(' ') as [Method, string];
   const { answer, answers } = description;
   return {

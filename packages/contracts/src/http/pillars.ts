@@ -94,7 +94,8 @@ export const PILLAR_OPERATIONS = [
     scope: 'target',
     body: zPillarUpdate,
     answer: zPillarView,
-    example: { params: { pid: '$motd' }, ifMatch: '/pillars/$motd', body: { value: 'good morning' } },
+    ifMatch: '/pillars/:pid',
+    example: { params: { pid: '$motd' }, body: { value: 'good morning' } },
   }),
   operation('GET /pillars/:pid', {
     summary: 'Shows one pillar. The value of a secret is `*******`',
@@ -107,21 +108,24 @@ export const PILLAR_OPERATIONS = [
     summary: 'Deletes a pillar. Its history stays',
     permission: 'pillar:write',
     scope: 'target',
-    example: { params: { pid: '$motd' }, ifMatch: '/pillars/$motd' },
+    ifMatch: '/pillars/:pid',
+    example: { params: { pid: '$motd' } },
   }),
   operation('POST /pillars/:pid/seal', {
     summary: 'Makes a plain pillar a secret, and removes the plain values of its history',
     permission: 'pillar:write',
     scope: 'target',
     answer: zPillarView,
-    example: { params: { pid: '$motd' }, ifMatch: '/pillars/$motd' },
+    ifMatch: '/pillars/:pid',
+    example: { params: { pid: '$motd' } },
   }),
   operation('POST /pillars/:pid/unseal', {
     summary: 'Makes a secret a plain pillar. Needs `pillar:write` too',
     permission: 'secret:reveal',
     scope: 'target',
     answer: zPillarUnsealed,
-    example: { params: { pid: '$motd' }, ifMatch: '/pillars/$motd' },
+    ifMatch: '/pillars/:pid',
+    example: { params: { pid: '$motd' } },
   }),
 ] as const;
 

@@ -138,9 +138,9 @@ export const SERVICE_OPERATIONS = [
     scope: 'estate',
     body: zServiceUpdate,
     answer: zServiceView,
+    ifMatch: '/services/:id',
     example: {
       params: { id: 'shop' },
-      ifMatch: '/services/shop',
       body: {
         types: [
           { type: 'order.placed', schema: { type: 'object', properties: { total: { type: 'integer' } } } },
@@ -152,7 +152,8 @@ export const SERVICE_OPERATIONS = [
     summary: 'Deletes a service. Its identities end at once',
     permission: 'service:write',
     scope: 'estate',
-    example: { params: { id: 'shop' }, ifMatch: '/services/shop' },
+    ifMatch: '/services/:id',
+    example: { params: { id: 'shop' } },
   }),
   operation('POST /services/:id/enrolments', {
     summary: 'Creates a one-time token, with which a host of the service gets its identity',

@@ -51,7 +51,8 @@ export const SUBSCRIPTION_OPERATIONS = [
       scope: "Limits Colonnade's events to a part of the estate, like the scope of a role.",
       webhook: 'URL to which events are pushed. `WEBHOOK_ORIGINS` must allow it.',
     },
-    example: { params, ifMatch: '/services/shop', body: { events: ['pillar.*', 'shop:order.*'] } },
+    ifMatch: '/services/:id',
+    example: { params, body: { events: ['pillar.*', 'shop:order.*'] } },
   }),
   operation('GET /services/:id/subscription', {
     summary: 'Shows a subscription, and how many events wait in its inbox',
@@ -63,7 +64,8 @@ export const SUBSCRIPTION_OPERATIONS = [
   operation('DELETE /services/:id/subscription', {
     summary: 'Ends a subscription, and deletes its waiting events and dead letters',
     ...ofAdmin,
-    example: { params, ifMatch: '/services/shop' },
+    ifMatch: '/services/:id',
+    example: { params },
   }),
   operation('POST /services/:id/webhook-secret', {
     summary: "Shows the secret that signs the requests to a service's webhook",

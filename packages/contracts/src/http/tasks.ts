@@ -149,7 +149,8 @@ export const TASK_OPERATIONS = [
     summary: 'Deletes a task that has ended, with its pillars',
     permission: 'pillar:write',
     scope: 'target',
-    example: { params: { task_id: '$task' }, ifMatch: '/tasks/$task' },
+    ifMatch: '/tasks/:task_id',
+    example: { params: { task_id: '$task' } },
   }),
   operation('POST /tasks/:task_id/token', {
     summary: 'Creates another token for a task that has not ended. Needs `pillar:write` too',

@@ -124,9 +124,9 @@ export const TEMPLATE_OPERATIONS = [
     body: zTemplateUpdate,
     answer: zTemplateView,
     fields: { name: 'Display name.' },
+    ifMatch: '/tasks/templates/:tpl_id',
     example: {
       params: { tpl_id: 'deploy' },
-      ifMatch: '/tasks/templates/deploy',
       body: {
         name: 'Deploy an application',
         schema: {
@@ -142,7 +142,8 @@ export const TEMPLATE_OPERATIONS = [
     permission: 'pillar:write',
     scope: 'target',
     audited: { resource: 'tasktemplates', subresource: null },
-    example: { params: { tpl_id: 'deploy' }, ifMatch: '/tasks/templates/deploy' },
+    ifMatch: '/tasks/templates/:tpl_id',
+    example: { params: { tpl_id: 'deploy' } },
   }),
   operation('GET /tasks/template/:tpl_id/with-defaults', {
     summary: "Shows the template's schema with the caller's saved defaults",

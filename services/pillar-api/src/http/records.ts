@@ -4,7 +4,7 @@ import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn, type Target } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { checkIfMatch, requireIfMatch } from './etag.ts';
+import { checkIfMatch } from './etag.ts';
 import { type Filled, fillPage, pageOptions, writeCursor } from './pages.ts';
 import type { Answer, Input } from './route.ts';
 
@@ -47,7 +47,6 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
   };
   /** The one that If-Match names. @throws ColonnadeError as `find` | `precondition_required` | `precondition_failed` */
   const findToChange = async (input: Asked<P>): Promise<R> => {
-    requireIfMatch(input.conditions);
     const record = await find(input);
     checkChange?.(input.principal, record);
     checkIfMatch(input.conditions, view(record, await estate.incarnation()).etag);

@@ -1,4 +1,11 @@
-import { fieldText, OPERATIONS, type Operation, PROBLEM_MEDIA_TYPE, zProblem } from '@colonnade/contracts';
+import {
+  fieldText,
+  OPERATIONS,
+  type Operation,
+  PROBLEM_MEDIA_TYPE,
+  requiresIfMatch,
+  zProblem,
+} from '@colonnade/contracts';
 import { z } from 'zod';
 import { linksOf, operationIdOf } from './links.ts';
 
@@ -126,17 +133,9 @@ function parametersOf(operation: Operation): Json[] {
   return [...inPath, ...inQuery, ...headers.flat()];
 }
 
-/** A PUT that creates or changes a record needs one of these. */
-const EITHER = {
-  'If-Match': 'The ETag that was read. Required to change a record that exists.',
-  'If-None-Match': '`*`. Required to create the record.',
-};
-
-function conditionsOf({ conditions, example, method, otherStatus }: Operation): Json[] {
-  const isEither = example?.ifNoneMatch || (method === 'PUT' && otherStatus && example?.ifMatch);
-  const optional = conditions ?? (isEither ? EITHER : undefined);
-  if (optional !== undefined) return Object.entries(optional).map(([name, when]) => header(name, when));
-  if (example?.ifMatch === undefined) return [];
+function conditionsOf(operation: Operation): Json[] {
+  if (!requiresIfMatch(operation))
+    return Object.entries(operation.conditions ?? {}).map(([name, when]) => header(name, when));
   return [{ ...header('If-Match', 'The ETag that was read, or `*`.'), required: true }];
 }
 

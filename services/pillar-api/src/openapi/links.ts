@@ -21,7 +21,7 @@ export function linksOf(source: Operation): Record<string, Link> {
       paramsOf(path).length === record.ids.length,
   ).map((target): Link => {
     const ids = paramsOf(target.path).map((name, at) => [`path.${name}`, record.ids[at]]);
-    const takesEtag = target.example?.ifMatch?.split('/').length === depth;
+    const takesEtag = target.ifMatch?.split('/').length === depth;
     const etag = takesEtag ? [['header.If-Match', '$response.header.ETag']] : [];
     return { operationId: operationIdOf(target), parameters: Object.fromEntries([...ids, ...etag]) };
   });

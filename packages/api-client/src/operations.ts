@@ -1,0 +1,60 @@
+// The operations of pillar-api as typed calls. This file also runs in a browser, so it takes only types from contracts.
+import type { OPERATIONS, OperationName } from '@colonnade/contracts';
+import { isMapping, type Value } from '@colonnade/value/json';
+import type { z } from 'zod';
+
+export type OperationOf<Name extends OperationName> = ByName[Name];
+type ByName = { [O in (typeof OPERATIONS)[number] as O['name']]: O };
+
+export type Params<Name extends OperationName> = z.output<ByName[Name]['params']>;
+export type Query<Name extends OperationName> = z.input<ByName[Name]['query']>;
+export type Body<Name extends OperationName> = z.input<ByName[Name]['body']>;
+/** An answer exactly as it was sent: integers are bigints, and keys keep their order. */
+export type Answer<Name extends OperationName> = z.input<ByName[Name]['answer']>;
+/** One item of an answer that is a list. */
+export type Item<Name extends OperationName> = Answer<Name> extends { items: (infer One)[] } ? One : never;
+
+/** Fields of the query and of the body that are undefined are not sent. */
+export type Request<Name extends OperationName> = {
+  params?: Params<Name>;
+  query?: Query<Name>;
+  body?: Body<Name>;
+  headers?: Record<string, string>;
+};
+
+export type HttpRequest = {
+  method: string;
+  /** With the query string. */
+  path: string;
+  body: Value | undefined;
+  headers: Record<string, string>;
+};
+
+/** The HTTP request for a call of an operation. @throws Error if a parameter of the path is missing */
+export function toHttpRequest<Name extends OperationName>(
+  name: Name,
+  request: Request<Name> = {},
+): HttpRequest {
+  const [method = '', route = ''] = name.split(' ');
+  const params = (request.params ?? {}) as Record<string, string>;
+  const path = route.replace(/:(\w+)/gu, (_, param: string) => {
+    if (params[param] === undefined) throw new Error(`${name} needs the parameter ${param}`);
+    return encodeURIComponent(params[param]);
+  });
+  const query = String(
+    new URLSearchParams(withoutUndefined((request.query ?? {}) as Record<string, string>)),
+  );
+  const body = request.body as Value | undefined;
+  return {
+    method,
+    path: query === '' ? path : `${path}?${query}`,
+    body: isMapping(body) ? withoutUndefined(body) : body,
+    headers: request.headers ?? {},
+  };
+}
+
+/** An object without such fields stays the same object, and so keeps the order of keys that are numbers. */
+function withoutUndefined<T>(fields: Record<string, T>): Record<string, T> {
+  if (!Object.values<T | undefined>(fields).includes(undefined)) return fields;
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}

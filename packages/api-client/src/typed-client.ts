@@ -1,0 +1,69 @@
+import { ColonnadeError, LIMITS, type OperationName } from '@colonnade/contracts';
+import { isMapping, parseValue } from '@colonnade/value';
+import { type ApiAnswer, type ApiClientOptions, createApiClient } from './api-client.ts';
+import { type Answer, type Item, type Query, type Request, toHttpRequest } from './operations.ts';
+
+type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> & {
+  body?: ReadableStream<Uint8Array>;
+};
+
+/**
+ * pillar-api by the names of its operations. Answers are typed but not checked, so that those of a later release pass.
+ * Every method throws a ColonnadeError: the API's own, or `unavailable` when nobody answers.
+ */
+export type Api = {
+  call<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name>>;
+  /** As `call`, but a status from 400 on gives undefined. */
+  tryCall<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name> | undefined>;
+  /** Every item of a list, however many pages it has. */
+  readAll<Name extends OperationName & `GET ${string}`>(
+    name: Name,
+    query: Query<Name>,
+  ): Promise<Item<Name>[]>;
+  /** For an answer that is a stream. */
+  stream<Name extends OperationName>(name: Name, request?: StreamedRequest<Name>): Promise<Response>;
+  /** For a body that is a stream. */
+  upload<Name extends OperationName>(name: Name, request: StreamedRequest<Name>): Promise<Answer<Name>>;
+};
+
+/** @param baseUrl where pillar-api is; a path in it is kept before every route */
+export function createApi(baseUrl: string, token: string, options: ApiClientOptions = {}): Api {
+  const client = createApiClient(baseUrl, token, options);
+  const answerOf = <Name extends OperationName>({ status, value }: Pick<ApiAnswer, 'status' | 'value'>) => {
+    if (status !== 200 || isMapping(value)) return value as Answer<Name>;
+    throw new ColonnadeError('internal', `${new URL(baseUrl).origin} does not answer as pillar-api does`);
+  };
+  const api: Api = {
+    async call(name, request) {
+      const { method, path, body, headers } = toHttpRequest(name, request);
+      return answerOf<typeof name>(await client.call(method, path, body, headers));
+    },
+    async tryCall(name, request) {
+      const { method, path, body, headers } = toHttpRequest(name, request);
+      const answer = await client.send(method, path, body, headers);
+      return answer.status < 400 ? answerOf<typeof name>(answer) : undefined;
+    },
+    async readAll(name, filters) {
+      type Page = { items: Item<typeof name>[]; next_cursor?: string | null };
+      const all: Page['items'] = [];
+      let cursor: string | undefined;
+      do {
+        const query = { ...(filters as object), limit: String(LIMITS.pageRows), cursor } as typeof filters;
+        const page = (await api.call(name, { query })) as Page;
+        all.push(...page.items);
+        cursor = page.next_cursor ?? undefined;
+      } while (cursor !== undefined);
+      return all;
+    },
+    stream(name, { body, ...request } = {}) {
+      const { method, path, headers } = toHttpRequest(name, request);
+      return client.stream(method, path, { body, headers });
+    },
+    async upload(name, request) {
+      const response = await api.stream(name, request);
+      const value = parseValue(new Uint8Array(await response.arrayBuffer()));
+      return answerOf<typeof name>({ status: response.status, value });
+    },
+  };
+  return api;
+}
