@@ -12,7 +12,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
+import { neverRedeliver, type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const PULL = { maxMessages: 10, maxBytes: 8 * 1024 * 1024, waitMs: 500, fillMs: 0 };
@@ -195,6 +195,7 @@ describe('a durable consumer', () => {
   });
 
   test('what was being fetched at the end is given to the next reader at once', async () => {
+    await neverRedeliver(bus, auditWebhookConsumer);
     await publish('p1', 'p2', 'p3');
     const one = () => ({ ...PULL, maxMessages: 1 });
     const stop = new AbortController();
@@ -213,12 +214,39 @@ describe('a durable consumer', () => {
       },
       stop.signal,
     );
-    const started = performance.now();
     const rest = await reading(auditWebhookConsumer, allDone, async (batches) => {
       await waitFor('the rest', () => seen.length + batches.flat().length >= 3);
     });
-    assert.ok(performance.now() - started < auditWebhookConsumer.ackWaitMs / 2);
     assert.deepEqual([...seen, ...rest.flat()], ['p1', 'p2', 'p3']);
+  });
+
+  test('a message that the server sends to the last pull of a reader that ends is given to the next reader', async () => {
+    await neverRedeliver(bus, auditWebhookConsumer);
+    const manager = await jetstreamManager(await bus.witness());
+    const { stream, durable } = auditWebhookConsumer;
+    await publish('on its way');
+    const stop = new AbortController();
+    await sink.consume(
+      auditWebhookConsumer,
+      {
+        pull: () => ({ ...PULL, waitMs: 5000 }),
+        confirm: true,
+        async handle() {
+          await waitFor(
+            'the next pull',
+            async () => (await manager.consumers.info(stream, durable)).num_waiting,
+          );
+          stop.abort();
+          throw new Error('the message is to come again');
+        },
+        // A busy process: meanwhile the server sends the message again, and it lies unread in the socket.
+        onFailure: () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600),
+      },
+      stop.signal,
+    );
+    await reading(auditWebhookConsumer, allDone, async (batches) => {
+      await waitFor('the message', () => batches.flat().includes('on its way'));
+    });
   });
 
   test('goes on after a restart of the server', async () => {

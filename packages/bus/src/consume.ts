@@ -53,7 +53,6 @@ export type ConsumeOptions = {
 const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 5000;
 const ACK = Buffer.from('+ACK');
-const NAK = Buffer.from('-NAK');
 const TERM = Buffer.from('+TERM');
 
 /**
@@ -93,8 +92,7 @@ export async function consume(
     else if (batch.length > 0) failures = 0;
   }
   await confirmed;
-  const left = await next;
-  if ('batch' in left) reader.answer(left.batch, NAK);
+  await next;
 }
 
 /** A pull never rejects: one is always under way beside the work, and its batch must not be lost with another's failure. */

@@ -58,7 +58,7 @@ const NAK = Buffer.from('-NAK');
 
 type Held = Delivery & { readonly reply: string };
 
-/** Opens the reader. While it holds messages it tells the server that it works on them. */
+/** Opens the reader. While it holds messages it tells the server that it works on them. Disposing gives them back. */
 export function openPullReader(connection: NatsConnection, consumer: ConsumerDefinition): PullReader {
   const held = new Set<Held>();
   const requests = openRequests(connection, consumer, held);
@@ -89,9 +89,11 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
     },
     async [Symbol.asyncDispose]() {
       clearInterval(heartbeat);
+      // The last pull may still be open on the server, which would send it the messages that are given back.
+      await requests.close();
+      if (connection.isClosed()) return;
       for (const { reply } of held) connection.publish(reply, NAK);
-      requests.close();
-      if (!connection.isClosed()) await connection.flush().catch(() => {});
+      await connection.flush().catch(() => {});
     },
   };
 }
@@ -101,7 +103,8 @@ type Requests = {
   ask(room: number, maxBytes: number, waitMs: number, signal: AbortSignal): Promise<PullResult<Held>>;
   /** What came after its request was given up. */
   takeLate(): Held[];
-  close(): void;
+  /** Resolves when the server sends nothing more. Messages that were on their way are held. */
+  close(): Promise<void>;
 };
 
 function openRequests(connection: NatsConnection, consumer: ConsumerDefinition, held: Set<Held>): Requests {
@@ -144,9 +147,9 @@ function openRequests(connection: NatsConnection, consumer: ConsumerDefinition, 
       late = [];
       return taken;
     },
-    close() {
-      subscription.unsubscribe();
+    async close() {
       (statuses as AsyncIterable<unknown> & { stop?: () => void }).stop?.();
+      await subscription.drain().catch(() => subscription.unsubscribe());
     },
   };
 }

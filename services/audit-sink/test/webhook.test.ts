@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { afterEach, beforeEach, describe, test } from 'node:test';
+import { auditWebhookConsumer } from '@colonnade/contracts';
 import { toPlain, type Value } from '@colonnade/value';
 import { type Behaviour, startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { neverRedeliver } from '../../../test/support/real-bus.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   eventOf,
@@ -26,10 +28,11 @@ const FAST = {
 
 describe('the webhook', () => {
   let sink: PreparedSink;
-  before(async () => {
+  // A test may end before the sink has acknowledged its last list. On a shared stream, the next test would get that list.
+  beforeEach(async () => {
     sink = await prepareSink({ auditWebhook: true });
   });
-  after(() => sink[Symbol.asyncDispose]());
+  afterEach(() => sink[Symbol.asyncDispose]());
 
   const run = async (webhook: { url: string }, changes: Record<string, string> = {}) => {
     const config = await writeKubeconfig(sink.dir, { server: webhook.url }, { token: 's3cret' });
@@ -93,6 +96,7 @@ describe('the webhook', () => {
   });
 
   test('that holds a request does not hold up the end of the sink', async () => {
+    await neverRedeliver(sink.bus, auditWebhookConsumer);
     let asked = 0;
     await using webhook = await startWebhook(() => {
       asked += 1;
@@ -101,11 +105,8 @@ describe('the webhook', () => {
     const running = await run(webhook);
     await publishMany(sink.publisher, 'held', 10);
     await waitFor('a request', () => asked > 0);
-    const startMs = performance.now();
     await running[Symbol.asyncDispose]();
-    const tookMs = performance.now() - startMs;
-    assert.ok(tookMs > 1000 && tookMs < 9000, `${tookMs} ms`);
-    // It gave back what it held: the next one has it at once, and not after the time that a dead one is given.
+    // It gave back what it held, so the next sink gets it.
     await using well = await startWebhook();
     await using _next = await run(well);
     await waitFor('all', () => well.ids().filter((id) => id.startsWith('held-')).length === 10);
@@ -150,7 +151,6 @@ describe('the webhook', () => {
     await using webhook = await startWebhook((ids, response) => {
       if (ids.includes('many-77')) response.writeHead(422).end();
     });
-    const before = (await sink.deadLetters()).length;
     await using _running = await run(webhook);
     const ids = Array.from({ length: 120 }, (_, i) => `many-${i}`);
     await publishList(
@@ -162,7 +162,7 @@ describe('the webhook', () => {
     assert.deepEqual(webhook.ids(), others);
     assert.ok(webhook.lists.every((list) => list.length <= 50));
     const [letter] = await waitFor('the letter', async () => {
-      const letters = (await sink.deadLetters()).slice(before);
+      const letters = await sink.deadLetters();
       return letters.length > 0 ? letters : undefined;
     });
     assert.equal(JSON.parse(Buffer.from(letter?.payload_b64 ?? '', 'base64').toString()).auditID, 'many-77');
