@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Value } from '@colonnade/value';
 import { z } from 'zod';
-import { decodeTree, int, parseMessage, zValue } from './codec.ts';
+import { decodeTree, int, parseMessage, zTextsByName, zValue } from './codec.ts';
 import { type BusUser, subjectOf } from './endpoints.ts';
 import { buildOwnEvent, type CloudEvent } from './events.ts';
 import { LIMITS } from './limits.ts';
@@ -82,7 +82,7 @@ export const zAuditEvent = z.strictObject({
   /** RFC 3339 with microseconds, as Kubernetes writes them. */
   requestReceivedTimestamp: z.string(),
   stageTimestamp: z.string(),
-  annotations: z.record(z.string(), z.string()).optional(),
+  annotations: zTextsByName.optional(),
 });
 export type AuditEvent = z.infer<typeof zAuditEvent>;
 

@@ -49,6 +49,15 @@ test('a spec is held against what the settings allow', () => {
   assert.throws(() => read({}, 'elsewhere'), { code: 'forbidden', message: /ALLOWED_SOURCE_NAMESPACES/u });
 });
 
+test('a selector keeps a label named __proto__: without it, it would select every namespace', () => {
+  const matchLabels = JSON.parse('{"__proto__":"a"}');
+  const spec = zSpec.parse({
+    sourceSecretRef: { namespace: 'a', name: 'b' },
+    namespaceSelector: { matchLabels },
+  });
+  assert.deepEqual(Object.keys(spec.namespaceSelector?.matchLabels ?? {}), ['__proto__']);
+});
+
 type Schema = { properties?: Record<string, Schema>; items?: Schema; [keyword: string]: unknown };
 
 const RULES = [
@@ -78,5 +87,9 @@ function compare(ours: Schema, crd: Schema | undefined, where: string): void {
 test('crd.yaml has every field, default and limit of the spec, and no other field', async () => {
   const file = new URL('../../../infra/kubernetes/tls-rotator/crd.yaml', import.meta.url);
   const [{ schema }] = parse(await readFile(file, 'utf8')).spec.versions;
-  compare(z.toJSONSchema(zSpec, { io: 'input' }) as Schema, schema.openAPIV3Schema.properties.spec, 'spec');
+  compare(
+    z.toJSONSchema(zSpec, { io: 'input', unrepresentable: 'any' }) as Schema,
+    schema.openAPIV3Schema.properties.spec,
+    'spec',
+  );
 });

@@ -98,10 +98,12 @@ describe('an event', () => {
       { verb: 'get', requestURI: '/', user: { username: 'a', groups: [] } },
       {
         ...facts,
-        outcome: { code: 200, annotations: { 10: 'a', 9: 'b', __proto__: 'c' } },
+        outcome: { code: 200, annotations: { 10: 'a', 9: 'b', ['__proto__']: 'c' } },
       },
     );
     assert.deepEqual(Buffer.from(encodeEvent(bare)), Buffer.from(encode(zAuditEvent, bare)));
+    const [read] = decodeAuditMessage(encodeEvent(bare));
+    assert.ok(Object.hasOwn(read?.annotations ?? {}, '__proto__'), 'a name that every object has is kept');
   });
 
   test('without its bodies stays far below what a message carries', () => {
