@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { fromPlain, parseValue, type Value, type ValueObject, valueToYaml } from '@colonnade/value';
+import { freePort } from './free-port.ts';
 
 /** How the webhook answers a list; undefined: 200. */
 export type Behaviour = (
@@ -30,10 +30,9 @@ export async function startWebhook(behave?: Behaviour) {
       response.writeHead(200).end('{}');
     })();
   });
-  let port = 0;
+  const port = await freePort();
   const listen = () => new Promise<void>((resolve) => server.listen(port, '127.0.0.1', () => resolve()));
   await listen();
-  port = (server.address() as AddressInfo).port;
   return {
     url: `http://127.0.0.1:${port}/audit`,
     taken,

@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { freePort } from './servers/free-port.ts';
 import { type HeldPort, holdPort } from './servers/hold-port.ts';
 
 /**
@@ -15,11 +16,16 @@ export async function holdApiPort(dir: string, wanted: number): Promise<HeldPort
   const last = Number(await readFile(file, 'utf8').catch(() => '0'));
   const held =
     wanted === 0
-      ? await holdPort(last).catch(() => holdPort())
+      ? await holdLastOrFreePort(last)
       : await holdPort(wanted).catch((cause: Error) => {
           const why = `pillar-api cannot listen on port ${wanted}: ${cause.message}. Choose another one, or 0`;
           throw new ColonnadeError('unavailable', why, { cause });
         });
   await writeFile(file, `${held.port}\n`);
   return held;
+}
+
+async function holdLastOrFreePort(last: number): Promise<HeldPort> {
+  const held = last > 0 ? await holdPort(last).catch(() => undefined) : undefined;
+  return held ?? (await holdPort(await freePort()));
 }

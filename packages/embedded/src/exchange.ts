@@ -29,7 +29,7 @@ export async function startExchange({ dir, report, exchangePort, syncAlways = tr
     binary,
     dir: path.join(dir, 'exchange'),
     configText,
-    port: exchangePort || -1,
+    port: exchangePort,
     report,
   });
   report(`exchange on ${server.url}`);

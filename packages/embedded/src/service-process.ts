@@ -3,13 +3,14 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { BusUser } from '@colonnade/contracts';
 import { startChild } from './servers/child.ts';
+import { freePort } from './servers/free-port.ts';
 import { type RunningServer, superviseServer, waitReady } from './servers/supervise.ts';
 import type { Report } from './servers/tools.ts';
 import { servicePrograms } from './service-programs.ts';
 
 const SERVICES = fileURLToPath(new URL('../../../services/', import.meta.url));
 
-/** A service as a child process of its own; a restart keeps its environment, and its port once it has one. */
+/** A service as a child process of its own; a restart keeps its environment and its port. */
 export type ServiceProcess = RunningServer & { readonly name: BusUser; readonly url: string };
 
 export type ServiceOptions = {
@@ -28,7 +29,8 @@ export type ServiceOptions = {
 /** Starts a service and waits for its ready line. @throws ColonnadeError `unavailable` with the end of its log */
 export async function startService(options: ServiceOptions): Promise<ServiceProcess> {
   const { name, logFile, portVariable } = options;
-  const launch = async (port: string) => {
+  const port = String(Number(options.env[portVariable]) || (await freePort()));
+  const launch = async () => {
     const from = await stat(logFile).then(
       (s) => s.size,
       () => 0,
@@ -42,9 +44,8 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     const url = await waitReady(name, child, logFile, () => readReadyUrl(logFile, from), options);
     return { child, url };
   };
-  const first = await launch(options.env[portVariable] ?? '0');
-  const port = new URL(first.url).port;
-  const server = superviseServer(first.child, logFile, async () => (await launch(port)).child);
+  const first = await launch();
+  const server = superviseServer(first.child, logFile, async () => (await launch()).child);
   return Object.defineProperties(server, {
     name: { value: name, enumerable: true },
     url: { value: first.url, enumerable: true },

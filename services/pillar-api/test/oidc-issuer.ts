@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { type CryptoKey, exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from 'jose';
+import { freePort } from '../../../test/support/free-port.ts';
 
 /** An OpenID Connect issuer on a port of its own: discovery, keys that can be changed, and tokens of any kind. */
 export type OidcIssuer = AsyncDisposable & {
@@ -24,7 +24,7 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
   const keys = new Map<string, Key>();
   const asked = new Map<string, number>();
   let server: Server | undefined;
-  let port = 0;
+  const port = await freePort();
   let newest = '';
   const issuer: OidcIssuer = {
     url: '',
@@ -63,7 +63,6 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
       const { promise, resolve } = Promise.withResolvers<void>();
       server.listen(port, '127.0.0.1', resolve);
       await promise;
-      port = (server.address() as AddressInfo).port;
       issuer.url = `http://127.0.0.1:${port}`;
     },
     async stop() {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 
 const HOST = '127.0.0.1';
 
@@ -7,14 +7,13 @@ export type HeldPort = AsyncDisposable & { readonly port: number };
 
 /**
  * Takes a port of 127.0.0.1, so that no other process gets it until this is disposed.
- * @param wanted 0: any free one
- * @throws Error `EADDRINUSE`: another process has the wanted port
+ * @throws Error `EADDRINUSE`: another process has the port
  */
-export async function holdPort(wanted = 0): Promise<HeldPort> {
-  const server = createServer((socket) => socket.destroy()).listen(wanted, HOST);
+export async function holdPort(port: number): Promise<HeldPort> {
+  const server = createServer((socket) => socket.destroy()).listen(port, HOST);
   await once(server, 'listening');
   return {
-    port: (server.address() as AddressInfo).port,
+    port,
     async [Symbol.asyncDispose]() {
       if (!server.listening) return;
       server.close();

@@ -1,6 +1,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type StopSignal, startChild } from './child.ts';
+import { freePort } from './free-port.ts';
 import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
 import type { Report } from './tools.ts';
 
@@ -34,7 +35,7 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
   // A test may have put a password into it.
   await writeFile(path.join(dir, 'nats.conf'), configText, { mode: 0o600 });
   const start = (wanted: number) => launch(options, storeDir, wanted);
-  const { child, port, logFile } = await start(options.port ?? -1);
+  const { child, port, logFile } = await start(options.port || (await freePort()));
   const server = superviseServer(child, logFile, async () => (await start(port)).child);
   return Object.defineProperties(server, {
     url: { value: `nats://127.0.0.1:${port}`, enumerable: true },

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startChild } from './child.ts';
-import { holdPort } from './hold-port.ts';
+import { freePort } from './free-port.ts';
 import { redisAclText, redisConfigText } from './redis-config.ts';
 import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
 import type { Report } from './tools.ts';
@@ -51,11 +51,9 @@ export async function startRedis(options: RedisOptions): Promise<RedisServer> {
   await mkdir(dir, { recursive: true });
   const acl = redisAclText(adminUser, adminPassword, options.aclUsers ?? []);
   await writeFile(path.join(dir, 'users.acl'), acl, { mode: 0o600 });
-  const start = (port: number) => launch(options, port);
-  const { child, port } = options.port
-    ? { child: await start(options.port), port: options.port }
-    : await startOnFreePort(start);
-  const server = superviseServer(child, path.join(dir, 'redis.log'), () => start(port));
+  const port = options.port || (await freePort());
+  const start = () => launch(options, port);
+  const server = superviseServer(await start(), path.join(dir, 'redis.log'), start);
   return Object.defineProperties(server, {
     url: { value: `redis://${host}:${port}`, enumerable: true },
     host: { value: host, enumerable: true },
@@ -64,19 +62,6 @@ export async function startRedis(options: RedisOptions): Promise<RedisServer> {
     adminUser: { value: adminUser, enumerable: true },
     adminPassword: { value: adminPassword },
   }) as RedisServer;
-}
-
-/** Redis cannot pick a port itself; between our look and its start another process may take the one we found. */
-async function startOnFreePort<T>(start: (port: number) => Promise<T>): Promise<{ child: T; port: number }> {
-  for (let attempt = 1; ; attempt++) {
-    const port = await freePort();
-    try {
-      return { child: await start(port), port };
-    } catch (error) {
-      const taken = error instanceof Error && error.message.includes('Address already in use');
-      if (!taken || attempt === 5) throw error;
-    }
-  }
 }
 
 async function launch(options: RedisOptions, port: number) {
@@ -106,10 +91,4 @@ async function sizeOf(file: string): Promise<number> {
     ({ size }) => size,
     () => 0,
   );
-}
-
-/** A port of 127.0.0.1 that was free a moment ago. */
-async function freePort(): Promise<number> {
-  await using held = await holdPort();
-  return held.port;
 }
