@@ -143,12 +143,10 @@ describe('a service on the bus', () => {
   test('a request without time left is not sent, one without a server fails at once', async () => {
     await assert.rejects(api.request(kmsMac, { sha256_hex: HEX }, startCall(0)), { code: 'unavailable' });
     const merger = await bus.as('pillar-merger');
-    const started = performance.now();
     await assert.rejects(
       api.request(mergerExplain, { master: 'm1', minion_id: 'a', pillarenv: 'base' }, startCall(5000)),
-      { code: 'unavailable' },
+      { code: 'unavailable', message: /no service answers/u },
     );
-    assert.ok(performance.now() - started < 4000);
     assert.ok(merger.isConnected());
   });
 

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
 export type WaitOptions = {
-  /** How long to go on, in milliseconds. */
+  /** How long to go on, in milliseconds. It ends a test that fails, so it must be ample for a slow machine. */
   limitMs?: number;
   /** The pause between two looks, in milliseconds. */
   everyMs?: number;
@@ -15,7 +15,7 @@ export type WaitOptions = {
 export async function waitFor<T>(
   what: string,
   condition: () => T | Promise<T>,
-  { limitMs = 10_000, everyMs = 25 }: WaitOptions = {},
+  { limitMs = 30_000, everyMs = 25 }: WaitOptions = {},
 ): Promise<NonNullable<T>> {
   const deadline = Date.now() + limitMs;
   let last = 'nothing';

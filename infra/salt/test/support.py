@@ -4,6 +4,7 @@ import hashlib
 import importlib.machinery
 import logging
 import os
+import random
 import pathlib
 import shutil
 import socket
@@ -38,9 +39,22 @@ def acl_rules(master, password):
     ]
 
 
+_reserved = []
+
+
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
+    """A port that stays ours until we end. As in packages/embedded, the UDP port of the same number reserves it."""
+    while True:
+        port = random.SystemRandom().randrange(28_100, 32_700)
+        reservation = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        try:
+            reservation.bind(("127.0.0.1", port))
+            socket.create_server(("127.0.0.1", port)).close()
+        except OSError:
+            reservation.close()
+            continue
+        _reserved.append(reservation)
+        return port
 
 
 def wait_for(condition, what, limit_s=10):
@@ -170,14 +184,12 @@ class ModuleCase(unittest.TestCase):
 
     def refuse(self, code, *args, **changes):
         """The compile must fail with this code, and with nothing else in what a minion would be told."""
-        start = time.monotonic()
         with self.assertRaises(Exception) as caught:
             self.compile(*args, **changes)
         self.assertEqual(str(caught.exception), code)
         self.assertEqual(type(caught.exception).__name__, "ColonnadeError")
         self.assertTrue(caught.exception.__suppress_context__)
         self.assertIsNone(caught.exception.__cause__)
-        return time.monotonic() - start
 
     def logged(self):
         return "\n".join(self.log.lines)

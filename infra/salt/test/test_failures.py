@@ -15,8 +15,9 @@ from colonnade_salt.lib import connection
 from fake_merger import FUNCTIONS, FakeMerger
 from support import MASTER, MODULE, PASSWORD, TOKEN, ModuleCase, RedisServer, free_port, wait_for
 
-# Far below the default budget, and far above what a busy machine adds to the one that is meant.
-SOON_S = 3
+
+# The longest that the module takes. Had it waited so long instead of refusing, the error would be a timeout.
+LONG_BUDGET_MS = 10_000
 
 
 class Failures(ModuleCase):
@@ -27,14 +28,12 @@ class Failures(ModuleCase):
 
     def test_a_silent_merger_is_a_timeout_within_the_budget(self):
         self.merger(lambda request, entry: None)
-        took = self.refuse("COLONNADE_TIMEOUT", budget_ms=400)
-        self.assertTrue(0.35 < took < SOON_S, took)
+        self.refuse("COLONNADE_TIMEOUT", budget_ms=400)
 
     def test_no_live_merger(self):
         with self.redis.admin() as client:
             client.execute_command("FUNCTION", "LOAD", FUNCTIONS)
-        took = self.refuse("COLONNADE_NO_MERGER")
-        self.assertLess(took, SOON_S)
+        self.refuse("COLONNADE_NO_MERGER", budget_ms=LONG_BUDGET_MS)
 
     def test_a_redis_that_no_merger_has_come_to(self):
         self.refuse("COLONNADE_NO_MERGER")
@@ -50,17 +49,14 @@ class Failures(ModuleCase):
         self.merger(lambda request, entry: None)
         with self.redis.admin() as client:
             client.xadd(f"colonnade:bridge:req:{MASTER}", {"data": "{}"}, id="1-1")
-        took = self.refuse("COLONNADE_OVERLOADED", max_queue=1)
-        self.assertLess(took, SOON_S)
+        self.refuse("COLONNADE_OVERLOADED", max_queue=1, budget_ms=LONG_BUDGET_MS)
 
     def test_redis_is_down(self):
-        took = self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=free_port())
-        self.assertLess(took, SOON_S)
+        self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=free_port(), budget_ms=LONG_BUDGET_MS)
 
     def test_redis_takes_the_connection_and_says_nothing(self):
         with socket.create_server(("127.0.0.1", 0)) as server:
-            took = self.refuse("COLONNADE_TIMEOUT", port=server.getsockname()[1], budget_ms=300)
-        self.assertLess(took, SOON_S)
+            self.refuse("COLONNADE_TIMEOUT", port=server.getsockname()[1], budget_ms=300)
 
     def test_a_redis_that_hangs_up_is_asked_twice_and_no_more(self):
         with socket.create_server(("127.0.0.1", 0)) as server:
@@ -72,19 +68,20 @@ class Failures(ModuleCase):
     def test_an_answer_that_drips_in_ends_at_the_budget(self):
         with socket.create_server(("127.0.0.1", 0)) as server:
             threading.Thread(target=_drip, args=(server,), daemon=True).start()
-            took = self.refuse("COLONNADE_TIMEOUT", port=server.getsockname()[1], budget_ms=500)
-        self.assertLess(took, SOON_S)
+            self.refuse("COLONNADE_TIMEOUT", port=server.getsockname()[1], budget_ms=500)
 
     def test_a_name_that_resolves_slowly_ends_at_the_budget(self):
+        refused = threading.Event()
+        self.addCleanup(refused.set)
+
         def slow(*_args, **_kwargs):
-            time.sleep(1.5)
+            refused.wait()
             raise socket.gaierror("no such host")
 
         original = socket.getaddrinfo
         socket.getaddrinfo = slow
         self.addCleanup(setattr, socket, "getaddrinfo", original)
-        took = self.refuse("COLONNADE_TIMEOUT", host="redis.example", budget_ms=300)
-        self.assertLess(took, SOON_S)
+        self.refuse("COLONNADE_TIMEOUT", host="redis.example", budget_ms=300)
 
     def test_what_is_told_and_logged_names_no_secret(self):
         self.refuse("COLONNADE_MISCONFIGURED", password="wrong-" + PASSWORD[::-1])

@@ -174,13 +174,20 @@ test('a policy of None still has a reveal at Metadata, with both stages', async 
 test('with NATS gone a write is refused at once, and with NATS back it is taken', async () => {
   await using own = await startRealBus();
   const lost = await own.as('pillar-api');
-  await using app = await started({ bus: lost });
+  let published = 0;
+  const counting: Pick<Bus, 'publishDurable' | 'isConnected'> = {
+    isConnected: () => lost.isConnected(),
+    publishDurable(message, call) {
+      if (!lost.isConnected()) published += 1;
+      return lost.publishDurable(message, call);
+    },
+  };
+  await using app = await started({ bus: counting });
   assert.equal((await send(app, 'POST', '/pillars')).status, 200);
   await own.nats.kill('SIGKILL');
   await waitFor('the connection to be lost', () => !lost.isConnected());
-  const startMs = performance.now();
   for (let i = 0; i < 5; i += 1) assert.equal((await send(app, 'POST', '/pillars')).status, 500);
-  assert.ok(performance.now() - startMs < 2000, 'nobody waits for a bus that is away');
+  assert.equal(published, 0, 'nobody waits for a bus that is away');
   await own.nats.restart();
   await waitFor('a write to be taken', async () => (await send(app, 'POST', '/pillars')).status === 200);
   const refused = async () =>

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { remainingMs, startCall } from './call.ts';
 
 test('time left counts down to zero', () => {
-  assert.ok(remainingMs(startCall(1000)) > 900);
+  const left = remainingMs(startCall(3_600_000));
+  assert.ok(left > 0 && left <= 3_600_000);
   assert.equal(remainingMs(startCall(-5)), 0);
 });

@@ -265,10 +265,9 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
 
       await db.collection<{ _id: unknown }>('colonnade_writers').insertOne({ _id: session.id?.id });
       await hold();
-      const startedMs = performance.now();
       assert.equal((await store.write(batch)).clock.tick, 3);
-      assert.ok(performance.now() - startedMs < 4500);
-      await session.abortTransaction().catch(() => undefined);
+      // The store ended the transaction: it would have given up long before the server's minute is over.
+      await assert.rejects(session.commitTransaction());
     });
   }
 });

@@ -336,11 +336,9 @@ describe('the estate file', () => {
     await create(store, 'p0');
     const other = new DatabaseSync(path);
     other.exec('BEGIN IMMEDIATE');
-    const startedMs = performance.now();
-    const writes = Array.from({ length: 20 }, (_, i) => create(store, `q${i}`));
+    // One after the other, they would wait longer than a test may take.
+    const writes = Array.from({ length: 1500 }, (_, i) => create(store, `q${i}`));
     await Promise.all(writes.map((write) => assertRefused(write, 'unavailable', /locked/u)));
-    const tookMs = performance.now() - startedMs;
-    assert.ok(tookMs < 20 * 300 * 0.5, `it took ${tookMs} ms`);
     other.exec('ROLLBACK');
     other.close();
     assert.equal((await create(store, 'p1')).clock.tick, 2);
