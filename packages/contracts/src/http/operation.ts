@@ -77,7 +77,7 @@ type Description<P, Q, B, A> = {
   events?: Readonly<Record<string, z.ZodType>>;
   /**
    * The path of the record whose ETag a request sends in If-Match: the operation's own path, or its beginning.
-   * The server requires the header, unless `conditions` says otherwise. Commands read the ETag from this path.
+   * The header is required, unless `conditions` says otherwise. Commands read the ETag from this path.
    */
   ifMatch?: string;
   /** Headers that only some requests need, and when. The handler checks them. */

@@ -4,7 +4,7 @@ import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn, type Target } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { checkIfMatch } from './etag.ts';
+import { checkIfMatch, requireIfMatch } from './etag.ts';
 import { type Filled, fillPage, pageOptions, writeCursor } from './pages.ts';
 import type { Answer, Input } from './route.ts';
 
@@ -22,7 +22,10 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
   large?: { cursorOf: (record: R) => string; shown: (record: R) => Value };
 };
 
-type Asked<P> = Pick<Input<P, unknown, unknown>, 'principal' | 'permission' | 'params' | 'conditions'>;
+type Asked<P> = Pick<
+  Input<P, unknown, unknown>,
+  'principal' | 'permission' | 'params' | 'conditions' | 'needsIfMatch'
+>;
 type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'permission'>;
 type PageAsked = Parameters<typeof pageOptions>[0];
 type Read<R> = (
@@ -47,6 +50,9 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
   };
   /** The one that If-Match names. @throws ColonnadeError as `find` | `precondition_required` | `precondition_failed` */
   const findToChange = async (input: Asked<P>): Promise<R> => {
+    // Without the field, the OpenAPI document and the commands would not know of the header.
+    if (!input.needsIfMatch) throw new ColonnadeError('internal', 'the operation must declare `ifMatch`');
+    requireIfMatch(input.conditions);
     const record = await find(input);
     checkChange?.(input.principal, record);
     checkIfMatch(input.conditions, view(record, await estate.incarnation()).etag);
