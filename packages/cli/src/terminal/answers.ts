@@ -26,7 +26,7 @@ export type Columns<Row> = Readonly<
 >;
 
 /** Columns as a table takes them. */
-export function columnsOf<Row>(columns: Columns<Row>): Column<Row>[] {
+function columnsOf<Row>(columns: Columns<Row>): Column<Row>[] {
   return Object.entries(columns).map(([title, cell]) => {
     if (typeof cell === 'function') return { title, of: cell };
     if (typeof cell === 'object')
