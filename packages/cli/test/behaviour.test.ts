@@ -79,8 +79,10 @@ describe('what every command promises', () => {
       [7, ['pillar', 'create', 'x', '--root', '--value', '1e999']],
       [7, ['pillar', 'create', 'a:b', '--root', '--value', '{"x":', '--as', 'json']],
     ];
+    const provenByProcess = new Set<number>();
     for (const [code, args, env = {}] of cases) {
-      const ended = await cli.pipe(args, { env });
+      const ended = await (provenByProcess.has(code) ? cli.pipe : cli.spawn)(args, { env });
+      provenByProcess.add(code);
       assert.equal(ended.code, code, `${args.join(' ')}: ${ended.stderr}`);
       assert.equal(ended.stdout, '');
       assert.match(ended.stderr, /^colonnade: .+\n[\s\S]* {2}to do: .+/u);
@@ -154,7 +156,7 @@ describe('what every command promises', () => {
     ]) {
       assert.doesNotMatch((await cli.terminal(args)).output, hostile, args.join(' '));
     }
-    assert.equal((await cli.pipe(['pillar', 'reveal', 'hostile_secret', '--root'])).stdout, text);
+    assert.equal((await cli.spawn(['pillar', 'reveal', 'hostile_secret', '--root'])).stdout, text);
     const narrow = await cli.terminal(['pillar', 'list', '--root'], { columns: 90 });
     for (const line of narrow.output.split('\n'))
       assert.ok(line.replaceAll(/\u001b\[\d+m/gu, '').length <= 90, line);
@@ -172,7 +174,7 @@ describe('what every command promises', () => {
     const home = path.join(cli.dir, 'profiles');
     const env = { XDG_CONFIG_HOME: home, COLONNADE_URL: '', COLONNADE_TOKEN_FILE: '' };
     const token = await readFile(path.join(stack.stack.dir, 'secrets', 'admin-token'), 'utf8');
-    const login = await cli.pipe(['login', '--url', stack.stack.api.url], { env, stdin: token });
+    const login = await cli.spawn(['login', '--url', stack.stack.api.url], { env, stdin: token });
     assert.equal(login.code, 0, login.stderr);
     assert.equal((await cli.pipe(['collection', 'list'], { env })).code, 0);
     const elsewhere = await cli.pipe(['collection', 'list', '--url', `http://127.0.0.1:${port}`], { env });

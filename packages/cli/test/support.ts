@@ -9,6 +9,7 @@ import { isLongTest } from '../../../test/support/generated-cases.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type Ended, runInPipe, runInTerminal, type TerminalEnded } from '../../../test/support/terminal.ts';
+import { runInProcess } from './in-process.ts';
 
 /** How a command is run: `pipe` with JSON where it changes something, and both ways where it only reads. */
 export type Mode = 'pipe' | 'terminal';
@@ -48,10 +49,19 @@ export type Step = {
   after?: (memory: Memory) => Promise<void>;
 };
 
+type RunWithPipes = (
+  args: readonly string[],
+  more?: { stdin?: string; env?: Record<string, string> },
+) => Promise<Ended>;
+
 export type Cli = AsyncDisposable & {
   dir: string;
   env: NodeJS.ProcessEnv;
-  pipe(args: readonly string[], more?: { stdin?: string; env?: Record<string, string> }): Promise<Ended>;
+  /** With pipes for its streams, inside the test's process. */
+  pipe: RunWithPipes;
+  /** With pipes, as a process of its own. */
+  spawn: RunWithPipes;
+  /** On a terminal, as a process of its own. */
   terminal(
     args: readonly string[],
     more?: { types?: Step['types']; env?: Record<string, string>; columns?: number },
@@ -76,12 +86,10 @@ export async function bundledCli(env: Record<string, string> = {}): Promise<Cli>
   return {
     dir: dir.path,
     env: own,
-    pipe: (args, { stdin, env: more } = {}) =>
-      runInPipe(argv(args), {
-        env: { ...own, ...more },
-        cwd: dir.path,
-        ...(stdin === undefined ? {} : { stdin }),
-      }),
+    pipe: (args, { stdin = '', env: more } = {}) =>
+      runInProcess(args, { env: { ...own, ...more }, cwd: dir.path, stdin }),
+    spawn: (args, { stdin = '', env: more } = {}) =>
+      runInPipe(argv(args), { env: { ...own, ...more }, cwd: dir.path, stdin }),
     terminal: (args, { types, env: more, columns } = {}) =>
       runInTerminal(argv(args), {
         env: { ...own, ...more },

@@ -1,0 +1,74 @@
+// Starting the command costs ten times what most commands do, so most tests run it in their own process.
+import process from 'node:process';
+import { PassThrough, Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import type { Ended, RunOptions } from '../../../test/support/terminal.ts';
+import { run } from '../src/run.ts';
+
+/** The command that runs now. It has the streams, folder and environment of the process, so the next one waits. */
+let running: Promise<unknown> = Promise.resolve();
+
+/** Runs a command line in this process, as if its three streams were pipes. */
+export function runInProcess(
+  words: readonly string[],
+  options: RunOptions & { stdin?: string },
+): Promise<Ended> {
+  const ended = running.then(() => runAlone(words, options));
+  running = ended.catch(() => undefined);
+  return ended;
+}
+
+async function runAlone(
+  words: readonly string[],
+  { env, cwd, stdin = '' }: RunOptions & { stdin?: string },
+): Promise<Ended> {
+  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const written = Promise.all([text(stdout), text(stderr)]);
+  using lent = new DisposableStack();
+  lent.use(replaceStream('stdin', Readable.from([Buffer.from(stdin)], { objectMode: false })));
+  lent.use(replaceStream('stdout', stdout));
+  lent.use(replaceStream('stderr', stderr));
+  lent.use(replaceEnvironment(env));
+  lent.use(changeFolder(cwd));
+  lent.use(dropNewSignalListeners());
+  const code = await run(words, process.env, '0.0.0');
+  stdout.end();
+  stderr.end();
+  const [out, err] = await written;
+  return { code, stdout: out, stderr: err };
+}
+
+/** Puts a stream in the place of one of the process, until disposed of. */
+function replaceStream(name: 'stdin' | 'stdout' | 'stderr', stream: Readable): Disposable {
+  const before = Object.getOwnPropertyDescriptor(process, name) ?? {};
+  Object.defineProperty(process, name, { value: stream, configurable: true });
+  return { [Symbol.dispose]: () => void Object.defineProperty(process, name, before) };
+}
+
+function replaceEnvironment(env: NodeJS.ProcessEnv): Disposable {
+  const before = { ...process.env };
+  const set = (variables: NodeJS.ProcessEnv) => {
+    for (const name of Object.keys(process.env)) delete process.env[name];
+    Object.assign(process.env, variables);
+  };
+  set(env);
+  return { [Symbol.dispose]: () => set(before) };
+}
+
+function changeFolder(cwd: string): Disposable {
+  const before = process.cwd();
+  process.chdir(cwd);
+  return { [Symbol.dispose]: () => process.chdir(before) };
+}
+
+function dropNewSignalListeners(): Disposable {
+  const signals = ['SIGINT', 'SIGTERM'] as const;
+  const before = new Set(signals.flatMap((signal) => process.listeners(signal)));
+  return {
+    [Symbol.dispose]() {
+      for (const signal of signals)
+        for (const listener of process.listeners(signal))
+          if (!before.has(listener)) process.off(signal, listener);
+    },
+  };
+}
