@@ -6,14 +6,8 @@ import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import type { Report } from '@colonnade/embedded/servers';
 import { build, type Plugin, stop } from 'esbuild';
-import { BUNDLED_SERVICES, bundleCli, starterOf } from '../support/bundles.ts';
+import { BUNDLED_SERVICES, BUNDLED_WORKERS, bundleCli, starterOf } from '../support/bundles.ts';
 import { tempDir } from '../support/temp.ts';
-
-/** The threads that services start. One that is missing here runs from its sources. */
-const WORKERS = {
-  'writer-worker': 'packages/estate-store/src/sqlite/writer-worker.ts',
-  'schema-worker': 'services/pillar-api/src/tasks/templates/worker.ts',
-};
 
 /** Large, and loaded only on demand. */
 const LEFT_OUT = /^(?:mongodb|esbuild|@opentelemetry\/sdk-node)$/;
@@ -38,7 +32,7 @@ export async function bundlePrograms(root: string, report: Report): Promise<Asyn
 
 async function bundleServices(root: string, dir: string): Promise<void> {
   const mains = BUNDLED_SERVICES.map((name) => [name, `services/${name}/src/main.ts`]);
-  const entryPoints: Record<string, string> = { ...Object.fromEntries(mains), ...WORKERS };
+  const entryPoints: Record<string, string> = { ...Object.fromEntries(mains), ...BUNDLED_WORKERS };
   await build({
     absWorkingDir: root,
     entryPoints,
@@ -58,7 +52,9 @@ async function bundleServices(root: string, dir: string): Promise<void> {
 
 /** Lets bundled code find the files that lie beside its sources. */
 function asInCheckout(root: string, dir: string): Plugin {
-  const threads = new Map(Object.entries(WORKERS).map(([name, file]) => [path.join(root, file), name]));
+  const threads = new Map(
+    Object.entries(BUNDLED_WORKERS).map(([name, file]) => [path.join(root, file), name]),
+  );
   const rewrite = (text: string, file: string) =>
     text
       .replace(/new URL\('([^']+)', import\.meta\.url\)/gu, (whole, target: string) => {

@@ -1,15 +1,31 @@
 // Loaded into each test process before its file.
 import '../../scripts/bootstrap/end-with-parent.mjs';
 import { existsSync, readFileSync, writeSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
-import { isMainThread } from 'node:worker_threads';
+import threads, { isMainThread, type WorkerOptions } from 'node:worker_threads';
 import { servicePrograms } from '../../packages/embedded/src/service-programs.ts';
-import { BUNDLED_SERVICES } from '../support/bundles.ts';
+import { BUNDLED_SERVICES, BUNDLED_WORKERS } from '../support/bundles.ts';
 
 const bundles = process.env.COLONNADE_TEST_BUNDLES;
-if (bundles !== undefined)
+if (bundles !== undefined) {
   for (const name of BUNDLED_SERVICES) servicePrograms.set(name, path.join(bundles, `${name}.cjs`));
+  startThreadsFrom(bundles);
+}
+
+/** A store that a test opens starts a thread, which loads in a fifth of the time from its bundle. */
+function startThreadsFrom(folder: string): void {
+  threads.Worker = class extends threads.Worker {
+    constructor(file: string | URL, options?: WorkerOptions) {
+      const [name] =
+        Object.entries(BUNDLED_WORKERS).find(([, source]) => String(file).endsWith(source)) ?? [];
+      if (name === undefined) super(file, options);
+      else super(path.join(folder, `${name}.cjs`), { ...options, execArgv: [] });
+    }
+  };
+  syncBuiltinESMExports();
+}
 
 // Linux counts hundredths of a second: user and system, of this process and of the children that it has waited for.
 if (isMainThread && existsSync('/proc/self/stat')) {

@@ -7,6 +7,12 @@ import { promisify } from 'node:util';
 /** The services that `startService` starts. */
 export const BUNDLED_SERVICES = ['audit-sink', 'crypto-kms', 'hook-runner', 'pillar-api', 'pillar-merger'];
 
+/** The threads that services start. One that is missing here runs from its sources. */
+export const BUNDLED_WORKERS = {
+  'writer-worker': 'packages/estate-store/src/sqlite/writer-worker.ts',
+  'schema-worker': 'services/pillar-api/src/tasks/templates/worker.ts',
+};
+
 /** Writes the command as it is shipped, one file. */
 export async function bundleCli(file: string): Promise<void> {
   const script = path.join(import.meta.dirname, '..', '..', 'scripts', 'bundle-cli.ts');
