@@ -47,7 +47,8 @@ export type BridgeClient = AsyncDisposable & {
   receive(entryId: string, waitMs: number): Promise<BridgeReply | undefined>;
 };
 
-const DEFAULT_TTL_MS = 2000;
+/** This client asks on hosts that are busy with starting or testing everything else. */
+const DEFAULT_TTL_MS = LIMITS.bridgeTtlMaxMs;
 
 export function connectBridge(options: BridgeClientOptions): BridgeClient {
   const { host, port, username, password, master, token, tls, sharedReader = false } = options;
