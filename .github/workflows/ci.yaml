@@ -23,25 +23,11 @@ jobs:
         node: [18, 24]
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
-      - uses: actions/setup-python@v5
+          # The upgrade tests start earlier releases from the history.
+          fetch-depth: 0
+      - uses: ./.github/actions/tools
         with:
-          python-version: '3.11'
-      # Compiles Kubernetes' own evaluator of audit policies, for the tests that compare with it.
-      - uses: actions/setup-go@v5
-        with:
-          go-version: '1.26'
-          cache-dependency-path: test/conformance/*/go.sum
-      # MongoDB and a kube-apiserver come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
-          init-shell: none
-      - uses: actions/cache@v4
-        with:
-          path: .tools
-          key: tools-${{ runner.os }}-${{ runner.arch }}-${{ matrix.node }}-${{ hashFiles('scripts/bootstrap/*', 'packages/embedded/src/servers/*', 'test/support/conda.ts') }}
+          node: ${{ matrix.node }}
       # A Salt master and its minions run as root.
       - run: sudo env "PATH=$RUNNER_TEMP/bin:$PATH" "COLONNADE_CACHE=$PWD/.tools" bash .ci/run
