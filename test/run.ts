@@ -1,18 +1,17 @@
 // `npm test`, `test:long` and `test:soak`: runs each file once, and ends with one line that says how it went.
 import { randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { toolsCache } from '@colonnade/embedded/servers';
 import { bundlePrograms } from './runner/bundle-programs.ts';
-import { countIdleCores } from './runner/idle.ts';
 import { readRunOptions, usage } from './runner/options.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
 import { prepareSlow } from './runner/prepare-slow.ts';
 import { printFile, printSlowest, printSummary } from './runner/print.ts';
 import { runFile } from './runner/run-file.ts';
-import { isLong, isSoak, runsAlone, selectFiles } from './runner/select-files.ts';
+import { runSideBySide } from './runner/schedule.ts';
+import { runsAlone, selectFiles } from './runner/select-files.ts';
 import { shareMongo } from './runner/share-mongo.ts';
 import { addResult, emptyTally, failedCount, passedCount } from './runner/tally.ts';
 
@@ -69,34 +68,19 @@ await prepareServers(report);
 void prepareSlow(root, files, report);
 await using _bundles = await bundlePrograms(root, report);
 await using _mongo = await shareMongo(root, files, report);
-const [alone, queue] = [files.filter(runsAlone), files.filter((file) => !runsAlone(file))];
-const cores = Math.max(2, availableParallelism());
-// An everyday file waits about as long as it works; a long one may have a cluster of its own, which always works.
-const concurrency = files.some((file) => isLong(file) || isSoak(file)) ? cores : 2 * cores;
 const start = Date.now();
 
-async function work(next: () => string | undefined): Promise<void> {
-  for (let file = next(); file && !stopping.signal.aborted; file = next()) {
-    const result = await runFile(root, file, stopping.signal);
-    addResult(tally, result);
-    printFile(result, `${tally.results.length}/${files.length}`, requireAll);
-  }
+async function runAndPrint(file: string): Promise<void> {
+  const result = await runFile(root, file, stopping.signal);
+  addResult(tally, result);
+  printFile(result, `${tally.results.length}/${files.length}`, requireAll);
 }
 
-/** Runs one more file whenever the others leave half a core idle. */
-async function fillIdleTime(): Promise<void> {
-  while (queue.length > 0 && !stopping.signal.aborted) {
-    const taken = (await countIdleCores()) >= 0.5 ? queue.splice(0, 1) : [];
-    await work(() => taken.pop());
-  }
-}
-
-await work(() => alone.shift());
-await Promise.all([
-  ...Array.from({ length: concurrency }, () => work(() => queue.shift())),
-  // The last files mostly wait for nodes and timers. Left to the end, they would leave the cores idle.
-  work(() => queue.pop()),
-  fillIdleTime(),
-]);
+for (const file of files.filter(runsAlone)) if (!stopping.signal.aborted) await runAndPrint(file);
+await runSideBySide(
+  files.filter((file) => !runsAlone(file)),
+  runAndPrint,
+  stopping.signal,
+);
 printSummary(tally, requireAll, Date.now() - start);
 printSlowest(tally);
