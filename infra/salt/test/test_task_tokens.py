@@ -1,4 +1,4 @@
-"""Who is told of tokens of tasks, and when."""
+"""Which minions are told of the tokens of tasks, and when."""
 
 import pathlib
 import tempfile

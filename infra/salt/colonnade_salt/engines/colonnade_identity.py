@@ -87,7 +87,7 @@ def keep(options, clock=read_clock):
         left = 0 if identity is None else seconds_left(identity, now)
         if left <= 0:
             return _enrol(options, identity, now)
-        # More than its whole life is what a clock says that went back, so it says nothing: asking for the next one does.
+        # More than a whole life left means that the clock went back. The token is then renewed.
         if identity["life"] * RENEW_BELOW < left <= identity["life"]:
             return "fresh"
         with _prepared(path) as file:
@@ -96,7 +96,7 @@ def keep(options, clock=read_clock):
 
 
 def seconds_left(identity, now):
-    """Of the token's life: by the clock since boot, and by the wall clock where the host was started anew since."""
+    """The seconds that the token has left: by the clock since boot, or by the wall clock after a reboot."""
     if now.boot_id is not None and identity.get("boot_id") == now.boot_id:
         return identity["life"] - (now.boot - identity["received_boot"])
     return identity["expires_at"] - now.wall
@@ -116,7 +116,7 @@ def _enrol(options, expired, now):
     try:
         # The secret would be a lasting key, and a master is to hold only tokens that expire.
         os.unlink(secret_file)
-        # It was used: left there, it would only be taken for one that is good.
+        # The used token is removed, or it would be taken for a valid one.
         os.unlink(token_file)
     except OSError as error:
         why = f"the used token cannot be deleted ({error.strerror})"
@@ -152,7 +152,7 @@ def read_identity(path):
     try:
         found = json.loads(_read_private(path, "identity_file"))
         times = {name: float(found[name]) for name in ("issued_at", "expires_at")}
-        # Of an engine before there were these, the wall clock is what counts.
+        # An earlier engine did not write these fields, so the wall clock counts.
         life = float(found.get("life", times["expires_at"] - times["issued_at"]))
         boot = {"boot_id": found.get("boot_id"), "received_boot": float(found.get("received_boot", 0))}
         return {"token": str(found["token"]), "life": life, **times, **boot}
@@ -175,8 +175,8 @@ def _read_private(path, option):
 
 class _prepared:
     """
-    A file that can be written, before anything is asked: made with 0600, with room for an identity on its disk. It gets its name
-    when it is whole, so nobody reads half of it, or more than he may.
+    A private file with room for an identity, made before the identity is asked for. It gets its name only when it is whole,
+    so no reader sees a part of it.
     """
 
     def __init__(self, path):
@@ -233,7 +233,7 @@ def _unwritable(error):
 
 
 def _read_answer(answer):
-    """The token, and how long it lives by its own claims; whether they are true, whoever it is shown to looks."""
+    """The token, and how long it lives by its own claims. The services that get the token verify them."""
     try:
         token = str(answer["token"])
         payload = token.split(".")[1]

@@ -69,8 +69,8 @@ def _may_register(opts, minion_id):
     """
     Whether Colonnade may take this id in as a new minion: its key is accepted here, or nobody can tell.
 
-    Whoever looks at a pillar names any id (``pillar.show_pillar``), ``state.orchestrate`` has one of its own, and so has
-    a call without a master. They get their answer, and leave no minion behind.
+    ``pillar.show_pillar`` takes any id. ``state.orchestrate`` and a call without a master have ids of their own. These
+    get their answer, and leave no minion behind.
     """
     if opts.get("__role") == "minion":
         return False

@@ -23,8 +23,8 @@ end
 
 -- For mergers of the first release, during an upgrade. Later ones use replies.lua.
 -- KEYS: request stream, reply key. ARGV: group, entry id, ttl_ms, keep_ms, reply.
--- Returns 1 when the reply was stored, 0 when it is late or the entry was answered already. Whoever acknowledges the
--- entry answers it, so at most one reply is ever stored. An entry's time begins with its id, and ends by this clock.
+-- Returns 1 when the reply was stored, 0 when it is late or the entry was answered already. Only the call that acknowledges
+-- the entry answers it, so at most one reply is ever stored. An entry's time begins with its id, and ends by this clock.
 local function reply(keys, args)
   if redis.call('XACK', keys[1], args[1], args[2]) == 0 then
     return 0

@@ -2,7 +2,7 @@
 
 -- A library of its own: during an upgrade, mergers of the first release replace colonnade_bridge with theirs.
 
--- Whoever acknowledges an entry answers it, so at most one reply is ever stored.
+-- Only the call that acknowledges an entry answers it, so at most one reply is ever stored.
 local function store(now, group, stream, key, id, ttl_ms, keep_ms, text)
   local acknowledged = redis.pcall('XACK', stream, group, id)
   -- A master may have put something else in the place of its stream. That must not fail the replies to others.

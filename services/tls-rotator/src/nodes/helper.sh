@@ -131,10 +131,10 @@ look() {
 # Brings the manifest back by itself: at the deadline, or at once after a reboot.
 write_restorer() {
   cat <<'RESTORER'
-# Written by Colonnade's tls-rotator. Brings a parked manifest back if whoever parked it does not.
+# Written by Colonnade's tls-rotator. Brings a parked manifest back if the rotator does not.
 home=$1 manifest=$2
 if [ "${3:-}" = armed ]; then
-  # Who watches: the look asks for this process.
+  # The look checks that this process still watches.
   read -r boot at _ <"$home/deadline"
   printf '%s %s %s\n' "$boot" "$at" $$ >"$home/deadline.new" && mv "$home/deadline.new" "$home/deadline"
   exec /bin/sh "$0" "$home" "$manifest"
