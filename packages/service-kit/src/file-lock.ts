@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { ColonnadeError } from '@colonnade/contracts';
+import { startJob } from './jobs/job.ts';
 import { pause } from './scheduling.ts';
 
 const RETRY_MS = 250;
@@ -34,8 +35,8 @@ export async function acquireFileLock(
 }
 
 /**
- * Which file is at a path: no other is it, as long as somebody has it open.
- * @returns undefined: there is none, or nobody can say
+ * The device and inode of the file at a path. No other file has them while this one is open.
+ * @returns undefined if there is no file, or it cannot be examined
  */
 export function fileMark(file: string): string | undefined {
   try {
@@ -48,25 +49,32 @@ export function fileMark(file: string): string | undefined {
 
 /** A right that can be taken from its holder, and the signal that it was. Once lost it stays so. */
 export type Hold = Disposable & {
-  /** Looks, too. */
+  /** Checks the right now. */
   isHeld(): boolean;
   lost: AbortSignal;
   giveUp(): void;
 };
 
-/** Looks whenever it is asked and four times a second whether the right is there; disposing ends the looking. */
+/** Checks a right at each `isHeld` and four times a second, until it is disposed of. */
 export function watchHold(look: () => boolean): Hold {
   const lost = new AbortController();
   const isHeld = () => {
     if (!lost.signal.aborted && !look()) lost.abort();
     return !lost.signal.aborted;
   };
-  const timer = setInterval(isHeld, LOOK_EVERY_MS).unref();
+  const giveUp = () => lost.abort();
+  const watching = startJob({
+    everyMs: LOOK_EVERY_MS,
+    waitsFirst: true,
+    run: () => void isHeld(),
+    // A right that cannot be checked counts as lost.
+    logFailure: giveUp,
+  });
   return {
     isHeld,
     lost: lost.signal,
-    giveUp: () => lost.abort(),
-    [Symbol.dispose]: () => clearInterval(timer),
+    giveUp,
+    [Symbol.dispose]: () => void watching.stop(),
   };
 }
 

@@ -23,7 +23,7 @@ export {
   type Readiness,
 } from './health.ts';
 export { type Running, runService } from './run-service.ts';
-export { pause, type Repeating, repeat, shareRun, within } from './scheduling.ts';
+export { pause, shareRun, untilAborted, within } from './scheduling.ts';
 export { createSecret, readPrivateFile, readPrivateText, type Secret } from './secret.ts';
 export {
   byteCount,

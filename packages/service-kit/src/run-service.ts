@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { pino } from 'pino';
-import { startPatiently } from './start-patiently.ts';
+import { retryStart } from './retry-start.ts';
 import { createLogger, LOG_LEVELS, type Logger, type LogLevel } from './telemetry.ts';
 import { startTracing } from './tracing.ts';
 
@@ -29,7 +29,7 @@ export async function runService(options: {
   try {
     const asked = stopSignal();
     const tracing = await startTracing(options.name, logger);
-    const running = await startPatiently(() => options.start(process.env, logger), asked, logger);
+    const running = await retryStart(() => options.start(process.env, logger), asked, logger);
     if (running !== undefined)
       logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
     const signal = await asked;

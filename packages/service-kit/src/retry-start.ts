@@ -1,25 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
+import { backoffMs } from './backoff.ts';
 import type { Logger } from './telemetry.ts';
 
 /** Long enough that no supervisor takes the restarts after it for a crash loop. */
-const PATIENCE_MS = 120_000;
-const FIRST_PAUSE_MS = 250;
-const LONGEST_PAUSE_MS = 5000;
+const RETRY_FOR_MS = 120_000;
+const BACKOFF = { firstMs: 250, maxMs: 5000 };
 
 /**
  * Starts a service again and again, for two minutes, while NATS or its store is not there. Logs each reason once.
  * @returns undefined when `stop` came first
  * @throws what `start` throws last
  */
-export async function startPatiently<T>(
+export async function retryStart<T>(
   start: () => Promise<T>,
   stop: Promise<string>,
   logger: Logger,
 ): Promise<T | undefined> {
-  const untilMs = performance.now() + PATIENCE_MS;
+  const untilMs = performance.now() + RETRY_FOR_MS;
   let told: string | undefined;
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+  for (let failures = 1; ; failures += 1) {
     try {
       return await start();
     } catch (thrown) {
@@ -28,6 +28,7 @@ export async function startPatiently<T>(
       if (thrown.message !== told) logger.warn({ reason: thrown.message }, 'waiting to start');
       told = thrown.message;
     }
+    const pauseMs = backoffMs(failures, BACKOFF);
     if (await Promise.race([stop, sleep(pauseMs, undefined, { ref: false })])) return undefined;
   }
 }

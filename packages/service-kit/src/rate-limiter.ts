@@ -1,0 +1,48 @@
+/** A token bucket for each key, in the memory of this process. A new bucket is full. */
+export type RateLimiter = {
+  /** Takes `count` tokens, or none if the bucket has fewer. */
+  take(key: string, count?: number): RateDecision;
+  /** Whether the key has a bucket. */
+  has(key: string): boolean;
+};
+
+export type RateDecision = {
+  allowed: boolean;
+  /** Tokens in a full bucket. */
+  limit: number;
+  /** Whole tokens left. */
+  remaining: number;
+  /** Milliseconds until the bucket is full again. After a refusal: until it has the tokens that were asked for. */
+  resetMs: number;
+};
+
+export type Rate = ({ perSecond: number } | { perMinute: number }) & {
+  /** Tokens in a full bucket. */
+  burst: number;
+};
+
+/** Beyond so many buckets, the one that was unused for longest is forgotten. */
+const MAX_KEYS = 10_000;
+
+/** @param nowMs a clock that never goes back */
+export function createRateLimiter(rate: Rate, nowMs: () => number = () => performance.now()): RateLimiter {
+  const { burst } = rate;
+  const perMs = 'perSecond' in rate ? rate.perSecond / 1000 : rate.perMinute / 60_000;
+  const buckets = new Map<string, { tokens: number; atMs: number }>();
+  return {
+    has: (key) => buckets.has(key),
+    take(key, count = 1) {
+      const atMs = nowMs();
+      const before = buckets.get(key) ?? { tokens: burst, atMs };
+      const available = Math.min(burst, before.tokens + (atMs - before.atMs) * perMs);
+      const allowed = available >= count;
+      const tokens = allowed ? available - count : available;
+      // A Map keeps the order of insertion, so its first key is the least recently used.
+      buckets.delete(key);
+      if (buckets.size >= MAX_KEYS) buckets.delete(buckets.keys().next().value as string);
+      buckets.set(key, { tokens, atMs });
+      const missing = (allowed ? burst : count) - tokens;
+      return { allowed, limit: burst, remaining: Math.floor(tokens), resetMs: missing / perMs };
+    },
+  };
+}

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { mkdir, open, readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { replaceFile, replaceFileSync } from './replace-file.ts';
+
+for (const replace of [replaceFile, replaceFileSync]) {
+  test(`${replace.name} replaces a file with its mode, and leaves no draft, also after a failure`, async () => {
+    await using dir = await tempDir('replace');
+    const file = path.join(dir.path, 'file');
+    await writeFile(file, 'old', { mode: 0o644 });
+    await replace(file, 'new', { mode: 0o600 });
+    assert.deepEqual([await readFile(file, 'utf8'), (await stat(file)).mode & 0o777], ['new', 0o600]);
+    await mkdir(path.join(dir.path, 'folder'));
+    await assert.rejects(async () => replace(path.join(dir.path, 'folder'), 'new', { mode: 0o600 }));
+    assert.deepEqual(await readdir(dir.path), ['file', 'folder']);
+  });
+}
+
+test('content that breaks off leaves the old file, and an old draft does not pass on its mode', async () => {
+  await using dir = await tempDir('replace');
+  const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
+  await writeFile(draft, 'left behind', { mode: 0o644 });
+  await replaceFile(file, 'old', { mode: 0o600, draft });
+  async function* breakOff() {
+    yield Buffer.from('half');
+    throw new Error('broken');
+  }
+  await assert.rejects(replaceFile(file, breakOff(), { mode: 0o600 }), /broken/u);
+  assert.deepEqual([await readFile(file, 'utf8'), (await stat(file)).mode & 0o777], ['old', 0o600]);
+  assert.deepEqual(await readdir(dir.path), ['file']);
+});
+
+test('the draft is synced before the rename and the folder after it, unless the caller wants no sync', async (t) => {
+  await using dir = await tempDir('replace');
+  const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
+  await using handle = await open(dir.path);
+  const namesAtSync: string[][] = [];
+  t.mock.method(Object.getPrototypeOf(handle), 'sync', async () => namesAtSync.push(await readdir(dir.path)));
+  await replaceFile(file, 'a', { mode: 0o600, draft });
+  await replaceFile(file, 'b', { mode: 0o600, draft, sync: false });
+  assert.deepEqual(namesAtSync, [['draft'], ['file']]);
+});

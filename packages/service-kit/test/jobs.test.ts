@@ -1,0 +1,263 @@
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { holdLease, type Job, type LeaseStore, runTogether, startJob, startJobs } from '../src/jobs/index.ts';
+import { untilAborted } from '../src/scheduling.ts';
+
+/** Stops the clock. @returns a function that moves it on, and lets the jobs react every ten milliseconds */
+function fakeClock(t: TestContext): (ms: number) => Promise<void> {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  t.mock.method(performance, 'now', () => Date.now());
+  return async (ms) => {
+    await nextTurn();
+    for (let passed = 0; passed < ms; passed += 10) {
+      t.mock.timers.tick(10);
+      await nextTurn();
+    }
+  };
+}
+
+/** Starts a job, and notes when its rounds begin and when its failures are logged. */
+function observe(job: Partial<Job>) {
+  const rounds: number[] = [];
+  const logged: number[] = [];
+  const running = startJob({
+    logFailure: () => logged.push(Date.now()),
+    ...job,
+    run(round) {
+      rounds.push(Date.now());
+      return job.run?.(round);
+    },
+  });
+  return { ...running, rounds, logged };
+}
+
+function fail(): never {
+  throw new Error('broken');
+}
+
+const hang = (): Promise<never> => new Promise(() => {});
+
+describe('a job', () => {
+  test('runs at once and after each pause, or begins with the pause', async (t) => {
+    const pass = fakeClock(t);
+    await using eager = observe({ everyMs: 100 });
+    await using late = observe({ everyMs: 100, waitsFirst: true });
+    await using rare = observe({ everyMs: 2 ** 32 });
+    await pass(250);
+    assert.deepEqual([eager.rounds, late.rounds, rare.rounds], [[0, 100, 200], [100, 200], [0]]);
+  });
+
+  test('goes on at once while more work waits, and may name its next pause', async (t) => {
+    const pass = fakeClock(t);
+    const answers = ['more', 'more', { pauseMs: 30 }] as const;
+    let round = 0;
+    await using job = observe({ everyMs: 100, run: () => answers[round++] });
+    await job.idle();
+    await pass(130);
+    assert.deepEqual(job.rounds, [0, 0, 0, 30, 130]);
+  });
+
+  test('lets the event loop turn although it never pauses', async () => {
+    await using job = observe({ run: () => 'more' });
+    await nextTurn();
+    assert.ok(job.rounds.length > 0);
+  });
+
+  test('skips the rounds for which its condition is false', async (t) => {
+    const pass = fakeClock(t);
+    await using job = observe({ everyMs: 100, when: () => Date.now() >= 200 });
+    await pass(300);
+    assert.deepEqual(job.rounds, [200, 300]);
+  });
+
+  test('keeps the wake-ups of a round for one more round', async () => {
+    const first = Promise.withResolvers<void>();
+    await using job = observe({ run: () => first.promise });
+    await nextTurn();
+    job.wake();
+    job.wake();
+    assert.equal(job.rounds.length, 1);
+    first.resolve();
+    await job.idle();
+    assert.equal(job.rounds.length, 2);
+    job.wake();
+    await job.idle();
+    assert.equal(job.rounds.length, 3);
+  });
+
+  test('backs off after a throw, even when it is woken, and begins anew after a success', async (t) => {
+    const pass = fakeClock(t);
+    const backoff = { firstMs: 100, maxMs: 400 };
+    await using job = observe({
+      everyMs: 10,
+      backoff,
+      run: () => (Date.now() === 1100 ? undefined : fail()),
+    });
+    await pass(50);
+    job.wake();
+    await pass(1200);
+    assert.deepEqual(job.rounds, [0, 100, 300, 700, 1100, 1110, 1210]);
+  });
+
+  test('counts every failure, and logs five and then two a minute', async (t) => {
+    const pass = fakeClock(t);
+    const countFailure = t.mock.fn();
+    await using job = observe({ everyMs: 1000, run: fail, countFailure });
+    await pass(65_000);
+    assert.equal(countFailure.mock.callCount(), 66);
+    assert.deepEqual(job.logged.slice(0, 5), [0, 1000, 2000, 3000, 4000]);
+    assert.equal(job.logged.length, 7);
+  });
+
+  test('survives a throw in its condition, its log and its finish', async (t) => {
+    const pass = fakeClock(t);
+    const job = observe({
+      everyMs: 100,
+      when: () => Date.now() > 0 || fail(),
+      logFailure: fail,
+      finish: fail,
+    });
+    await pass(100);
+    await job.stop();
+    assert.deepEqual(job.rounds, [100]);
+  });
+
+  test('is stopped by its signal, and finishes once after the round', async () => {
+    const steps: string[] = [];
+    const job = observe({
+      async run({ signal }) {
+        await untilAborted(signal);
+        await nextTurn();
+        steps.push('round');
+        signal.throwIfAborted();
+      },
+      finish: async () => void steps.push('finish'),
+    });
+    await nextTurn();
+    await Promise.all([job.stop(), job.stop()]);
+    job.wake();
+    await job.idle();
+    assert.deepEqual([steps, job.rounds.length, job.logged], [['round', 'finish'], 1, []]);
+  });
+});
+
+describe('a lease', () => {
+  /** A store with one lease. A test can replace what it does with a request for the lease. */
+  function createStore() {
+    const state = { holder: '', untilMs: 0, fault: undefined as (() => Promise<never>) | undefined };
+    const store: LeaseStore = {
+      async acquireLease(_name, holder, ttlMs) {
+        await state.fault?.();
+        if (state.holder !== holder && state.untilMs > Date.now()) return undefined;
+        return Object.assign(state, { holder, untilMs: Date.now() + ttlMs });
+      },
+      async releaseLease(_name, holder) {
+        await state.fault?.();
+        if (state.holder === holder) state.untilMs = 0;
+      },
+    };
+    return { state, lease: { store, name: 'work', ttlMs: 400 } };
+  }
+
+  test('lets one job work for many lifetimes, and the next as soon as that one stops', async (t) => {
+    const pass = fakeClock(t);
+    const { lease } = createStore();
+    const job: Partial<Job> = { everyMs: 100, lease, run: ({ signal }) => untilAborted(signal) };
+    await using first = observe(job);
+    await using second = observe(job);
+    await pass(2000);
+    await first.stop();
+    await pass(100);
+    assert.deepEqual([first.rounds, second.rounds], [[0], [2100]]);
+  });
+
+  for (const [what, fault] of Object.entries({ hangs: hang, throws: fail })) {
+    test(`aborts the round when it runs out, because the store ${what}`, async (t) => {
+      const pass = fakeClock(t);
+      const { lease, state } = createStore();
+      const aborted: number[] = [];
+      await using job = observe({
+        everyMs: 100,
+        lease,
+        run: ({ signal }) => untilAborted(signal).then(() => void aborted.push(Date.now())),
+      });
+      await pass(150);
+      state.fault = fault;
+      await pass(400);
+      assert.deepEqual(aborted, [500]);
+      state.fault = undefined;
+      await pass(100);
+      assert.deepEqual(job.rounds, [0, 600]);
+    });
+  }
+
+  test('outlives a short outage, and is lost when the store names another holder', async (t) => {
+    const pass = fakeClock(t);
+    const { lease, state } = createStore();
+    await using held = await holdLease(lease);
+    state.fault = fail;
+    await pass(250);
+    state.fault = undefined;
+    await pass(1000);
+    assert.equal(held?.lost.aborted, false);
+    state.holder = 'another';
+    await pass(100);
+    assert.equal(held?.lost.aborted, true);
+  });
+
+  test('fails its check after a stall, before any timer has fired', async (t) => {
+    fakeClock(t);
+    await using held = await holdLease(createStore().lease);
+    held?.check();
+    t.mock.timers.setTime(400);
+    assert.throws(() => held?.check(), { code: 'conflict' });
+  });
+
+  test('waits for a hanging store to take it back only until it runs out', async (t) => {
+    const pass = fakeClock(t);
+    const { lease, state } = createStore();
+    const held = await holdLease(lease);
+    state.fault = hang;
+    const disposed = held?.[Symbol.asyncDispose]().then(() => Date.now());
+    await pass(500);
+    assert.equal(await disposed, 400);
+  });
+});
+
+describe('a table', () => {
+  function noteSteps(steps: string[], name: string): Job {
+    return {
+      async run({ signal }) {
+        await untilAborted(signal);
+        steps.push(`${name} aborted`);
+        await nextTurn();
+        steps.push(`${name} ended`);
+      },
+      logFailure() {},
+    };
+  }
+
+  test('stops its jobs together, and then those that stop last', async () => {
+    const steps: string[] = [];
+    {
+      await using jobs = startJobs({
+        last: { ...noteSteps(steps, 'last'), stopsLast: true },
+        a: noteSteps(steps, 'a'),
+        b: noteSteps(steps, 'b'),
+        broken: { run: fail, logFailure() {} },
+      });
+      await jobs.broken.idle();
+      assert.equal(steps.length, 0);
+    }
+    assert.deepEqual(steps, ['a aborted', 'b aborted', 'a ended', 'b ended', 'last aborted', 'last ended']);
+  });
+
+  test('that runs together throws its first failure after all jobs have ended', async () => {
+    const steps: string[] = [];
+    const table = { a: noteSteps(steps, 'a'), broken: { run: fail } };
+    await assert.rejects(runTogether(table, new AbortController().signal), /broken/u);
+    assert.deepEqual(steps, ['a aborted', 'a ended']);
+    await runTogether({ a: table.a }, AbortSignal.abort());
+  });
+});
