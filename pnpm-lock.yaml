@@ -168,6 +168,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
@@ -231,6 +234,9 @@ importers:
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../policies
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
@@ -317,6 +323,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@nats-io/jetstream':
         specifier: 'catalog:'
         version: 3.4.0

@@ -117,7 +117,7 @@ describe('a durable consumer', () => {
 
   test('poison is given up only after its dead letter is stored', async () => {
     await publish('good', 'poison', 'better');
-    let buried = 0;
+    let tries = 0;
     const batches = await reading(
       auditWebhookConsumer,
       async (batch) =>
@@ -125,9 +125,9 @@ describe('a durable consumer', () => {
           if (textOf(d) !== 'poison') return DONE;
           return {
             kind: 'poison',
-            bury: async () => {
-              buried += 1;
-              if (buried < 3) throw new Error('the dead letters are full');
+            publishDeadLetter: async () => {
+              tries += 1;
+              if (tries < 3) throw new Error('the dead letters are full');
             },
           };
         }),
@@ -138,7 +138,7 @@ describe('a durable consumer', () => {
         );
       },
     );
-    assert.equal(buried, 3);
+    assert.equal(tries, 3);
     assert.deepEqual(batches.flat().filter((text) => text === 'poison').length, 3);
     assert.deepEqual(batches.flat().filter((text) => text === 'good').length, 1);
   });

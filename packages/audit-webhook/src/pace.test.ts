@@ -1,20 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backoffMs } from './backoff.ts';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createThrottle, retryPauseMs } from './pace.ts';
 import { parseRetryAfter } from './post.ts';
-import { createThrottle } from './throttle.ts';
 
 test('pauses grow by half, up to a fifth longer by chance, and stop growing at five minutes', () => {
-  const none = () => 0;
-  const pauses = [1, 2, 3].map((n) => backoffMs(10_000, n, undefined, none));
+  const pauses = [1, 2, 3].map((n) => retryPauseMs(10_000, n, undefined, 0));
   assert.deepEqual(pauses, [10_000, 15_000, 22_500]);
-  assert.equal(
-    backoffMs(10_000, 1, undefined, () => 1),
-    12_000,
-  );
-  assert.equal(backoffMs(10_000, 1000, undefined, none), 300_000);
-  assert.equal(backoffMs(10_000, 1, 60_000, none), 60_000);
-  assert.equal(backoffMs(10_000, 1, 1000, none), 10_000);
+  assert.equal(retryPauseMs(10_000, 1, undefined, 1), 12_000);
+  assert.equal(retryPauseMs(10_000, 1000, undefined, 0), 300_000);
+  assert.equal(retryPauseMs(10_000, 1, 60_000, 0), 60_000);
+  assert.equal(retryPauseMs(10_000, 1, 1000, 0), 10_000);
 });
 
 test('Retry-After is seconds or a date, never in the past, never longer than ten minutes', () => {
@@ -31,18 +27,16 @@ test('Retry-After is seconds or a date, never in the past, never longer than ten
   for (const [header, ms] of cases) assert.equal(parseRetryAfter(header, now), ms, header);
 });
 
-test('a burst goes at once, the rest at the rate', async () => {
-  let now = 0;
-  const signal = new AbortController().signal;
-  const throttle = createThrottle(100, 3, () => now);
-  const started = performance.now();
-  for (let i = 0; i < 3; i += 1) await throttle.accept(signal);
-  assert.ok(performance.now() - started < 50);
-  const waited = performance.now();
-  await throttle.accept(signal);
-  assert.ok(performance.now() - waited >= 8);
-  now = 60_000;
-  const rested = performance.now();
-  for (let i = 0; i < 3; i += 1) await throttle.accept(signal);
-  assert.ok(performance.now() - rested < 50);
+test('a burst goes at once, the rest at the rate', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  t.mock.method(performance, 'now', () => Date.now());
+  const throttle = createThrottle(125, 3);
+  const acceptedAt: number[] = [];
+  const { signal } = new AbortController();
+  for (let i = 0; i < 5; i += 1) void throttle.accept(signal).then(() => acceptedAt.push(Date.now()));
+  for (let ms = 0; ms < 20; ms += 1) {
+    await nextTurn();
+    t.mock.timers.tick(1);
+  }
+  assert.deepEqual(acceptedAt, [0, 0, 0, 8, 16]);
 });

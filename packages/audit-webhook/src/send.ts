@@ -1,9 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import { backoffMs } from './backoff.ts';
+import { pause } from '@colonnade/service-kit/scheduling';
 import { eventListBody, type Item } from './batch.ts';
+import type { Throttle } from './pace.ts';
+import { retryPauseMs } from './pace.ts';
 import type { Answer } from './post.ts';
-import type { Throttle } from './throttle.ts';
 
 /** What became of a list: the webhook has it, all but some events that it will never take. */
 export type Sent<T extends Item> = { refused: { item: T; status: number }[] };
@@ -62,9 +62,7 @@ async function sendUntilAnswered(
         : new ColonnadeError('unavailable', `the webhook answered ${answer.status}`);
     options.onFailure(error, attempt);
     const retryAfterMs = answer instanceof ColonnadeError ? undefined : answer.retryAfterMs;
-    await sleep(backoffMs(options.initialBackoffMs, attempt, retryAfterMs), undefined, { signal }).catch(
-      () => {},
-    );
+    await pause(retryPauseMs(options.initialBackoffMs, attempt, retryAfterMs), signal);
     if (signal.aborted) throw error;
   }
 }

@@ -1,4 +1,5 @@
 import { ColonnadeError, type ConsumerDefinition, toColonnadeError } from '@colonnade/contracts';
+import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type ConsumerInfo, jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -12,7 +13,7 @@ import { fromNatsError } from './wire-error.ts';
  */
 export type Verdict =
   | { kind: 'done' }
-  | { kind: 'poison'; bury: () => Promise<void> }
+  | { kind: 'poison'; publishDeadLetter: () => Promise<void> }
   /** Not its turn yet: it comes again, and nothing is wrong. */
   | { kind: 'later'; delayMs: number }
   | { kind: 'retry'; error: unknown };
@@ -50,8 +51,7 @@ export type ConsumeOptions = {
   onFailure: (error: ColonnadeError, attempt: number) => void;
 };
 
-const RETRY_MIN_MS = 100;
-const RETRY_MAX_MS = 5000;
+const BACKOFF: Backoff = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
 const ACK = Buffer.from('+ACK');
 const NAK = Buffer.from('-NAK');
 const TERM = Buffer.from('+TERM');
@@ -71,7 +71,7 @@ export async function consume(
   const alert = async (thrown: unknown) => {
     failures += 1;
     options.onFailure(toColonnadeError(thrown), failures);
-    await pause(backoffMs(failures), signal);
+    await pause(backoffMs(failures, BACKOFF), signal);
   };
   let next = prefetch(reader, options, signal);
   let confirmed: Promise<unknown> = Promise.resolve();
@@ -127,7 +127,7 @@ async function handleBatch(
   let firstError: unknown;
   for (const [i, delivery] of batch.entries()) {
     // One acknowledgement for all would cover a message before it that has to come again.
-    const verdict: Verdict = blocked ?? (await buried(verdicts[i] ?? missing()));
+    const verdict: Verdict = blocked ?? (await settlePoison(verdicts[i] ?? missing()));
     if (verdict.kind === 'done') {
       done.push(delivery);
     } else if (verdict.kind === 'poison') {
@@ -136,7 +136,8 @@ async function handleBatch(
       else done.push(delivery);
     } else {
       if (verdict.kind === 'retry') firstError ??= verdict.error;
-      const delayMs = verdict.kind === 'later' ? verdict.delayMs : backoffMs(failures + delivery.tries);
+      const delayMs =
+        verdict.kind === 'later' ? verdict.delayMs : backoffMs(failures + delivery.tries, BACKOFF);
       reader.answer([delivery], nakBody(delayMs));
       if (consumer.ack === 'all') blocked = verdict;
     }
@@ -145,10 +146,10 @@ async function handleBatch(
 }
 
 /** A dead letter that is not stored makes poison a retry. */
-async function buried(verdict: Verdict): Promise<Verdict> {
+async function settlePoison(verdict: Verdict): Promise<Verdict> {
   if (verdict.kind !== 'poison') return verdict;
   try {
-    await verdict.bury();
+    await verdict.publishDeadLetter();
     return verdict;
   } catch (error) {
     return { kind: 'retry', error };
@@ -178,11 +179,6 @@ async function acknowledge(
 
 function nakBody(delayMs: number): Uint8Array {
   return Buffer.from(`-NAK ${JSON.stringify({ delay: delayMs * 1_000_000 })}`);
-}
-
-function backoffMs(failures: number): number {
-  const full = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(failures, 10));
-  return Math.round(full * (0.5 + Math.random() / 2));
 }
 
 /** Where a consumer and its stream stand now. @throws ColonnadeError `bus_unavailable`, `not_found` (not provisioned) */

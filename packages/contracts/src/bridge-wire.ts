@@ -7,14 +7,14 @@ import {
   zBridgeRequest,
 } from './bridge.ts';
 import { decodeTree, parseMessage } from './codec.ts';
+import { hasKeys, isText } from './fast-checks.ts';
 import { LIMITS } from './limits.ts';
 import { zPillarenvRequest } from './merger.ts';
 import { zMasterId, zMinionId } from './names.ts';
-import { hasKeys, isText } from './plainly.ts';
 
 /**
  * The bridge's messages written and read by hand, thousands of times a second. What is written is what the schema would
- * write; what is read is waved through only when it is plainly right, and is the schema's to refuse otherwise.
+ * write; a message that fails the fast checks goes to the schema, which decides.
  */
 
 const REQUEST_KEYS = 7;

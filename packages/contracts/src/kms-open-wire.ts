@@ -2,9 +2,9 @@ import { canonicalText, type Value } from '@colonnade/value';
 import { parseMessage } from './codec.ts';
 import type { WireForm } from './endpoints.ts';
 import type { ErrorCode } from './errors.ts';
+import { hasKeys, isText } from './fast-checks.ts';
 import { LIMITS } from './limits.ts';
 import { TGT_TYPES, type TgtType, zMasterId, zMinionId } from './names.ts';
-import { hasKeys, isText } from './plainly.ts';
 
 /** As `zOpenContext`. */
 type OpenContext = { tgt_type: TgtType; tgt_id: string; pillarenv: string; name: string };

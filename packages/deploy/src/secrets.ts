@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
+import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 
 /** The folder `secrets` beside the description. A file that is there is used, so operators can bring their own. */
 export type Secrets = {
@@ -57,6 +58,5 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
 /** Writes a file whole or not at all, for its owner alone. */
 export function writePrivate(file: string, text: string): void {
   mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(`${file}.partial`, text, { mode: 0o600, flush: true });
-  renameSync(`${file}.partial`, file);
+  replaceFileSync(file, text, { mode: 0o600 });
 }

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 /** Paths of the secret files of one embedded installation, and what the starter itself needs of them. */
 export type InstallationSecrets = {
@@ -62,7 +63,5 @@ function newApiToken(): string {
 
 /** Whole or not at all: a start that is cut off leaves no half secret behind. */
 export async function writeSecret(file: string, text: string): Promise<void> {
-  const draft = `${file}.${randomBytes(4).toString('hex')}`;
-  await writeFile(draft, `${text}\n`, { mode: 0o600 });
-  await rename(draft, file);
+  await replaceFile(file, `${text}\n`, { mode: 0o600 });
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode, TASK_BEAT_SUBJECT, taskStateSubject, zTaskBeat, zTaskEntry } from '@colonnade/contracts';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createTaskView, type TaskViewOptions } from './task-view.ts';
 
@@ -31,8 +32,10 @@ function newBucket() {
   };
 }
 
-const open = (bucket: ReturnType<typeof newBucket>, more: Partial<TaskViewOptions> = {}) =>
-  createTaskView({ read: bucket.read, pollMs: 5, staleMs: 5000, ...more });
+function open(bucket: ReturnType<typeof newBucket>, more: Partial<TaskViewOptions> = {}) {
+  const view = createTaskView({ read: bucket.read, staleMs: 5000, ...more });
+  return { ...view, ...startJob({ everyMs: 5, run: view.refresh, logFailure() {} }) };
+}
 const codeOf = (work: Promise<unknown>) =>
   work.then(
     () => 'ok',

@@ -6,10 +6,12 @@ import {
   taskOfSubject,
   zTaskEntry,
 } from '@colonnade/contracts';
-import { repeat, shareRun } from '@colonnade/service-kit';
+import { shareRun } from '@colonnade/service-kit';
 
-/** Which tasks live, as a service knows it that does not read the estate. */
-export type TaskView = AsyncDisposable & {
+/** The active tasks, for a service that does not read the estate. */
+export type TaskView = {
+  /** Reads what is new in the bucket. A job must call it well within `staleMs`. @throws what `read` throws */
+  refresh(): Promise<void>;
   /**
    * @throws ColonnadeError `unauthorized` (unknown or ended), `unavailable` when the view is too old to say
    */
@@ -23,8 +25,8 @@ export type TaskViewOptions = {
   read: (afterSeq: number) => Promise<readonly Entry[]>;
   /** Wall clock, for when a task expires, milliseconds since the epoch. */
   nowMs?: () => number;
-  pollMs?: number;
   staleMs?: number;
+  /** Called when a read for `requireLive` fails. */
   onFault?: (error: unknown) => void;
 };
 
@@ -33,21 +35,15 @@ export type TaskViewOptions = {
  * clock: two machines' clocks are never compared. Without a beat for `staleMs` nothing is let through.
  */
 export function createTaskView(options: TaskViewOptions): TaskView {
-  const {
-    read,
-    nowMs = Date.now,
-    pollMs = 500,
-    staleMs = TASK_STATES_STALE_MS,
-    onFault = () => {},
-  } = options;
+  const { read, nowMs = Date.now, staleMs = TASK_STATES_STALE_MS, onFault = () => {} } = options;
   let live = new Map<string, number | null>();
   let seq = 0;
   let beatAtMs = Number.NEGATIVE_INFINITY;
   let beatSeq: number | undefined;
 
   const isStale = () => performance.now() - beatAtMs > staleMs;
-  const turn = async (): Promise<void> => {
-    // A bucket that was made anew counts from one again: what looks like silence may be that.
+  const readNews = async (): Promise<void> => {
+    // A bucket that was created again counts from one, which looks like silence.
     if (isStale()) [seq, live] = [0, new Map()];
     const askedAtMs = performance.now();
     for (const entry of await read(seq)) {
@@ -56,20 +52,18 @@ export function createTaskView(options: TaskViewOptions): TaskView {
       else apply(live, entry);
     }
   };
-  // The first one there is may be as old as the bucket: only the next one says that somebody writes.
+  // The first beat may be as old as the bucket. Only the second shows that a writer lives.
   const noteBeat = (beat: number, atMs: number): void => {
     if (beatSeq !== undefined && beat !== beatSeq) beatAtMs = atMs;
     beatSeq = beat;
   };
-  const shared = shareRun(turn);
-  const look = () => shared().catch(onFault);
-  const looking = repeat(pollMs, look);
-  looking.now();
+  const refresh = shareRun(readNews);
 
   return {
+    refresh,
     async requireLive(task) {
-      // One that was made a moment ago may be in the bucket and not here yet.
-      if (isStale() || !live.has(task)) await look();
+      // A new task may be in the bucket, and not here yet.
+      if (isStale() || !live.has(task)) await refresh().catch(onFault);
       if (isStale())
         throw new ColonnadeError(
           'unavailable',
@@ -79,7 +73,6 @@ export function createTaskView(options: TaskViewOptions): TaskView {
       if (expiresAtMs === undefined || (expiresAtMs !== null && expiresAtMs <= nowMs()))
         throw new ColonnadeError('unauthorized', 'the identity is refused: its task is unknown or has ended');
     },
-    [Symbol.asyncDispose]: () => looking[Symbol.asyncDispose](),
   };
 }
 

@@ -11,6 +11,7 @@ import {
 } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { createTaskView, createWorkloadVerifier } from '@colonnade/identity';
+import { startJob } from '../../../packages/service-kit/src/jobs/index.ts';
 import { jwtVerify, SignJWT } from 'jose';
 import { tempDir } from '../../support/temp.ts';
 import { waitFor } from '../../support/wait-for.ts';
@@ -95,7 +96,8 @@ async function openView() {
     const beat = { subject: TASK_BEAT_SUBJECT, seq, payload: encode(zTaskBeat, { v: 1, count: seq }) };
     return [...entries.slice(afterSeq), beat];
   };
-  const view = createTaskView({ read });
+  const taskView = createTaskView({ read });
+  const view = { ...taskView, ...startJob({ everyMs: 500, run: taskView.refresh, logFailure() {} }) };
   await waitFor('the view', () =>
     view.requireLive(TASK).then(
       () => true,

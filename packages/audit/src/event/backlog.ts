@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
+import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type Batch, type BatchPublisher, createBatcher } from './batcher.ts';
 import type { AuditWatch } from './watch.ts';
@@ -23,8 +24,7 @@ export type BacklogOptions = {
   flushMs?: number;
 };
 
-const RETRY_MIN_MS = 100;
-const RETRY_MAX_MS = 2000;
+const BACKOFF: Backoff = { firstMs: 100, maxMs: 2000 };
 
 export function createBacklog(options: BacklogOptions): Backlog {
   const { auditor, watch, maxRecords = 10_000, maxBytes = 64 * 1024 * 1024, flushMs = 4000 } = options;
@@ -76,8 +76,7 @@ export async function sendUntilStored(
       return await auditor.publishBatch(batch, { isRetry: tries > 0 });
     } catch (thrown) {
       if (stop?.aborted || (thrown instanceof ColonnadeError && !thrown.retryable)) throw thrown;
-      const delayMs = Math.min(RETRY_MIN_MS * 2 ** tries, RETRY_MAX_MS);
-      await pause(delayMs, stop, { ref: stop !== undefined });
+      await pause(backoffMs(tries + 1, BACKOFF), stop, { ref: stop !== undefined });
     }
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { rename, symlink, unlink, utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import { tellingWatch } from '../../test/support.ts';
@@ -47,16 +48,20 @@ test('a changed file is read by itself, a replaced one and a link that points el
 });
 
 test('one that is being written is read when it is whole, though its beginning is a policy too', async (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] });
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const passSecond = async () => {
+    t.mock.timers.tick(1000);
+    await nextTurn();
+  };
   await using at = await prepare();
   await using source = at.open(1000);
   const begun = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- {level: None, verbs: [watch]}\n';
   await writeFile(at.file, begun);
-  t.mock.timers.tick(1000);
+  await passSecond();
   await writeFile(at.file, `${begun}- {level: Metadata}\n`);
-  t.mock.timers.tick(1000);
+  await passSecond();
   assert.equal(levelOf(source), 'Request');
-  t.mock.timers.tick(1000);
+  await passSecond();
   assert.equal(levelOf(source), 'Metadata');
   const loads = at.told.filter(({ what }) => what === 'policyLoaded').map(({ fields }) => fields);
   assert.deepEqual(
@@ -84,6 +89,19 @@ test('a bad file, and a missing one, change nothing until there is a good one', 
   await replaceFile(at.file, policy('Metadata'));
   await waitFor('the good one', () => levelOf(source) === 'Metadata');
   assert.equal(refusals(), 2);
+});
+
+test('a file that cannot be examined is refused once, and the policy stays until there is a good one', async () => {
+  await using at = await prepare();
+  await using source = at.open();
+  const refusals = () => at.told.filter(({ what }) => what === 'policyRefused').length;
+  await symlink(at.file, `${at.file}.loop`);
+  await rename(`${at.file}.loop`, at.file);
+  await waitFor('the refusal', () => refusals() === 1);
+  assert.equal(levelOf(source), 'Request');
+  await replaceFile(at.file, policy('Metadata'));
+  await waitFor('the good one', () => levelOf(source) === 'Metadata');
+  assert.equal(refusals(), 1);
 });
 
 test('SIGHUP reads it, and a disposed source hears nothing', async () => {

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { startJob } from '@colonnade/service-kit/jobs';
 import type { AuditWatch } from '../event/watch.ts';
 import { compilePolicy, type PolicyEvaluator } from './evaluate.ts';
 import { loadPolicy } from './load.ts';
@@ -52,13 +53,13 @@ export const DEFAULT_POLICY: AuditPolicy = {
 export function openPolicySource(options: PolicySourceOptions): PolicySource {
   const { file, strict, watch, pollMs = 1000 } = options;
   if (file === undefined) return fixedSource();
-  let state = lookAt(file);
+  let state = fingerprintOf(file);
   let text = read(file);
   let evaluator = load(text, strict, watch, file);
 
   const reload = (): boolean => {
     try {
-      state = lookAt(file);
+      state = fingerprintOf(file);
       const now = read(file);
       if (now.equals(text)) return false;
       text = now;
@@ -71,20 +72,25 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
   };
   let seen = state;
   const look = () => {
-    const now = lookAt(file);
-    // One that is being written may have only its first rules yet, and be a policy all the same: it has to stay as it is for a look.
+    const now = fingerprintOf(file);
+    // A half-written file can be a valid policy, so a file is read only when it has not changed for one period.
     if (now !== state && now === seen) reload();
     seen = now;
   };
-  const timer = setInterval(look, pollMs).unref();
+  const watching = startJob({
+    everyMs: pollMs,
+    waitsFirst: true,
+    run: look,
+    logFailure: (error) => watch.policyRefused({ error }),
+  });
   const onSignal = () => void reload();
   process.on('SIGHUP', onSignal);
   return {
     evaluate: (attributes) => evaluator.evaluate(attributes),
     reload,
     async [Symbol.asyncDispose]() {
-      clearInterval(timer);
       process.off('SIGHUP', onSignal);
+      await watching.stop();
     },
   };
 }
@@ -121,10 +127,12 @@ function read(file: string): Buffer {
   }
 }
 
-/** What changes when a file is written, replaced, removed or linked elsewhere. */
-function lookAt(file: string): string {
-  const found = statSync(file, { bigint: true, throwIfNoEntry: false });
-  return found === undefined
-    ? 'none'
-    : `${found.dev}:${found.ino}:${found.size}:${found.mtimeNs}:${found.ctimeNs}`;
+/** A text that changes when the file is written, replaced, removed, linked elsewhere, or can no longer be examined. */
+function fingerprintOf(file: string): string {
+  try {
+    const { dev, ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });
+    return `${dev}:${ino}:${size}:${mtimeNs}:${ctimeNs}`;
+  } catch (thrown) {
+    return String((thrown as NodeJS.ErrnoException).code);
+  }
 }

@@ -19,7 +19,7 @@ export function inboxLetters({ connection, manager, client, stream, service, sub
     replay: (letter: StoredMessage) => move(letter, subjects.event),
     discard: (letter: StoredMessage) => remove(letter.seq),
     /** Turns events whose last attempt is over into dead letters. @returns how many */
-    async buryExhausted(): Promise<number> {
+    async deadLetterExhausted(): Promise<number> {
       const exhausted = new Map<number, StoredMessage>();
       const notices = await read(subjects.exhausted);
       for (const { payload } of notices) {

@@ -1,10 +1,11 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { readPrivate, replaceFile } from './profiles.ts';
+import { readPrivate } from './profiles.ts';
 
 type Creds = { user: BusUser; file: string; publicKey: string; made: boolean };
 export const busCreds = defineCommand({
@@ -31,7 +32,7 @@ export const busCreds = defineCommand({
     const creds: Creds[] = [];
     for (const user of wanted) creds.push(await credsOf(user, dir, options.new));
     const file = path.join(dir, 'nkeys.conf');
-    await replaceFile(file, publicKeysText(await knownKeys(dir)), 0o644);
+    await replaceFile(file, publicKeysText(await knownKeys(dir)), { mode: 0o644 });
     if (json) {
       const users = creds.map(({ publicKey, ...one }) => ({ ...one, public_key: publicKey }));
       return await out.json(fromPlain({ users, nkeys_conf: file }));
@@ -62,7 +63,7 @@ async function credsOf(user: BusUser, dir: string, anew: boolean): Promise<Creds
   if (kept !== undefined && !anew)
     return { user, file, publicKey: readUserNkey(kept).publicKey, made: false };
   const { seed, publicKey } = createUserNkey();
-  await replaceFile(file, `${seed}\n`, 0o600);
+  await replaceFile(file, `${seed}\n`, { mode: 0o600 });
   return { user, file, publicKey, made: true };
 }
 

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { defineCommand } from '../command.ts';
 import { allFields, show } from '../terminal/answers.ts';
-import { readPrivate, replaceFile } from './profiles.ts';
+import { readPrivate } from './profiles.ts';
 
 export const busExchange = defineCommand({
   path: 'bus exchange',
@@ -21,8 +22,8 @@ export const busExchange = defineCommand({
     };
     const kept = readPrivate(files.key_file, 'the key of the exchange')?.replace(/\r?\n$/u, '');
     const key = kept ?? randomBytes(32).toString('base64url');
-    if (kept === undefined) await replaceFile(files.key_file, `${key}\n`, 0o600);
-    await replaceFile(files.accounts_file, renderExchangeAccounts(key), 0o644);
+    if (kept === undefined) await replaceFile(files.key_file, `${key}\n`, { mode: 0o600 });
+    await replaceFile(files.accounts_file, renderExchangeAccounts(key), { mode: 0o644 });
     await show(session, files, allFields);
   },
 });

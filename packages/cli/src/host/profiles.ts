@@ -1,9 +1,9 @@
-import { randomBytes } from 'node:crypto';
 import { lstatSync, readFileSync } from 'node:fs';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { decode, int } from '@colonnade/contracts';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { canonicalText, fromPlain } from '@colonnade/value';
 import { z } from 'zod';
 import { usageError } from '../errors.ts';
@@ -52,19 +52,10 @@ export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
 export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles): Promise<string> {
   const file = profilesPath(env);
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-  await replaceFile(file, `${canonicalText(fromPlain(JSON.parse(JSON.stringify(profiles))))}\n`, 0o600);
+  await replaceFile(file, `${canonicalText(fromPlain(JSON.parse(JSON.stringify(profiles))))}\n`, {
+    mode: 0o600,
+  });
   return file;
-}
-
-/** Writes a file whole or not at all. */
-export async function replaceFile(file: string, text: string, mode: number): Promise<void> {
-  const draft = `${file}.${randomBytes(4).toString('hex')}`;
-  try {
-    await writeFile(draft, text, { mode, flag: 'wx' });
-    await rename(draft, file);
-  } finally {
-    await rm(draft, { force: true });
-  }
 }
 
 /**

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { holdLease, type LeaseStore } from '@colonnade/service-kit/jobs';
 import type { Connection } from './connection.ts';
 import { acquireLease, releaseLease } from './leases.ts';
 
@@ -7,23 +7,17 @@ export const MIGRATION_LOCK = 'colonnade:migration';
 const LOCK_MS = 30_000;
 
 /**
- * Held by whoever makes, migrates, fills or adopts an estate. Building an index may take long; a lock that runs out
- * all the same only lets another do once more what may be done twice.
+ * The lock of the process that creates, migrates, fills or adopts an estate. The work goes on if the lock runs out,
+ * because each of its steps may be done twice.
  * @returns undefined while another process holds it
  */
 export async function acquireMigrationLock({
   tables,
   limit,
 }: Connection): Promise<AsyncDisposable | undefined> {
-  const lock = { name: MIGRATION_LOCK, holder: randomUUID(), ttlMs: LOCK_MS };
-  if ((await acquireLease(tables.leases, limit, lock)) === undefined) return undefined;
-  const renewing = setInterval(() => {
-    acquireLease(tables.leases, limit, lock).catch(() => undefined);
-  }, LOCK_MS / 3);
-  return {
-    async [Symbol.asyncDispose]() {
-      clearInterval(renewing);
-      await releaseLease(tables.leases, limit, lock);
-    },
+  const store: LeaseStore = {
+    acquireLease: (name, holder, ttlMs) => acquireLease(tables.leases, limit, { name, holder, ttlMs }),
+    releaseLease: (name, holder) => releaseLease(tables.leases, limit, { name, holder }),
   };
+  return await holdLease({ store, name: MIGRATION_LOCK, ttlMs: LOCK_MS });
 }

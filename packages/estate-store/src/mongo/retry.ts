@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 
-const FIRST_PAUSE_MS = 2;
-const LONGEST_PAUSE_MS = 64;
+const BACKOFF: Backoff = { firstMs: 2, maxMs: 64, jitter: [0.5, 1.5] };
 
 /**
  * Waits before the attempt that follows `attempt` (from 0): longer each time, and by chance, so that rivals come apart.
@@ -9,7 +9,7 @@ const LONGEST_PAUSE_MS = 64;
  * @returns false, at once, when there is no time for another attempt
  */
 export async function pauseBefore(attempt: number, deadlineMs: number): Promise<boolean> {
-  const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** attempt, LONGEST_PAUSE_MS) * (0.5 + Math.random());
+  const pauseMs = backoffMs(attempt + 1, BACKOFF);
   if (performance.now() + pauseMs >= deadlineMs) return false;
   await delay(pauseMs);
   return true;

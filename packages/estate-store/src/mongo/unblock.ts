@@ -1,3 +1,4 @@
+import { startJob } from '@colonnade/service-kit/jobs';
 import { type ClientSession, UUID } from 'mongodb';
 import type { Connection } from './connection.ts';
 
@@ -40,14 +41,14 @@ export function createWriterEntry({ db, tables, limit }: Connection, session: Cl
         await tables.writers.updateOne({ _id: own }, change as object, { upsert: true, ...limit });
       };
       await held(HELD_MS);
-      // One that fails is made good by the next.
-      const timer = setInterval(() => void held(HELD_MS).catch(() => undefined), HOLD_EVERY_MS).unref();
-      return {
-        async [Symbol.asyncDispose]() {
-          clearInterval(timer);
-          await held(0).catch(() => undefined);
-        },
-      };
+      return startJob({
+        everyMs: HOLD_EVERY_MS,
+        waitsFirst: true,
+        run: () => held(HELD_MS),
+        finish: () => held(0),
+        // The transaction itself reports a database that is away.
+        logFailure() {},
+      });
     },
     async unblock() {
       const entries = await tables.writers.find({}, { hint: { _id: 1 }, ...limit }).toArray();

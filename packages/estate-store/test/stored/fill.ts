@@ -242,11 +242,11 @@ export async function dump(store: EstateStore): Promise<string> {
     ),
     snapshot: { ...snapshot, clock: snapshot.clock.tick },
   };
-  return `${JSON.stringify(all, plainly, 1)}\n`;
+  return `${JSON.stringify(all, storedValueReplacer, 1)}\n`;
 }
 
 /** With sorted fields and without the incarnation; numbers keep their kinds. */
-function plainly(key: string, value: unknown): unknown {
+function storedValueReplacer(key: string, value: unknown): unknown {
   if (key === 'incarnation') return undefined;
   if (typeof value === 'bigint') return `${value}n`;
   if (Object.is(value, -0)) return '-0.0';
