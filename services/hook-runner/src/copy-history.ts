@@ -1,20 +1,17 @@
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, HOOK_HISTORY_PREFIX, HOOK_HISTORY_STREAM, LIMITS } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit';
+import type { NextRound } from '@colonnade/service-kit/jobs';
 import { DELETED, type HistoryRow } from './store/history-rows.ts';
 import type { RunStore } from './store/run-store.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const ROWS_AT_ONCE = 256;
-const IDLE_MS = 250;
-const RETRY_MS = 2000;
 
 /**
- * Fills a new state folder from the stream HOOK_HISTORY. Then copies each change there, until it is disposed of.
- * Hooks do not wait for the copy.
+ * Fills a new state folder from the stream HOOK_HISTORY, and has the store note its changes from now on.
  * @throws ColonnadeError `bus_unavailable` or `unavailable` if a new folder cannot be filled
  */
-export async function copyHistory(bus: Bus, store: RunStore, telemetry: Telemetry): Promise<AsyncDisposable> {
+export async function restoreHistory(bus: Bus, store: RunStore, telemetry: Telemetry): Promise<void> {
   await store.rows.track(async function* () {
     const count = yield* readCopy(bus);
     if (count === 0) return;
@@ -22,24 +19,12 @@ export async function copyHistory(bus: Bus, store: RunStore, telemetry: Telemetr
     store.generations.touch([{ kind: 'all', cause: 'a new state folder' }], {});
     telemetry.historyRestored(count);
   });
-  const stop = new AbortController();
+}
+
+/** Copies some changed rows to the stream. Hooks do not wait for the copy. */
+export async function copyChangedRows(bus: Bus, store: RunStore): Promise<NextRound> {
   const send = (rows: HistoryRow[]) => Promise.all(rows.map((row) => putRow(bus, row)));
-  const copying = (async () => {
-    while (!stop.signal.aborted) {
-      try {
-        if (!(await store.rows.sendChanged(ROWS_AT_ONCE, send))) await pause(IDLE_MS, stop.signal);
-      } catch (error) {
-        telemetry.copyFailed(error);
-        await pause(RETRY_MS, stop.signal);
-      }
-    }
-  })();
-  return {
-    async [Symbol.asyncDispose]() {
-      stop.abort();
-      await copying;
-    },
-  };
+  return (await store.rows.sendChanged(ROWS_AT_ONCE, send)) ? 'more' : undefined;
 }
 
 async function putRow(bus: Bus, { table, id, payload }: HistoryRow): Promise<void> {

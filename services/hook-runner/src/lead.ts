@@ -1,52 +1,36 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  acquireFileLock,
-  type FileLock,
-  fileMark,
-  type Hold,
-  pause,
-  watchHold,
-} from '@colonnade/service-kit';
+import { acquireFileLock, type FileLock, fileMark, type Hold, watchHold } from '@colonnade/service-kit';
 import { endGroup, processBirth } from './run/process.ts';
 import { openRunStore, type RunStore } from './store/run-store.ts';
 import type { Telemetry } from './telemetry.ts';
 
-const RETRY_MS = 1000;
 /** A busy kernel takes a moment to end what was sent KILL; what waits for a dead disk it cannot end. */
 const DYING_MS = 5000;
 const DYING_LOOK_MS = 5;
 
 /**
- * Waits until this process leads, then does the work; over and over, until the signal. The lead is a lock of the operating
- * system on the state folder; with it comes a number, under which alone the store can be written. Who finds that another leads, or
- * that the lock or the store is not at its path any more, steps down: the work's own signal tells it.
+ * Waits until this process leads, and then does the work. The lead is a lock of the operating system on the state folder, and
+ * a number that each write of the store checks. `lost` aborts when another process leads, or the lock or the store was moved.
  */
-export async function leadUntil(
+export async function leadOnce(
   options: { stateDir: string; graceMs: number },
   telemetry: Telemetry,
   work: (store: RunStore, lost: AbortSignal) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
   const lockFile = path.join(options.stateDir, 'leader.lock');
-  while (!signal.aborted) {
-    try {
-      mkdirSync(options.stateDir, { recursive: true, mode: 0o700 });
-      using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
-      if (lock === undefined) return;
-      using lead = openLead(path.join(options.stateDir, 'hooks.sqlite'), lock);
-      telemetry.leads(lockFile);
-      await endOrphans(lead.store, options.graceMs, telemetry);
-      try {
-        await work(lead.store, lead.lost);
-      } finally {
-        if (lead.lost.aborted) telemetry.leadLost(lockFile);
-      }
-    } catch (error) {
-      telemetry.leadFailed(error);
-      await pause(RETRY_MS, signal);
-    }
+  mkdirSync(options.stateDir, { recursive: true, mode: 0o700 });
+  using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
+  if (lock === undefined) return;
+  using lead = openLead(path.join(options.stateDir, 'hooks.sqlite'), lock);
+  telemetry.leads(lockFile);
+  await endOrphans(lead.store, options.graceMs, telemetry);
+  try {
+    await work(lead.store, lead.lost);
+  } finally {
+    if (lead.lost.aborted) telemetry.leadLost(lockFile);
   }
 }
 

@@ -4,9 +4,10 @@ import path from 'node:path';
 import { describe, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { parseRefreshList, refreshFolder, tellRefreshes } from './refresh-queue.ts';
+import { type LeaderParts, leaderJobs } from './jobs.ts';
+import { parseRefreshList, refreshFolder } from './refresh-queue.ts';
 import { createTelemetry } from './telemetry.ts';
 
 test('a list names minions by their masters, each once; what is no line of it is counted', () => {
@@ -24,11 +25,10 @@ test('a list names minions by their masters, each once; what is no line of it is
 });
 
 describe('the queue', () => {
-  /** Works on a queue until it is empty, or as long as told; returns what was asked of the mergers. */
+  /** Runs one round of the job over a queue of these files. */
   const work = async (
     files: Record<string, string>,
     ask: (request: { master: string; minions: string[] }) => void,
-    until: (dir: string, logged: readonly string[]) => Promise<boolean>,
     keepMs = 60_000,
   ) => {
     await using dir = await tempDir('refresh');
@@ -45,7 +45,6 @@ describe('the queue', () => {
       level: 'debug',
       destination: { write: (l) => logged.push(l) },
     });
-    const stop = new AbortController();
     const bus = {
       request: async (_: unknown, request: unknown) => {
         ask(request as { master: string; minions: string[] });
@@ -56,35 +55,28 @@ describe('the queue', () => {
     const noted: string[] = [];
     const store = { noteRefresh: (list: string, outcome: string) => void noted.push(`${list} ${outcome}`) };
     const config = { stateDir: dir.path, refreshKeepMs: keepMs };
-    const working = tellRefreshes({ config, bus, store, telemetry }, stop.signal);
-    await waitFor('the queue', () => until(folder, logged));
-    stop.abort();
-    await working;
+    const parts = { config, bus, store: { generations: store }, telemetry } as unknown as LeaderParts;
+    await using job = startJob(leaderJobs(parts).sendRefreshes);
+    await job.idle();
     return { left: await readdir(folder), logged: logged.join(''), noted };
   };
-  const isEmpty = async (folder: string) => (await readdir(folder)).every((name) => name.endsWith('.new'));
 
   test('each list is told to its masters, in their order, at most 500 minions at once; one being written waits', async () => {
     const asked: string[] = [];
     const many = Array.from({ length: 501 }, (_, i) => `east/m-${i}\n`).join('');
-    const { left } = await work(
-      { b: many, a: 'west/x\n', 'c.new': 'east/y\n' },
-      ({ master, minions }) => asked.push(`${master} ${minions.length}`),
-      isEmpty,
+    const { left } = await work({ b: many, a: 'west/x\n', 'c.new': 'east/y\n' }, ({ master, minions }) =>
+      asked.push(`${master} ${minions.length}`),
     );
     assert.deepEqual(asked, ['west 1', 'east 500', 'east 1']);
     assert.deepEqual(left, ['c.new']);
   });
 
   test('what cannot be sent stays, and is not told of as done', async () => {
-    const { left, logged } = await work(
-      { a: 'east/x\n' },
-      () => {
-        throw new ColonnadeError('redis_unavailable', 'away');
-      },
-      async (_, lines) => lines.some((line) => line.includes('cannot be sent')),
-    );
+    const { left, logged } = await work({ a: 'east/x\n' }, () => {
+      throw new ColonnadeError('redis_unavailable', 'away');
+    });
     assert.deepEqual(left, ['a']);
+    assert.match(logged, /cannot be sent/u);
     assert.doesNotMatch(logged, /refresh sent/u);
   });
 
@@ -96,7 +88,6 @@ describe('the queue', () => {
         if (master === 'west') throw new ColonnadeError('bad_request', 'no');
         asked.push(...minions);
       },
-      async () => asked.length > 0,
     );
     assert.deepEqual(asked, ['y']);
     assert.deepEqual(left, ['a', 'b']);
@@ -104,10 +95,8 @@ describe('the queue', () => {
 
   test('what waited too long is dropped, and the log says so', async () => {
     const asked: string[] = [];
-    const { logged, noted } = await work(
-      { old: 'east/x\neast/y\n', young: 'east/z\n' },
-      ({ minions }) => asked.push(...minions),
-      isEmpty,
+    const { logged, noted } = await work({ old: 'east/x\neast/y\n', young: 'east/z\n' }, ({ minions }) =>
+      asked.push(...minions),
     );
     assert.deepEqual(asked, ['z']);
     assert.deepEqual(noted, ['old dropped', 'young notified']);

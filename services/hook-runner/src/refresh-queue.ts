@@ -1,8 +1,8 @@
-import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, mergerRefresh, startCall, zMasterId, zMinionId } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
 import type { HookRunnerConfig } from './config.ts';
 import type { GenerationStore } from './store/generation-store.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -25,10 +25,8 @@ export async function queueRefresh(
   const file = path.join(refreshFolder(stateDir), generation);
   try {
     await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-    await writeFile(`${file}${UNFINISHED}`, minions.map((one) => `${one}\n`).join(''), { flush: true });
-    await rename(`${file}${UNFINISHED}`, file);
-    await using folder = await open(path.dirname(file));
-    await folder.sync();
+    const list = minions.map((one) => `${one}\n`).join('');
+    await replaceFile(file, list, { mode: 0o666, draft: `${file}${UNFINISHED}` });
   } catch (cause) {
     throw new ColonnadeError('unavailable', `the list of minions to refresh cannot be written to ${file}`, {
       cause,
@@ -41,13 +39,11 @@ export async function isQueued(stateDir: string, generation: string): Promise<bo
   return (await stat(path.join(refreshFolder(stateDir), generation)).catch(() => undefined)) !== undefined;
 }
 
-const LOOK_EVERY_MS = 500;
-const RETRY_MS = 5000;
 const BUDGET_MS = 5000;
 /** A list that is being written. */
 const UNFINISHED = '.new';
 
-type Asked = {
+type RefreshDeps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'refreshKeepMs'>;
   bus: Pick<Bus, 'request'>;
   store: Pick<GenerationStore, 'noteRefresh'>;
@@ -55,43 +51,29 @@ type Asked = {
 };
 
 /**
- * Tells masters whom to refresh, list after list, until the signal. A list goes when all its masters have been told, so each is
- * told at least once; one that could not be told for too long is dropped, and the log says so.
+ * Tells masters which minions to refresh, list after list. A list is removed when all its masters have it, so each master is
+ * told at least once. A list that has waited too long is dropped, and the log says so.
+ * @throws the first failure. A faulty list holds up no other; an outage ends the round.
  */
-export async function tellRefreshes(asked: Asked, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
-    const isWell = await tellLists(asked, signal);
-    await pause(isWell ? LOOK_EVERY_MS : RETRY_MS, signal);
-  }
-}
-
-/** A list that cannot be told holds up those after it only when nobody can be told anything now. @returns whether all was told */
-async function tellLists(asked: Asked, signal: AbortSignal): Promise<boolean> {
-  const { config, telemetry } = asked;
-  const folder = refreshFolder(config.stateDir);
-  let isWell = true;
-  try {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    const entries = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isFile());
-    const names = entries.map(({ name }) => name).filter((name) => !name.endsWith(UNFINISHED));
-    for (const name of names.sort()) {
-      if (signal.aborted) break;
-      try {
-        await tellList(path.join(folder, name), asked);
-      } catch (error) {
-        if (error instanceof ColonnadeError && error.retryable) throw error;
-        isWell = false;
-        telemetry.refreshFailed(error);
-      }
+export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Promise<void> {
+  const folder = refreshFolder(deps.config.stateDir);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const entries = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isFile());
+  const names = entries.map(({ name }) => name).filter((name) => !name.endsWith(UNFINISHED));
+  const failures: unknown[] = [];
+  for (const name of names.sort()) {
+    if (signal.aborted) break;
+    try {
+      await sendList(path.join(folder, name), deps);
+    } catch (error) {
+      if (error instanceof ColonnadeError && error.retryable) throw error;
+      failures.push(error);
     }
-    return isWell;
-  } catch (error) {
-    telemetry.refreshFailed(error);
-    return false;
   }
+  if (failures.length > 0) throw failures[0];
 }
 
-async function tellList(file: string, { config, bus, store, telemetry }: Asked): Promise<void> {
+async function sendList(file: string, { config, bus, store, telemetry }: RefreshDeps): Promise<void> {
   const generation = path.basename(file).slice(0, 64);
   const { byMaster, bad } = parseRefreshList(await readFile(file, 'utf8'));
   const count = [...byMaster.values()].reduce((sum, minions) => sum + minions.length, 0);

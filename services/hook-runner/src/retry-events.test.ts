@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import type { Auditor } from '@colonnade/audit';
 import type { Bus } from '@colonnade/bus';
@@ -13,12 +14,12 @@ import {
   zDeadLetter,
 } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { readHookRunnerConfig } from './config.ts';
+import { type LeaderParts, leaderJobs } from './jobs.ts';
 import { planExternalRun } from './plan-run.ts';
-import { retryEvents } from './retry-events.ts';
 import { createRunner } from './runner.ts';
 import { openRunStore } from './store/run-store.ts';
 import { createTelemetry } from './telemetry.ts';
@@ -53,8 +54,10 @@ async function startWorld() {
   await hook('30', 'exit 32');
   let nowMs = Date.now();
   const store = owned.use(openRunStore(path.join(dir, 'hooks.sqlite'), { nowMs: () => nowMs }));
-  const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
-  const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
+  const errors: string[] = [];
+  const destination = { write: (line: string) => errors.push(JSON.parse(line).msg) };
+  const logger = createLogger({ service: 'hook-runner', level: 'error', destination });
+  const telemetry = createTelemetry(logger, createMetrics('hook-runner'));
   const auditor = { begin: () => ({ completeBatched: async () => {} }) } as unknown as Auditor;
   const runner = createRunner(config, { store, auditor, telemetry, env: process.env });
   const planned = planExternalRun(event);
@@ -64,17 +67,26 @@ async function startWorld() {
   store.retries.add({ run: planned.id, subject: 'x', seq: 7, payload }, 5000);
   const letters: Parameters<Bus['publishDurable']>[0][] = [];
   const bus = { publishDurable: async (letter: (typeof letters)[number]) => void letters.push(letter) };
-  const stop = new AbortController();
-  const deps = { bus: bus as unknown as Bus, retries: store.retries, runner, telemetry };
-  const working = retryEvents(config, deps, { taking: stop.signal, hooks: stop.signal });
-  owned.defer(async () => {
-    stop.abort();
-    await working;
-  });
+  const parts = { config, bus, store, runner, telemetry, stopHooks: new AbortController().signal };
+  const job = owned.use(startJob(leaderJobs(parts as unknown as LeaderParts).retryEvents));
   return {
     letters,
-    pass: (ms: number) => {
+    errors,
+    /** Moves the clock on, and lets the job do what is due. */
+    async pass(ms: number) {
       nowMs += ms;
+      job.wake();
+      await job.idle();
+    },
+    /** The store refuses writes from now on, as on a full disk. */
+    fillDisk() {
+      using database = new DatabaseSync(path.join(dir, 'hooks.sqlite'));
+      const tables = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
+      for (const { name } of tables.filter((table) => !String(table.name).startsWith('sqlite_'))) {
+        for (const write of ['INSERT', 'UPDATE', 'DELETE'])
+          database.exec(`CREATE TRIGGER full_${write}_${name} BEFORE ${write} ON ${name}
+            BEGIN SELECT RAISE(FAIL, 'database or disk is full'); END`);
+      }
     },
     repair: () => writeFile(path.join(dir, 'up'), ''),
     out: async () => (await readFile(path.join(dir, 'out'), 'utf8')).trim().split('\n').join(' '),
@@ -87,23 +99,24 @@ async function startWorld() {
 test('a hook that failed runs again after ever longer pauses; one that succeeded never does', async () => {
   await using world = await startWorld();
   assert.equal(await world.out(), '10 20');
-  world.pass(5000);
-  await waitFor('a second try', async () => (await world.out()) === '10 20 20' && !world.isWaiting());
+  await world.pass(5000);
+  assert.equal(await world.out(), '10 20 20');
   await world.repair();
-  world.pass(9999);
-  assert.equal(world.isWaiting(), false);
-  world.pass(2002);
-  await waitFor('a third try', async () => (await world.out()) === '10 20 20 20 30');
-  await waitFor('its end', () => world.status() === 'warning');
-  world.pass(DAY_MS);
+  await world.pass(9999);
+  assert.equal(await world.out(), '10 20 20');
+  await world.pass(2002);
+  assert.equal(await world.out(), '10 20 20 20 30');
+  assert.equal(world.status(), 'warning');
+  await world.pass(DAY_MS);
   assert.equal(world.isWaiting(), false);
   assert.deepEqual(world.letters, []);
 });
 
 test('an event whose hook fails for a day is a dead letter, without its data', async () => {
   await using world = await startWorld();
-  world.pass(DAY_MS);
-  const sent = await waitFor('the letter', () => world.letters[0]);
+  await world.pass(DAY_MS);
+  const [sent] = world.letters;
+  assert.ok(sent);
   assert.deepEqual(
     [sent.subject, sent.msgId],
     ['colonnade.events-dead.v1.shop', `dead:event:${eventMsgId(event)}`],
@@ -112,5 +125,14 @@ test('an event whose hook fails for a day is a dead letter, without its data', a
   assert.deepEqual([reason, detail, seq], ['hook_failed', '20: exit code 1', 7]);
   const { id, type, subject, time } = event;
   assert.deepEqual(JSON.parse(Buffer.from(payload_b64, 'base64').toString()), { id, type, subject, time });
-  await waitFor('its end', () => !world.isWaiting());
+  assert.equal(world.isWaiting(), false);
+});
+
+test('on a full disk a due retry cannot be postponed, and the job pauses all the same', async () => {
+  await using world = await startWorld();
+  world.fillDisk();
+  world.errors.length = 0;
+  await world.pass(5000);
+  assert.equal(world.isWaiting(), true);
+  assert.deepEqual(world.errors, ['an event whose hooks failed cannot be tried again now']);
 });

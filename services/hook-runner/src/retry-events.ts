@@ -11,7 +11,7 @@ import {
   zDeadLetter,
   zServiceEvent,
 } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit';
+import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from './config.ts';
 import { forEachAtOnce } from './generation/for-each.ts';
 import { retryInMs } from './generation/retry-delays.ts';
@@ -21,7 +21,6 @@ import type { Runner } from './runner.ts';
 import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
 
-const LOOK_EVERY_MS = 1000;
 const BUDGET_MS = 5000;
 const DETAIL_CHARACTERS = 512;
 
@@ -32,31 +31,24 @@ type Deps = {
   telemetry: Telemetry;
 };
 
-/** Until an event comes again whose hooks have failed so often, milliseconds. */
+/** The pause before the next try of an event whose hooks have failed so often, milliseconds. */
 export function eventRetryInMs(tries: number): number {
   return retryInMs(tries, Math.random());
 }
 
 /**
- * Runs the failed hooks of services' events again, until the signal: after ever longer pauses, and each until it succeeds. An event
- * whose hooks fail for too long becomes a dead letter.
+ * Runs the failed hooks of the services' events that are due. An event whose hooks fail for too long becomes a dead letter.
  */
 export async function retryEvents(
   config: Pick<HookRunnerConfig, 'concurrency' | 'retryMs'>,
   deps: Deps,
   stop: { taking: AbortSignal; hooks: AbortSignal },
-): Promise<void> {
-  const { retries, telemetry } = deps;
-  while (!stop.taking.aborted) {
-    try {
-      await forEachAtOnce(retries.due(config.concurrency), config.concurrency, async (one) => {
-        if (!stop.taking.aborted) await retryEvent(one, config.retryMs, deps, stop.hooks);
-      });
-    } catch (error) {
-      telemetry.retriesFailed(error);
-    }
-    if (retries.due(1).length === 0) await pause(LOOK_EVERY_MS, stop.taking);
-  }
+): Promise<NextRound> {
+  const due = deps.retries.due(config.concurrency);
+  await forEachAtOnce(due, config.concurrency, async (one) => {
+    if (!stop.taking.aborted) await retryEvent(one, config.retryMs, deps, stop.hooks);
+  });
+  return due.length > 0 ? 'more' : undefined;
 }
 
 /** Takes an event back among those that are retried, when an admin asks for it. */
@@ -78,9 +70,9 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
     if (one.ageMs < forMs) {
       return retries.postpone(one.run, one.tries + 1, eventRetryInMs(one.tries + 1));
     }
-    await bury(one, event, result, deps.bus);
+    await publishDeadLetter(one, event, result, deps.bus);
     retries.drop(one.run);
-    telemetry.eventBuried(one.run, one.tries + 1);
+    telemetry.eventDeadLettered(one.run, one.tries + 1);
   } catch (error) {
     if (signal.aborted) return;
     retries.postpone(one.run, one.tries, eventRetryInMs(one.tries));
@@ -89,7 +81,7 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
 }
 
 /** The letter says which event it was. Its data may hold secrets, and stays in the stream. @throws ColonnadeError `bus_unavailable` */
-async function bury(
+async function publishDeadLetter(
   { run, subject, seq }: WaitingEvent,
   event: CloudEvent,
   result: RunResult,
@@ -99,7 +91,6 @@ async function bury(
   const letter = {
     reason: 'hook_failed' as const,
     detail: clipText(failureOf(result), DETAIL_CHARACTERS),
-
     seq,
     subject,
     payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),

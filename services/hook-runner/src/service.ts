@@ -1,36 +1,26 @@
 import { randomUUID } from 'node:crypto';
 import { openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, type Route, route, type ServedService } from '@colonnade/bus';
-import {
-  hooksConsumer,
-  hooksGenerate,
-  hooksProgress,
-  hooksRun,
-  serviceHooksConsumer,
-} from '@colonnade/contracts';
+import { hooksGenerate, hooksProgress, hooksRun } from '@colonnade/contracts';
 import {
   createHealth,
   createMetrics,
   createOpsServer,
   type Logger,
   type Running,
+  untilAborted,
 } from '@colonnade/service-kit';
+import { startJob, startJobs } from '@colonnade/service-kit/jobs';
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
-import { copyHistory } from './copy-history.ts';
-import { startGenerations } from './generation/loop.ts';
+import { restoreHistory } from './copy-history.ts';
 import { type Progress, viewProgress } from './generation/progress.ts';
-import { publishGenerationEnds } from './generation/publish-ends.ts';
-import { keepTidy } from './keep-tidy.ts';
-import { leadUntil } from './lead.ts';
-import { checkSubject, planExternalRun, planRun } from './plan-run.ts';
+import { createScheduler } from './generation/scheduler.ts';
+import { type LeaderParts, leaderJobs, leadJob } from './jobs.ts';
 import { prepareFolders } from './prepare-folders.ts';
-import { tellRefreshes } from './refresh-queue.ts';
-import { eventRetryInMs, retryEvents, retryRoute } from './retry-events.ts';
+import { retryRoute } from './retry-events.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
 import type { RunStore } from './store/run-store.ts';
-import type { Touch } from './store/touches.ts';
-import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
@@ -41,8 +31,8 @@ export type HookRunner = Running & { url: string };
 const LAST_HOOKS_MS = 3000;
 
 /**
- * Starts the runner: of all on one state folder one leads and runs hooks, the others stand by.
- * @param deps.env what hooks are given of, the environment of the process
+ * Starts the runner. One process on a state folder leads and runs hooks, and the others stand by.
+ * @param deps.env the environment of the process, of which hooks get a part
  * @throws ColonnadeError `misconfigured`, `bus_unavailable`
  */
 export async function createHookRunner(
@@ -66,15 +56,15 @@ export async function createHookRunner(
   const taking = new AbortController();
   const hooks = new AbortController();
   const stop = { taking: taking.signal, hooks: hooks.signal };
-  const work = async (store: RunStore, lost: AbortSignal) => {
-    await using _copy = config.historyCopy ? await copyHistory(bus, store, telemetry) : undefined;
+  const lead = async (store: RunStore, lost: AbortSignal) => {
+    if (config.historyCopy) await restoreHistory(bus, store, telemetry);
     await runHooksOf(config, bus, { store, auditor, telemetry, env }, stopWith(stop, lost));
   };
-  const leading = leadUntil(config, telemetry, work, taking.signal);
+  const leading = startJob(leadJob(config, telemetry, lead));
   started.defer(async () => {
     taking.abort();
     const late = setTimeout(() => hooks.abort(), LAST_HOOKS_MS);
-    await leading;
+    await leading.stop();
     clearTimeout(late);
   });
   health.addCheck('nats', () => bus.ping());
@@ -89,34 +79,30 @@ export async function createHookRunner(
 
 type Stop = { taking: AbortSignal; hooks: AbortSignal };
 
-/** Who has lost the lead ends its hooks at once: the next leader may run others. */
+/** A process that has lost the lead ends its hooks at once, because the next leader may run others. */
 function stopWith({ taking, hooks }: Stop, lost: AbortSignal): Stop {
   return { taking: AbortSignal.any([taking, lost]), hooks: AbortSignal.any([hooks, lost]) };
 }
 
 /** What the leader does, until it is told to stop or has lost the lead. */
 async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, stop: Stop): Promise<void> {
-  const { telemetry } = deps;
+  const { store, telemetry } = deps;
+  const { generations, retries } = store;
   const runner = createRunner(config, deps);
-  const { generations, retries } = deps.store;
   const running = new Set<Progress>();
-  await using generating = startGenerations(config, {
-    bus,
-    store: generations,
-    runner,
-    telemetry,
-    stop,
-    running,
-  });
-  const note = (touched: readonly Touch[], how: { rewrite?: boolean; gone?: boolean } = {}) => {
+  const scheduler = createScheduler(config, { bus, store: generations, runner, telemetry, running });
+  const noteTouched: LeaderParts['noteTouched'] = (touched, how = {}) => {
     generations.touch(touched, how);
-    generating.wake();
+    scheduler.noteChange();
+    jobs.generate.wake();
   };
-  using _tidy = keepTidy(config, deps.store, telemetry);
+  await using jobs = startJobs(
+    leaderJobs({ config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: stop.hooks }),
+  );
   const routes = [
     route(hooksRun, createRunAnswerer(runner, stop.hooks, randomUUID)),
     route(hooksGenerate, async ({ all }, { user = 'a user' }) => {
-      note([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
+      noteTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
       return {};
     }),
     ...acceptedRoutes(config.stateDir, bus, generations),
@@ -125,36 +111,9 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),
   ];
   await using _served = await serve(bus, routes, telemetry);
-  const ending = new AbortController();
-  const telling = tellRefreshes(
-    { config, bus, store: generations, telemetry },
-    AbortSignal.any([stop.taking, ending.signal]),
-  );
-  try {
-    const take = (from: EventSource) => takeEvents(bus, from, runner, config.concurrency, telemetry, stop);
-    await Promise.all([
-      takeTouches(bus, checkSubject, note, telemetry, stop.taking),
-      take({
-        consumer: hooksConsumer,
-        check: checkSubject,
-        plan: planRun,
-        noteGone: (minion) =>
-          note([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
-      }),
-      take({
-        consumer: serviceHooksConsumer,
-        plan: planExternalRun,
-        hasHooks: () => runner.hasHooks('external-event'),
-        noteFailed: ({ id: run }, { subject, seq, payload }) =>
-          retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),
-      }),
-      publishGenerationEnds(bus, generations, telemetry, AbortSignal.any([stop.taking, ending.signal])),
-      retryEvents(config, { bus, retries, runner, telemetry }, stop),
-    ]);
-  } finally {
-    ending.abort();
-    await telling;
-  }
+  await untilAborted(stop.taking);
+  // Requests are answered until the last hook has ended.
+  await jobs[Symbol.asyncDispose]();
 }
 
 function serve(bus: Bus, routes: readonly Route[], telemetry: Telemetry): Promise<ServedService> {

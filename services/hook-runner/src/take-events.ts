@@ -152,7 +152,7 @@ function plan(
     if (event === undefined || fault !== undefined) throw fault;
     return from.plan(event);
   } catch (error) {
-    answer({ kind: 'poison', bury: async () => telemetry.unreadable(delivery.seq, error) });
+    answer({ kind: 'poison', publishDeadLetter: async () => telemetry.unreadable(delivery.seq, error) });
     return undefined;
   }
 }

@@ -190,7 +190,7 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       failures.inc({ code: error.code });
       logger.error({ code: error.code, attempt, err: error }, 'event failed and is retried');
     },
-    eventBuried: (run: string, tries: number) =>
+    eventDeadLettered: (run: string, tries: number) =>
       logger.error({ run, tries }, 'hooks of an event failed for too long: it is a dead letter'),
     retriesFailed: (error: unknown) =>
       logger.error({ err: error }, 'an event whose hooks failed cannot be tried again now'),

@@ -75,7 +75,7 @@ export async function generate(
   const { minions } = begun;
   progress.minions = minions.length;
   telemetry.generationPlanned(id, minions.length);
-  doubtReturned(pending, minions, store);
+  rewriteRecreatedMinions(pending, minions, store);
   await compileMinions(timed(deps.bus, watch), minions, step.take, deps.stop.taking, pending.rewrite);
   const gone = () => removeGone(pending, minions, config, store);
   step.failed.push(...(await watch.time(STEPS.remove, gone)));
@@ -91,8 +91,8 @@ export async function generate(
   return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
 
-/** Who was deleted and is there again keeps its folder; the hooks of the deletion were told of it, and may have done anything with it. */
-function doubtReturned(
+/** A minion that was deleted and registered again keeps its folder. The hooks of the deletion may have changed it, so it is written again. */
+function rewriteRecreatedMinions(
   { gone }: Pending,
   found: readonly MinionName[],
   store: Pick<GenerationStore, 'beginSwap'>,

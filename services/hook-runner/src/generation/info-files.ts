@@ -1,5 +1,6 @@
-import { copyFile, mkdir, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 /** policy-generation-info, as Rudder has it: what the last generations did, for people and for hooks. */
 export type InfoFiles = { nodeIds: string; minions: string; failure: string };
@@ -13,20 +14,15 @@ export function infoFiles(stateDir: string): InfoFiles {
   };
 }
 
-/** Replaces a file, and keeps the one before it under `.old`. Whoever reads either meanwhile sees one, whole. */
-async function replaceFile(file: string, text: string): Promise<void> {
+/** Replaces a file, and keeps the one before it under `.old`. Every generation does this, so nothing is synced. */
+async function replaceKeepingOld(file: string, text: string): Promise<void> {
+  const options = { mode: 0o644, draft: `${file}.new`, sync: false };
   await mkdir(path.dirname(file), { recursive: true, mode: 0o755 });
-  await writeFile(`${file}.new`, text, { mode: 0o644 });
-  // A copy: with a rename there would be none for a moment.
-  const isKept = await copyFile(file, `${file}.old.new`).then(
-    () => true,
-    (thrown: NodeJS.ErrnoException) => {
-      if (thrown.code === 'ENOENT') return false;
-      throw thrown;
-    },
-  );
-  if (isKept) await rename(`${file}.old.new`, `${file}.old`);
-  await rename(`${file}.new`, file);
+  const old = await readFile(file).catch((thrown: NodeJS.ErrnoException) => {
+    if (thrown.code !== 'ENOENT') throw thrown;
+  });
+  if (old !== undefined) await replaceFile(`${file}.old`, old, options);
+  await replaceFile(file, text, options);
 }
 
 /** One word of bash, whatever the text holds. */
@@ -50,7 +46,7 @@ export function nodeIdsText(
 }
 
 export async function writeNodeIds(files: InfoFiles, text: string): Promise<void> {
-  await replaceFile(files.nodeIds, text);
+  await replaceKeepingOld(files.nodeIds, text);
 }
 
 /** A line `master/minion` for each; neither can hold a line's end or begin with `#`. */
@@ -60,9 +56,9 @@ export async function writeMinions(
   minions: readonly string[],
 ): Promise<void> {
   const head = `# Minions whose policies the generation of ${generation} updated\n`;
-  await replaceFile(files.minions, head + minions.map((one) => `${one}\n`).join(''));
+  await replaceKeepingOld(files.minions, head + minions.map((one) => `${one}\n`).join(''));
 }
 
 export async function writeFailure(files: InfoFiles, generation: string, message: string): Promise<void> {
-  await replaceFile(files.failure, `# The generation of ${generation} failed\n${message}\n`);
+  await replaceKeepingOld(files.failure, `# The generation of ${generation} failed\n${message}\n`);
 }

@@ -7,37 +7,23 @@ import {
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit';
+import type { NextRound } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
 import type { GenerationRecord, GenerationStore } from '../store/generation-store.ts';
-import type { Telemetry } from '../telemetry.ts';
 
-const LOOK_EVERY_MS = 250;
 const BUDGET_MS = 2000;
-const RETRY_MS = 10_000;
 
-/** Publishes `generation.finished` or `generation.failed` for each generation, until the signal. None is lost while NATS is away. */
-export async function publishGenerationEnds(
+/** Publishes `generation.finished` or `generation.failed` for the next generation that lacks it. @throws ColonnadeError `bus_unavailable` */
+export async function publishGenerationEnd(
   bus: Pick<Bus, 'publishDurable'>,
   store: GenerationStore,
-  telemetry: Telemetry,
-  signal: AbortSignal,
-): Promise<void> {
-  while (!signal.aborted) {
-    try {
-      const id = store.nextUnpublished();
-      if (id === undefined) {
-        await pause(LOOK_EVERY_MS, signal);
-        continue;
-      }
-      const record = store.find(id);
-      if (record !== undefined) await bus.publishDurable(messageOf(record), startCall(BUDGET_MS));
-      store.notePublished(id);
-    } catch (error) {
-      telemetry.generationUnpublished(error);
-      await pause(RETRY_MS, signal);
-    }
-  }
+): Promise<NextRound> {
+  const id = store.nextUnpublished();
+  if (id === undefined) return;
+  const record = store.find(id);
+  if (record !== undefined) await bus.publishDurable(messageOf(record), startCall(BUDGET_MS));
+  store.notePublished(id);
+  return 'more';
 }
 
 /** The event has no reason, because a hook may have written anything into it. */

@@ -6,20 +6,18 @@ import { ColonnadeError, estateListTouched, estateTotals, type Touched } from '@
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
 import { readHookRunnerConfig } from '../config.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
 import type { GenerationDeps } from './generate.ts';
-import { type Sleep, startGenerations } from './loop.ts';
 import { policyFolders } from './policy-folders.ts';
+import { createScheduler } from './scheduler.ts';
 
 type Answer = (minion: string) => unknown;
-type Pause = { ms: number; end(): void };
 
-/** A loop on a real store whose pauses end when the test says so, and its clock has gone on then; or when somebody rings. */
-async function startLoop(
+/** A scheduler on a real store, with a clock that the test moves. */
+async function startWorld(
   compile: Answer,
   refusal?: () => string | undefined,
   spoil: (store: GenerationStore) => GenerationStore = (store) => store,
@@ -29,34 +27,13 @@ async function startLoop(
   const config = readHookRunnerConfig({
     HOOKS_DIR: path.join(dir, 'hooks.d'),
     HOOKS_STATE_DIR: dir,
-    GENERATION_DEBOUNCE_MS: '7',
+    GENERATION_DEBOUNCE_MS: '1',
     NATS_NKEY_SEED: 'unused',
   });
   let nowMs = Date.now();
   const file = path.join(dir, 'hooks.sqlite');
   const store = spoil(owned.use(openRunStore(file, { nowMs: () => nowMs })).generations);
-  const pauses: Pause[] = [];
   const estate = { nodes: 1, counted: 0, logged: [] as unknown[], whileDebouncing() {} };
-  const sleep: Sleep = async (ms, signal) => {
-    if (ms === 7) estate.whileDebouncing();
-    if (ms === 7 || signal.aborted) return;
-    await new Promise<void>((resolve) => {
-      const end = () => {
-        const place = pauses.indexOf(pause);
-        if (place >= 0) pauses.splice(place, 1);
-        resolve();
-      };
-      const pause = {
-        ms,
-        end() {
-          nowMs += ms;
-          end();
-        },
-      };
-      pauses.push(pause);
-      signal.addEventListener('abort', end, { once: true });
-    });
-  };
   const compiled: string[] = [];
   const request = (async (
     endpoint: unknown,
@@ -64,7 +41,9 @@ async function startLoop(
   ) => {
     if (endpoint === estateTotals) {
       estate.counted += 1;
-      return { nodes: estate.nodes };
+      const totals = { nodes: estate.nodes };
+      estate.whileDebouncing();
+      return totals;
     }
     if (endpoint === estateListTouched) {
       const id = asked.touched?.kind === 'minion' ? asked.touched.id : 'a';
@@ -86,25 +65,27 @@ async function startLoop(
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
   telemetry.generationBegan = (_id, _touched, _causes, totals) => void estate.logged.push(totals);
   const never = new AbortController().signal;
-  const deps = { bus: { request }, store, runner, telemetry, stop: { taking: never, hooks: never } };
-  const loop = owned.use(startGenerations(config, deps, sleep));
-  const count = () => store.history(50).length;
+  const scheduler = createScheduler(config, { bus: { request }, store, runner, telemetry }, () => nowMs);
+  /** Moves the clock on, and runs rounds as the job does. @returns the pause that follows */
+  const run = async (afterMs = 0): Promise<number> => {
+    nowMs += afterMs;
+    for (;;) {
+      const next = await scheduler.generateIfDue({ taking: never, hooks: never });
+      if (next !== 'more') return next?.pauseMs ?? assert.fail('a round names its pause');
+    }
+  };
   return {
-    loop,
+    run,
     touch(id?: string, how: { gone?: boolean } = {}) {
       store.touch([id === undefined ? { kind: 'all' } : { kind: 'minion', master: 'east', id }], how);
-      loop.wake();
+      scheduler.noteChange();
     },
     policies: (id: string) => policyFolders(dir, 'east', id).current,
     compiled,
     estate,
-    wake: loop.wake,
     left: () => store.pending()?.touched,
     dueInMs: store.dueInMs,
-    generations: (wanted: number) => waitFor(`${wanted} generations`, async () => count() === wanted),
-    count,
-    /** The one it waits in; it is the only one. */
-    pause: () => waitFor('a pause', async () => (pauses.length === 1 ? (pauses[0] as Pause) : undefined)),
+    count: () => store.history(50).length,
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
 }
@@ -115,155 +96,129 @@ const between = (ms: number, least: number, most: number) =>
   assert.ok(ms >= least && ms <= most, `${ms} is not from ${least} to ${most}`);
 
 test('after a generation that went well it waits for the next change, and looks after a minute', async () => {
-  await using world = await startLoop(fine);
-  assert.equal((await world.pause()).ms, 60_000);
+  await using world = await startWorld(fine);
+  assert.equal(await world.run(), 60_000);
   world.touch();
-  await world.generations(1);
-  const idle = await world.pause();
-  assert.equal(idle.ms, 60_000);
-  assert.equal(world.left(), undefined);
+  assert.equal(await world.run(), 60_000);
+  assert.deepEqual([world.count(), world.left()], [1, undefined]);
   world.touch();
-  await world.generations(2);
+  await world.run();
+  assert.equal(world.count(), 2);
 });
 
 test('what no merger could compile is tried again after five seconds, then ten, and so on', async () => {
   let answer: Answer = away;
-  await using world = await startLoop((id) => answer(id));
+  await using world = await startWorld((id) => answer(id));
   world.touch();
+  let pauseMs = 0;
   for (const [round, ms] of [5000, 10_000, 20_000, 40_000].entries()) {
-    await world.generations(round + 1);
-    const pause = await world.pause();
-    between(pause.ms, ms, ms * 1.2 + 1);
-    assert.equal(world.left(), undefined, 'nothing is due yet');
-    pause.end();
+    pauseMs = await world.run(pauseMs);
+    between(pauseMs, ms, ms * 1.2 + 1);
+    assert.deepEqual([world.count(), world.left()], [round + 1, undefined]);
   }
   answer = fine;
-  await world.generations(5);
-  await waitFor('an end', async () => world.left() === undefined && world.dueInMs() === undefined);
-  assert.equal((await world.pause()).ms, 60_000);
+  assert.equal(await world.run(pauseMs), 60_000);
+  assert.deepEqual([world.count(), world.left(), world.dueInMs()], [5, undefined, undefined]);
 });
 
 test('a change of another minion does not wait for one that fails, and does not have it tried before its time', async () => {
-  await using world = await startLoop((id) => (id === 'a' ? away() : fine()));
+  await using world = await startWorld((id) => (id === 'a' ? away() : fine()));
   world.touch('a');
-  for (const round of [1, 2, 3]) {
-    await world.generations(round);
-    (await world.pause()).end();
-  }
-  await world.generations(4);
-  between((await world.pause()).ms, 40_000, 48_001);
+  let pauseMs = 0;
+  while (world.count() < 4) pauseMs = await world.run(pauseMs);
   world.compiled.splice(0);
-  for (const [i, id] of ['b', 'c', 'd'].entries()) {
+  for (const id of ['b', 'c', 'd']) {
     world.touch(id);
-    await world.generations(5 + i);
-    between((await world.pause()).ms, 40_000, 48_001);
+    between(await world.run(), 40_000, 48_001);
   }
   assert.deepEqual(world.compiled, ['b', 'c', 'd']);
   // A change of its own does bring it, once; the pause goes on to grow.
   world.touch('a');
-  await world.generations(8);
-  assert.equal((await world.pause()).ms, 60_000, 'it looks once a minute anyway');
+  assert.equal(await world.run(), 60_000, 'it looks once a minute anyway');
   between(world.dueInMs() ?? 0, 80_000, 96_001);
   assert.deepEqual(world.compiled, ['b', 'c', 'd', 'a']);
 });
 
 test('a change brings the next one at once after the first stop, and after the second not before its least pause', async () => {
-  await using world = await startLoop(fine, () => 'not now');
+  await using world = await startWorld(fine, () => 'not now');
   world.touch();
-  await world.generations(1);
-  await world.pause();
-  world.wake();
-  await world.generations(2);
-  between((await world.pause()).ms, 120_000, 144_000);
-  world.wake();
-  const least = await waitFor('the least pause', async () => {
-    const pause = await world.pause();
-    return pause.ms <= 5000 ? pause : undefined;
-  });
-  between(least.ms, 1, 5000);
+  await world.run();
+  world.touch();
+  between(await world.run(), 120_000, 144_000);
+  world.touch();
+  assert.equal(await world.run(), 5000);
   assert.equal(world.count(), 2);
-  least.end();
-  await world.generations(3);
+  await world.run(5000);
+  assert.equal(world.count(), 3);
 });
 
-test('what a hook has stopped stays to be done, and is tried again after a minute', async () => {
+test('what a hook has stopped is tried again after a minute, and after a minute again for another reason', async () => {
   let reason: string | undefined = 'not now';
-  await using world = await startLoop(fine, () => reason);
+  await using world = await startWorld(fine, () => reason);
   world.touch();
-  await world.generations(1);
-  const pause = await world.pause();
-  between(pause.ms, 60_000, 72_000);
+  between(await world.run(), 60_000, 72_000);
   assert.deepEqual(world.left(), [{ kind: 'all' }]);
+  reason = 'not today';
+  between(await world.run(72_000), 60_000, 72_000);
   reason = undefined;
-  pause.end();
-  await world.generations(2);
-  await waitFor('an end', async () => world.left() === undefined);
+  await world.run(72_000);
+  assert.deepEqual([world.count(), world.left()], [3, undefined]);
 });
 
-test('a ring while a generation runs is not lost', async () => {
-  let world: Awaited<ReturnType<typeof startLoop>> | undefined;
-  let rang = false;
-  world = await startLoop(() => {
-    if (!rang) world?.touch();
-    rang = true;
+test('a change while a generation runs brings another', async () => {
+  let whileCompiling = () => {};
+  await using world = await startWorld(() => {
+    whileCompiling();
+    whileCompiling = () => {};
     return fine();
   });
-  await using running = world;
-  running.touch();
-  await running.generations(2);
-});
-
-test('it ends in the middle of a pause', async () => {
-  const world = await startLoop(away);
+  whileCompiling = world.touch;
   world.touch();
-  await world.generations(1);
-  await world.pause();
-  await world[Symbol.asyncDispose]();
+  await world.run();
+  assert.equal(world.count(), 2);
 });
 
-test('when the store cannot be read it begins anew, five seconds later', async () => {
-  let faults = 0;
+test('when the store cannot be read, the round fails and the next one begins anew', async () => {
+  let reads = 0;
   const spoil = (store: GenerationStore): GenerationStore => ({
     ...store,
     history(limit) {
-      faults += 1;
-      if (faults === 1) throw new Error('disk I/O error');
+      reads += 1;
+      if (reads === 1) throw new Error('disk I/O error');
       return store.history(limit);
     },
   });
-  await using world = await startLoop(fine, undefined, spoil);
-  const pause = await world.pause();
-  assert.equal(pause.ms, 5000);
+  await using world = await startWorld(fine, undefined, spoil);
   world.touch();
-  pause.end();
-  await world.generations(1);
+  await assert.rejects(world.run(), /disk I\/O error/u);
+  await world.run();
+  assert.equal(world.count(), 1);
 });
 
-test('who was deleted and is there again has policies, although a hook of the deletion took its folder', async () => {
-  await using world = await startLoop(fine);
+test('a minion that was deleted and is there again has policies, although a hook of the deletion took its folder', async () => {
+  await using world = await startWorld(fine);
   world.touch('a');
-  await world.generations(1);
+  await world.run();
   await rm(world.policies('a'), { recursive: true });
   world.touch('a');
-  await world.generations(2);
+  await world.run();
   world.touch('a', { gone: true });
-  await world.generations(3);
+  await world.run();
   assert.deepEqual(await readdir(world.policies('a')), ['pillar.json']);
 });
 
 test('the totals of the log are counted during the wait, and again if another change comes', async () => {
-  await using world = await startLoop(fine);
+  await using world = await startWorld(fine);
   const { estate } = world;
-  await world.pause();
   world.touch('a');
-  await world.generations(1);
-  await world.pause();
+  await world.run();
   assert.equal(estate.counted, 1);
   estate.whileDebouncing = () => {
+    estate.whileDebouncing = () => {};
     estate.nodes = 2;
     world.touch('b');
   };
   world.touch('a');
-  await world.generations(2);
+  await world.run();
   assert.deepEqual(estate.logged, [{ nodes: 1 }, { nodes: 2 }]);
 });

@@ -1,0 +1,117 @@
+// Everything that hook-runner does by itself. packages/service-kit/README.md explains the fields.
+import type { Bus } from '@colonnade/bus';
+import { hooksConsumer, serviceHooksConsumer } from '@colonnade/contracts';
+import type { Job, JobTable } from '@colonnade/service-kit/jobs';
+import type { HookRunnerConfig } from './config.ts';
+import { copyChangedRows } from './copy-history.ts';
+import { publishGenerationEnd } from './generation/publish-ends.ts';
+import { RETRY_MS } from './generation/retry-delays.ts';
+import { LOOK_EVERY_MS, type Scheduler } from './generation/scheduler.ts';
+import { leadOnce } from './lead.ts';
+import { checkSubject, planExternalRun, planRun } from './plan-run.ts';
+import { pruneHistory } from './prune-history.ts';
+import { sendRefreshes } from './refresh-queue.ts';
+import { eventRetryInMs, retryEvents } from './retry-events.ts';
+import type { Runner } from './runner.ts';
+import type { RunStore } from './store/run-store.ts';
+import type { Touch } from './store/touches.ts';
+import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
+import type { Telemetry } from './telemetry.ts';
+
+/** The job of every process. One round waits for the lock `leader.lock`, and leads until the lock is lost. */
+export function leadJob(
+  config: HookRunnerConfig,
+  telemetry: Telemetry,
+  lead: (store: RunStore, lost: AbortSignal) => Promise<void>,
+): Job {
+  return {
+    everyMs: 0,
+    run: ({ signal }) => leadOnce(config, telemetry, lead, signal),
+    backoff: { firstMs: 1000 },
+    logFailure: telemetry.leadFailed,
+  };
+}
+
+export type LeaderParts = {
+  config: HookRunnerConfig;
+  bus: Bus;
+  store: RunStore;
+  runner: Runner;
+  scheduler: Scheduler;
+  telemetry: Telemetry;
+  /** Stores what a generation has to do, and wakes the job `generate`. */
+  noteTouched(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
+  /** Ends the hooks that are running. A job's own signal only keeps it from starting more. */
+  stopHooks: AbortSignal;
+};
+
+/** The jobs of the leader. They stop together before its store closes. */
+export function leaderJobs(parts: LeaderParts) {
+  const { config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: hooks } = parts;
+  const { generations, retries } = store;
+  /** A consumer of NATS is one long round. It retries its batches by itself. */
+  const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
+    run: ({ signal }) => consume(signal),
+    backoff: { firstMs: 1000 },
+    logFailure: telemetry.leadFailed,
+  });
+  const runHooks = (source: EventSource): Job =>
+    consumerJob((taking) =>
+      takeEvents(bus, source, runner, config.concurrency, telemetry, { taking, hooks }),
+    );
+  return {
+    runEstateHooks: runHooks({
+      consumer: hooksConsumer,
+      check: checkSubject,
+      plan: planRun,
+      noteGone: (minion) =>
+        noteTouched([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
+    }),
+    runServiceHooks: runHooks({
+      consumer: serviceHooksConsumer,
+      plan: planExternalRun,
+      hasHooks: () => runner.hasHooks('external-event'),
+      noteFailed: ({ id: run }, { subject, seq, payload }) =>
+        retries.add({ run, subject, seq, payload }, eventRetryInMs(1)),
+    }),
+    retryEvents: {
+      everyMs: 1000,
+      run: ({ signal }) =>
+        retryEvents(config, { bus, retries, runner, telemetry }, { taking: signal, hooks }),
+      backoff: { firstMs: 1000, maxMs: 10_000 },
+      logFailure: telemetry.retriesFailed,
+    },
+    noteTouches: consumerJob((signal) => takeTouches(bus, checkSubject, noteTouched, telemetry, signal)),
+    generate: {
+      everyMs: LOOK_EVERY_MS,
+      run: ({ signal }) => scheduler.generateIfDue({ taking: signal, hooks }),
+      backoff: { firstMs: RETRY_MS },
+      logFailure: telemetry.generationsFailed,
+    },
+    publishGenerationEnds: {
+      everyMs: 250,
+      run: () => publishGenerationEnd(bus, generations),
+      backoff: { firstMs: 10_000 },
+      logFailure: telemetry.generationUnpublished,
+    },
+    sendRefreshes: {
+      everyMs: 500,
+      run: ({ signal }) => sendRefreshes({ config, bus, store: generations, telemetry }, signal),
+      backoff: { firstMs: 5000 },
+      logFailure: telemetry.refreshFailed,
+    },
+    pruneHistory: {
+      everyMs: 3_600_000,
+      run: () => pruneHistory(config, store),
+      logFailure: telemetry.pruneFailed,
+    },
+    copyHistory: {
+      everyMs: 250,
+      when: () => config.historyCopy,
+      run: () => copyChangedRows(bus, store),
+      backoff: { firstMs: 2000 },
+      logFailure: telemetry.copyFailed,
+      stopsLast: true,
+    },
+  } satisfies JobTable;
+}

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { StatementSync } from 'node:sqlite';
+import { test } from 'node:test';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { prepareRunner } from './support.ts';
+
+test('reads of the store that throw fail one job, while the leader and its consumers go on', async (t) => {
+  await using prepared = await prepareRunner();
+  await prepared.hook('pillar-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
+  const { all } = StatementSync.prototype;
+  t.mock.method(StatementSync.prototype, 'all', function (this: StatementSync, ...values: unknown[]) {
+    if (this.sourceSQL.includes('AS ageMs FROM retries')) throw new Error('disk I/O error');
+    return Reflect.apply(all, this, values);
+  });
+  await prepared.start();
+  const failures = () => prepared.logged('an event whose hooks failed cannot be tried again now');
+  await waitFor('a second failure', () => failures().length >= 2);
+  assert.deepEqual(prepared.logged('cannot become the leader; trying again'), []);
+  await prepared.publish('pillar.updated', '/pillars/1', { pid: 'p' });
+  await waitFor('its hook', async () => (await prepared.out()).includes('/pillars/1'));
+});
