@@ -8,60 +8,43 @@ import {
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit';
 import type { Value } from '@colonnade/value';
 import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 2000;
-const RETRY_MS = 1000;
 
-/** What is raised and not yet told. Disposing tries no further. */
-export type Alerts = AsyncDisposable & {
+export type Alerts = {
   raise(alert: AuditAlertKind, backend: string, details: Value): void;
+  /** Publishes the alerts that the stream does not have yet. @throws ColonnadeError `bus_unavailable` */
+  publish(): Promise<void>;
 };
 
 /**
- * Tells the bus of alerts, beside the work, until the stream has each. The message id of an alert is the same for every replica and
- * every time: within the stream's window for duplicates, two minutes, it is told once.
+ * Keeps each alert until the stream has it. An alert has the same message id every time and on every replica, so the stream
+ * stores it once in its window for duplicates, two minutes.
+ * @param wake wakes the job that calls `publish`
  */
-export function createAlerts(
-  bus: Pick<Bus, 'publishDurable'>,
-  telemetry: Pick<Telemetry, 'alertUntold'>,
-): Alerts {
-  const untold = new Map<string, DurableMessage>();
-  const stopped = new AbortController();
-  let telling: Promise<void> | undefined;
-  const tell = async (): Promise<void> => {
-    for (let attempt = 1; untold.size > 0 && !stopped.signal.aborted; attempt += 1) {
-      try {
-        for (const [key, message] of untold) {
-          await bus.publishDurable(message, startCall(BUDGET_MS));
-          untold.delete(key);
-        }
-      } catch (thrown) {
-        if (attempt === 1) telemetry.alertUntold(thrown);
-        await pause(RETRY_MS, stopped.signal, { ref: false });
-      }
-    }
-    telling = undefined;
-  };
+export function createAlerts(bus: Pick<Bus, 'publishDurable'>, wake: () => void): Alerts {
+  const unpublished = new Map<string, DurableMessage>();
   return {
     raise(alert, name, details) {
       const backend = AUDIT_BACKENDS.find((one) => one === name);
       if (backend === undefined) return;
       const msgId = `${alert}:${backend}`;
       const payload = encode(zCloudEvent, buildAuditAlert(alert, backend, details));
-      untold.set(msgId, { subject: AUDIT_ALERT_SUBJECT, msgId, payload, allowDuplicate: true });
-      telling ??= tell();
+      unpublished.set(msgId, { subject: AUDIT_ALERT_SUBJECT, msgId, payload, allowDuplicate: true });
+      wake();
     },
-    async [Symbol.asyncDispose]() {
-      stopped.abort();
-      await telling;
+    async publish() {
+      for (const [key, message] of unpublished) {
+        await bus.publishDurable(message, startCall(BUDGET_MS));
+        unpublished.delete(key);
+      }
     },
   };
 }
 
-/** What happens here, of which some is an alert beside its log line. */
+/** The same telemetry, which also raises an alert for the faults that operators must hear of. */
 export function raisingAlerts(telemetry: Telemetry, { raise }: Pick<Alerts, 'raise'>): Telemetry {
   return {
     ...telemetry,
@@ -85,7 +68,7 @@ export function raisingAlerts(telemetry: Telemetry, { raise }: Pick<Alerts, 'rai
   };
 }
 
-/** Of the system (`ENOSPC`) or of ours; a message may name more than everybody who reads events should see. */
+/** Only the code, such as `ENOSPC`: a message may name more than the readers of events should see. */
 function codeOf(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return typeof code === 'string' ? code : 'unknown';

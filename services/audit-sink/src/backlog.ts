@@ -1,6 +1,5 @@
 import type { Bus, ConsumerState } from '@colonnade/bus';
-import { repeat } from '@colonnade/service-kit';
-import type { Backend } from './backends/run-backends.ts';
+import type { Backend } from './backends/backend.ts';
 import type { WebhookBackend } from './backends/webhook.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -11,7 +10,6 @@ type BacklogLimits = {
   maxShare: number;
 };
 
-const EVERY_MS = 1000;
 const ALERT_AT = 0.7;
 const CALM_AT = 0.6;
 /** So much of what may wait has to come anew before it is skipped again. */
@@ -20,14 +18,18 @@ const SKIP_STEP_MIN = 10;
 /** The stream is refused new records when it is full; before that this replica says that it is not ready. */
 const NOT_READY_AT = 0.95;
 
-/** Watches how far the backends are behind. `check` throws when the stream is nearly full. */
-type BacklogWatch = AsyncDisposable & { check(): void };
+export type BacklogWatch = {
+  /** Measures how far the backends are behind, and acts on it. @throws ColonnadeError `bus_unavailable` */
+  measure(): Promise<void>;
+  /** @throws Error when the stream is nearly full */
+  check(): void;
+};
 
 /**
  * The stream drops a record by itself once both backends have acknowledged it. What is left to do here is to measure, to
  * raise the alarm at 70 % of a limit, and to let the webhook skip ahead at the limit: the records of others come first.
  */
-export function watchBacklog(
+export function createBacklogWatch(
   bus: Bus,
   backends: { file: Backend; webhook: WebhookBackend | undefined },
   limits: BacklogLimits,
@@ -44,7 +46,7 @@ export function watchBacklog(
     }
     if (ratio < CALM_AT) alarmed.delete(name);
   };
-  const look = async () => {
+  const measure = async () => {
     const file = await bus.consumerState(backends.file.consumer);
     fill = fillOf(file);
     report('file', file.waiting, fill);
@@ -58,12 +60,11 @@ export function watchBacklog(
     skipped = target;
     backends.webhook.skipTo(target);
   };
-  const looking = repeat(EVERY_MS, () => look().catch(telemetry.lagUnknown));
   return {
+    measure,
     check() {
       if (fill >= NOT_READY_AT) throw new Error(`the audit stream is ${Math.round(fill * 100)} % full`);
     },
-    [Symbol.asyncDispose]: () => looking[Symbol.asyncDispose](),
   };
 }
 

@@ -18,7 +18,7 @@ import {
 import type { Telemetry } from './telemetry.ts';
 
 /** Stores a message that a backend can never take. @throws ColonnadeError `bus_unavailable`: it is not stored */
-export type Bury = (
+export type PublishDeadLetter = (
   delivery: Delivery,
   why: {
     reason: DeadLetterReason;
@@ -52,7 +52,11 @@ export async function storeDeadLetter(
   );
 }
 
-export function createBury(bus: Bus, backend: AuditBackend, telemetry: Telemetry): Bury {
+export function createDeadLetterPublisher(
+  bus: Bus,
+  backend: AuditBackend,
+  telemetry: Telemetry,
+): PublishDeadLetter {
   return async ({ seq, subject, payload }, { reason, detail, stream, index }) => {
     const most = LIMITS.auditDeadPayloadBytes;
     const told = payload.length <= most ? detail : `${detail}; cut at ${most} bytes`;

@@ -10,14 +10,15 @@ import {
   type Logger,
   type Running,
 } from '@colonnade/service-kit';
-import { createAlerts, raisingAlerts } from './alerts.ts';
-import { createFileBackend } from './backends/file.ts';
-import { startBackends } from './backends/run-backends.ts';
+import { startJobs } from '@colonnade/service-kit/jobs';
+import { type Alerts, createAlerts, raisingAlerts } from './alerts.ts';
+import { createFileBackend, type LogBackend } from './backends/file.ts';
 import { createStdoutBackend } from './backends/stdout.ts';
 import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts';
-import { watchBacklog } from './backlog.ts';
+import { createBacklogWatch } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
+import { auditSinkJobs } from './jobs.ts';
 import { searchRoute } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 
@@ -39,10 +40,10 @@ const MEGABYTE = 1024 * 1024;
 export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDeps): Promise<AuditSink> {
   const { logger } = deps;
   const metrics = createMetrics('audit-sink');
-  const told = createTelemetry(logger, metrics);
   await using started = new AsyncDisposableStack();
   const bus = started.use(await connectService('audit-sink', config, logger));
-  const telemetry = raisingAlerts(told, started.use(createAlerts(bus, told)));
+  const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
+  const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
   // Pages of one search must come from one log.
   const routes = config.logCopy ? [] : [searchRoute(config)];
   started.use(await bus.serve({ ...SERVICE, maxInFlight: LIMITS.auditSearches }, routes));
@@ -57,18 +58,18 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
       started.use(openPolicySource({ file: policyFile, strict: config.auditStrictPolicy, watch })),
     );
   };
-  const file = logBackend(config, bus, telemetry, filterOf(config.logPolicyFile));
+  const wakePruning = (): void => jobs.pruneLogs.wake();
+  const file = logBackend(config, { bus, telemetry, wakePruning }, filterOf(config.logPolicyFile));
   const webhook = webhookBackend(config, bus, telemetry, filterOf(config.webhookPolicyFile));
   const backends = webhook === undefined ? [file] : [file, webhook];
   telemetry.beginsAtZero(backends.map(({ name }) => name));
-  const union = started.use(startBackends(backends, bus, telemetry));
-  const backlog = started.use(
-    watchBacklog(
-      bus,
-      { file, webhook },
-      { maxEvents: config.webhookMaxBacklog, maxShare: config.webhookMaxStreamPercent / 100 },
-      telemetry,
-    ),
+  // A backend that cannot close has nothing left to lose: its records were synced before they were acknowledged.
+  started.defer(async () => void (await Promise.allSettled(backends.map((backend) => backend.shutdown()))));
+  const limits = { maxEvents: config.webhookMaxBacklog, maxShare: config.webhookMaxStreamPercent / 100 };
+  const backlog = createBacklogWatch(bus, { file, webhook }, limits, telemetry);
+  const { anchorMs } = config;
+  const jobs = started.use(
+    startJobs(auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry })),
   );
   const ingest = await ingestServer(config, bus, telemetry);
   if (ingest !== undefined) started.use(ingest);
@@ -79,7 +80,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     }),
   );
   health.addCheck('nats', () => bus.ping());
-  for (const name of union.names) health.addCheck(name, () => union.check(name));
+  for (const backend of backends) health.addCheck(backend.name, () => backend.check());
   health.addCheck('stream', () => backlog.check());
   started.defer(() => health.setDraining());
   const running = started.move();
@@ -94,11 +95,9 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
 
 function logBackend(
   config: AuditSinkConfig,
-  bus: Bus,
-  telemetry: Telemetry,
+  deps: Parameters<typeof createFileBackend>[1],
   filter: EventFilter | undefined,
-) {
-  const deps = { bus, telemetry };
+): LogBackend {
   if (config.logPath === '-') return createStdoutBackend({ format: config.logFormat, filter }, deps);
   return createFileBackend(
     {
@@ -114,7 +113,6 @@ function logBackend(
       fsync: config.logFsync,
       acceptGapTo: config.logAcceptGapTo,
       isCopy: config.logCopy,
-      anchorMs: config.anchorMs,
     },
     deps,
   );

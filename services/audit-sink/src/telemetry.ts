@@ -70,8 +70,8 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     counted(backend: string, outcome: Outcome, count: number) {
       if (count > 0) counted.inc({ backend, outcome }, count);
     },
+    countBatchFailure: (backend: string, { code }: ColonnadeError) => errors.inc({ backend, code }),
     batchFailed(backend: string, error: ColonnadeError, attempt: number) {
-      errors.inc({ backend, code: error.code });
       logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and is retried');
     },
     backendFailing(backend: string, error: unknown) {
@@ -129,7 +129,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     backlogAlert(backend: string, waiting: number, ratio: number) {
       logger.error({ backend, waiting, ratio }, 'the backlog is near its limit');
     },
-    alertUntold: (error: unknown) =>
+    alertUnpublished: (error: unknown) =>
       logger.warn({ err: error }, 'an alert cannot be published; trying again'),
     kubeconfigBad: (error: unknown) =>
       logger.error({ err: error }, 'the kubeconfig of the webhook cannot be used'),

@@ -4,11 +4,12 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { namesOf, parseHeader, parseRecord, verifyLog } from '@colonnade/audit-log';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
+import { startJobs } from '@colonnade/service-kit/jobs';
 import type { Behaviour } from '../../../test/support/fake-webhook.ts';
 import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createFileBackend } from '../src/backends/file.ts';
-import { startBackends } from '../src/backends/run-backends.ts';
+import { auditSinkJobs } from '../src/jobs.ts';
 import { createTelemetry } from '../src/telemetry.ts';
 import { type FlowSink, startFlow, startFlowSink } from './flow.ts';
 import { prepareSink, publishMany, readIds } from './support.ts';
@@ -153,17 +154,22 @@ test('while records flow, it is rotated every few milliseconds', { timeout: 120_
       maxBytes: 4 * 1024,
       fsync: 'batch',
       acceptGapTo: 0,
-      anchorMs: 200,
       keep: { maxBackups: 0, maxAgeDays: 0, compress: true },
     },
-    { bus, telemetry },
+    { bus, telemetry, wakePruning: () => wakePruning() },
   );
+  let wakePruning = () => {};
   const rotations = async () =>
     (await readdir(path.dirname(sink.logPath)).catch(() => [])).filter((n) => /^audit-.*\.chain$/u.test(n))
       .length;
   const wanted: string[] = [];
   {
-    await using _running = startBackends([file], bus, telemetry);
+    await using _file = { [Symbol.asyncDispose]: file.shutdown };
+    const [backlog, alerts] = [{ async measure() {} }, { async publish() {} }];
+    await using jobs = startJobs(
+      auditSinkJobs({ bus, file, webhook: undefined, backlog, alerts, anchorMs: 200, telemetry }),
+    );
+    wakePruning = jobs.pruneLogs.wake;
     for (let i = 0; i < 60; i += 1) {
       wanted.push(...(await publishMany(sink.publisher, `rotated-${i}`, 5, 'x'.repeat(3000))));
       // Never far ahead, so that there is always one to write and one to come.

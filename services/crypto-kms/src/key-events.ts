@@ -12,46 +12,33 @@ import {
   subjectOfEvent,
   zCloudEvent,
 } from '@colonnade/contracts';
-import { repeat } from '@colonnade/service-kit';
 import { z } from 'zod';
 import type { Keyring, KeyVersion } from './keyring/keyring.ts';
 import { zKeyName } from './keyring/versions.ts';
 import type { State } from './state/state.ts';
 import type { Telemetry } from './telemetry.ts';
 
-const EVERY_MS = 1000;
 const BUDGET_MS = 2000;
+const FOLDER = 'keys-told';
 
 type Options = {
   state: State;
-  keyrings: readonly Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'refresh'>[];
   bus: Pick<Bus, 'publishDurable'>;
-  telemetry: Pick<Telemetry, 'keysRead' | 'keyTold' | 'keyUntold'>;
+  telemetry: Pick<Telemetry, 'keysRead' | 'keyEventPublished'>;
 };
 
 /**
- * Tells the bus what becomes of the keys, beside the work that changes them, which never waits for it: by hand, by age or by the
- * clock, here or at another replica. What has been told is kept, so what the bus did not take is told later, also after a restart.
- * Disposing waits for the turn under way.
- * @throws ColonnadeError `misconfigured`: what was told cannot be read
+ * Publishes an event for each change of a key, on this replica or another. A change never waits for its event.
+ * The state keeps what was published, so an event that NATS did not take is published later, also after a restart.
+ * @returns one round of the job, which publishes what is new
+ * @throws ColonnadeError `misconfigured` if that state cannot be read
  */
-export async function tellKeys(options: Options): Promise<AsyncDisposable> {
-  const dir = 'keys-told';
-  options.state.open(dir);
-  const tellers = await Promise.all(options.keyrings.map((keyring) => openTeller(dir, keyring, options)));
-  const telling = repeat(EVERY_MS, async () => {
-    for (const tell of tellers) await tell();
-  });
-  telling.now();
-  return telling;
-}
-
-async function openTeller(
-  dir: string,
-  keyring: Options['keyrings'][number],
+export async function openKeyEvents(
+  keyring: Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'refresh'>,
   { state, bus, telemetry }: Options,
-) {
-  const file = path.join(dir, `${keyring.name}.json`);
+): Promise<() => Promise<void>> {
+  state.open(FOLDER);
+  const file = path.join(FOLDER, `${keyring.name}.json`);
   const read = () => state.read(file, zToldKey);
   const write = (content: ToldKey) => state.replace(file, zToldKey, content);
   let told = await read();
@@ -59,10 +46,9 @@ async function openTeller(
     told = newsOf(undefined, keyring, Date.now()).told;
     await write(told);
   }
-  let isUntold = false;
-  const turn = async (): Promise<void> => {
+  return async () => {
     if (newsOf(told, keyring, Date.now()).news.length === 0) return;
-    // Another replica may have told of it; what it told of is looked at as it has seen it.
+    // Another replica may have published it already, and may know a newer keyring.
     await state.refresh();
     told = await read();
     if (await keyring.refresh()) telemetry.keysRead(keyring.versions());
@@ -70,16 +56,7 @@ async function openTeller(
     for (const event of now.news) await publish(bus, event);
     if (now.news.length > 0 || told === undefined) await write(now.told);
     told = now.told;
-    for (const { type, subject } of now.news) telemetry.keyTold(type, subject);
-  };
-  return async (): Promise<void> => {
-    try {
-      await turn();
-      isUntold = false;
-    } catch (thrown) {
-      telemetry.keyUntold(keyring.name, thrown, !isUntold);
-      isUntold = true;
-    }
+    for (const { type, subject } of now.news) telemetry.keyEventPublished(type, subject);
   };
 }
 

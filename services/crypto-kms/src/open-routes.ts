@@ -9,6 +9,7 @@ import {
   type OpenContext,
   toColonnadeError,
 } from '@colonnade/contracts';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { failure, onRecord, pillarRef, type Trail, verifyOnRecord } from './audit-trail.ts';
@@ -17,7 +18,6 @@ import { aadOf, checkMergeScope, checkOpenContext } from './context.ts';
 import { type Keys, openValue } from './envelope.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
-import type { RateLimit } from './rate-limit.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type Request = z.output<typeof kmsOpenForMerger.request>;
@@ -26,7 +26,7 @@ type Response = z.output<typeof kmsOpenForMerger.response>;
 export type MergerOpenDeps = {
   keys: Keys;
   tokens: MasterTokens;
-  limit: RateLimit;
+  limit: RateLimiter;
   trail: Trail;
   telemetry: Telemetry;
 };
@@ -76,8 +76,8 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
 }
 
 /** Counts secrets against the rate of a master. @throws ColonnadeError `rate_limited` */
-export function checkRate(limit: RateLimit, master: string, secrets: number): void {
-  if (!limit.take(master, secrets)) {
+export function checkRate(limit: RateLimiter, master: string, secrets: number): void {
+  if (!limit.take(master, secrets).allowed) {
     throw new ColonnadeError(
       'rate_limited',
       'the master asks for more items per second than its rate limit allows',

@@ -28,7 +28,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'Failed attempts to read or rotate the keyring',
     [],
   );
-  const keysUntold = metrics.counter(
+  const keyEventFaults = metrics.counter(
     'kms_key_events_faults_total',
     'Failed attempts to publish the events of a key',
     [],
@@ -80,19 +80,16 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     keysRead: (versions: readonly KeyVersion[]) =>
       logger.info({ versions: versions.map(({ kid, state }) => `${kid} ${state}`) }, 'keyring read'),
-    keyringFault: (error: Error) => {
-      keyringFaults.inc();
-      logger.error({ err: error }, 'the keyring cannot be read or rotated');
-    },
-    keyTold: (type: string, subject: string) => logger.debug({ type, subject }, 'event of a key published'),
-    keyUntold(key: string, thrown: unknown, isFirst: boolean) {
-      keysUntold.inc();
-      if (isFirst) logger.warn({ key, err: thrown }, 'an event of a key cannot be published; trying again');
-    },
-    taskStatesFault(thrown: unknown) {
-      taskFaults.inc();
-      logger.warn({ err: thrown }, 'the list of active tasks cannot be read');
-    },
+    countKeyringFault: () => keyringFaults.inc(),
+    keyringFault: (error: Error) => logger.error({ err: error }, 'the keyring cannot be read or rotated'),
+    keyEventPublished: (type: string, subject: string) =>
+      logger.debug({ type, subject }, 'event of a key published'),
+    countKeyEventFault: () => keyEventFaults.inc(),
+    keyEventFault: (key: string, thrown: unknown) =>
+      logger.warn({ key, err: thrown }, 'an event of a key cannot be published; trying again'),
+    countTaskStatesFault: () => taskFaults.inc(),
+    taskStatesFault: (thrown: unknown) =>
+      logger.warn({ err: thrown }, 'the list of active tasks cannot be read'),
     prepublishedTooShort: (seconds: number) =>
       logger.warn(
         { seconds, least: PREPUBLISH_LEAST_S },

@@ -1,5 +1,6 @@
 import { type Auditor, MAX_PILLARENV_CHARS, mergeRequest } from '@colonnade/audit';
 import type { BridgeErrorCode } from '@colonnade/contracts';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 
 /** A merge that gave nothing. */
 export type Refusal = {
@@ -21,6 +22,8 @@ export function isDenial(code: BridgeErrorCode): boolean {
 export type Refusals = AsyncDisposable & {
   /** Resolves when the record is stored, or counted for a later one. @throws ColonnadeError `bus_unavailable` */
   record(refusal: Refusal): Promise<void>;
+  /** Records the refusals that were only counted. Disposing does it too. @throws the last failure, after it has tried all */
+  flush(): Promise<void>;
 };
 
 type RefusalsOptions = {
@@ -28,14 +31,13 @@ type RefusalsOptions = {
   /** Records in a row, and how many come back per second. */
   burst?: number;
   perSecond?: number;
-  /** How often counts that were not yet on record are written, milliseconds. */
-  flushMs?: number;
+  /** Called when the flush of the disposal fails. */
   onFault: (thrown: unknown) => void;
 };
 
 /** Refusals that were only counted, and the first few that differ. */
 type Missed = { count: number; what: ReadonlySet<string> };
-type Budget = { tokens: number; atMs: number; missed: Missed; last: Refusal };
+type Budget = { missed: Missed; last: Refusal };
 
 const NONE: Missed = { count: 0, what: new Set() };
 /** Distinct pairs of minion and pillarenv told on a later record, and characters of each. */
@@ -46,35 +48,36 @@ const MAX_TOLD_CHARS = 256;
 const MAX_BUDGETS = 20_000;
 
 export function createRefusals(options: RefusalsOptions): Refusals {
-  const { auditor, burst = 20, perSecond = 1, flushMs = 10_000, onFault } = options;
+  const { auditor, burst = 20, perSecond = 1, onFault } = options;
   const budgets = new Map<string, Budget>();
+  const limiter = createRateLimiter({ perSecond, burst });
 
-  /** What was only counted goes on record with the next refusal, or now. */
   const flush = async (): Promise<void> => {
+    const failures: unknown[] = [];
     for (const budget of budgets.values()) {
       const { missed, last } = budget;
       if (missed.count === 0) continue;
       budget.missed = NONE;
       await write(auditor, last, missed).catch((thrown) => {
         budget.missed = sum(missed, budget.missed);
-        onFault(thrown);
+        failures.push(thrown);
       });
     }
+    if (failures.length > 0) throw failures.at(-1);
   };
-  const timer = setInterval(() => void flush(), flushMs);
-  timer.unref();
 
   return {
+    flush,
     async record(refusal) {
       const key = budgetKey(refusal);
-      const budget = refill(budgets.get(key), refusal, burst, perSecond);
+      const budget = budgets.get(key) ?? { missed: NONE, last: refusal };
+      budget.last = refusal;
       if (budgets.size >= MAX_BUDGETS) budgets.clear();
       budgets.set(key, budget);
-      if (budget.tokens < 1) {
+      if (!limiter.take(key).allowed) {
         budget.missed = sum(budget.missed, { count: 1, what: new Set([tellOf(refusal)]) });
         return;
       }
-      budget.tokens -= 1;
       const { missed } = budget;
       budget.missed = NONE;
       try {
@@ -84,10 +87,7 @@ export function createRefusals(options: RefusalsOptions): Refusals {
         throw thrown;
       }
     },
-    async [Symbol.asyncDispose]() {
-      clearInterval(timer);
-      await flush();
-    },
+    [Symbol.asyncDispose]: () => flush().catch(onFault),
   };
 }
 
@@ -111,15 +111,6 @@ async function write(auditor: Auditor, refusal: Refusal, missed: Missed): Promis
     reason: refusal.code,
     annotations: annotationsOf(refusal, missed),
   });
-}
-
-function refill(known: Budget | undefined, last: Refusal, burst: number, perSecond: number): Budget {
-  const nowMs = performance.now();
-  if (known === undefined) return { tokens: burst, atMs: nowMs, missed: NONE, last };
-  known.tokens = Math.min(burst, known.tokens + ((nowMs - known.atMs) / 1000) * perSecond);
-  known.atMs = nowMs;
-  known.last = last;
-  return known;
 }
 
 /** The pillarenv is what somebody asked for, not a secret; it is the fact a reader of the record looks for. */

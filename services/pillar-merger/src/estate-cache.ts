@@ -1,6 +1,6 @@
 import { type Call, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
-import { repeat, within } from '@colonnade/service-kit';
+import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
 import { type Attempt, attempt, type EstateView, type Piece, piecesOf, queryFor } from './estate-view.ts';
@@ -219,31 +219,29 @@ export function createByteLru<K extends string, V extends NonNullable<unknown>>(
   };
 }
 
-const EVERY_MS = 500;
+const WATCH_BUDGET_MS = 1000;
 
-/** Reads the estate's clock twice a second, so that the stream of a new master is read even while nobody asks. */
-export function createMasterWatch() {
-  let areOthers = false;
+export type MasterWatch = {
+  /** The estate may have other masters now. */
+  changed(): void;
+  /** Reads the estate's clock, so that the stream of a new master is read even while no request comes. */
+  look(estate: Pick<EstateCache, 'refresh'>, bridge: { refreshMasters(): Promise<void> }): Promise<void>;
+};
+
+export function createMasterWatch(): MasterWatch {
+  let hasChanged = false;
   return {
-    /** Masters are others than before, or may be. */
-    changed: () => {
-      areOthers = true;
+    changed() {
+      hasChanged = true;
     },
-    start(
-      estate: Pick<EstateCache, 'refresh'>,
-      bridge: { refreshMasters(): Promise<void> },
-    ): AsyncDisposable {
-      const look = async (): Promise<void> => {
-        await estate.refresh(startCall(EVERY_MS * 2));
-        if (!areOthers) return;
-        areOthers = false;
-        await bridge.refreshMasters().catch((thrown) => {
-          areOthers = true;
-          throw thrown;
-        });
-      };
-      // A store or a Redis that is away shows in the readiness; the next look tries again.
-      return repeat(EVERY_MS, () => look().catch(() => {}));
+    async look(estate, bridge) {
+      await estate.refresh(startCall(WATCH_BUDGET_MS));
+      if (!hasChanged) return;
+      hasChanged = false;
+      await bridge.refreshMasters().catch((thrown) => {
+        hasChanged = true;
+        throw thrown;
+      });
     },
   };
 }

@@ -19,16 +19,18 @@ import {
   type Logger,
   type Running,
 } from '@colonnade/service-kit';
+import { startJobs } from '@colonnade/service-kit/jobs';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
-import { createRefusals } from './audit-records.ts';
+import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
+import { mergerJobs } from './jobs.ts';
+import { createLowPriorityQueue } from './low-priority-queue.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
-import { createTurnstile } from './turnstile.ts';
 import { createTokenVerifier } from './verify-token.ts';
 
 export type Merger = Running & { url: string };
@@ -51,18 +53,24 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   await using work = new AsyncDisposableStack();
   const bus = work.use(await connectService('pillar-merger', config, logger));
   const reader = work.use(await openEstateReader(placeOf(config)));
-  const watch = createMasterWatch();
+  const masters = createMasterWatch();
   const estate = createEstateCache({
     reader,
     mode: config.cache,
     maxBytes: config.cacheBytes * (1 - BUNDLES_SHARE),
     readTimeoutMs: STORE_TIMEOUT_MS,
-    onMastersChanged: watch.changed,
+    onMastersChanged: masters.changed,
     onRead: telemetry.estateRead,
   });
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
-  const bridge = work.use(openBridge(config, { bus, auditor, reader, estate, telemetry, work }));
-  work.use(watch.start(estate, bridge));
+  const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
+  const wakeSession = (): void => jobs.beat.wake();
+  const bridge = work.use(
+    openBridge(config, { bus, auditor, reader, estate, refusals, telemetry, wakeSession }),
+  );
+  const jobs = work.use(startJobs(mergerJobs({ bridge, estate, masters, refusals, telemetry })));
+  // The other jobs go on during the drain, so that no other merger claims the requests that are being answered.
+  work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain()])));
   work.use(await serveBus(config, bus, estate, bridge, telemetry));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
@@ -88,12 +96,12 @@ type BridgeParts = {
   reader: EstateReader;
   estate: EstateCache;
   telemetry: Telemetry;
-  work: AsyncDisposableStack;
+  refusals: Refusals;
+  wakeSession(): void;
 };
 
 function openBridge(config: MergerConfig, parts: BridgeParts): Bridge {
-  const { auditor, reader, telemetry, work } = parts;
-  const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
+  const { reader, refusals, telemetry, wakeSession } = parts;
   const mergeDeps = createMergeDeps(config, parts);
   const { redisUrl: url, redisUser: user, redisCaFile: caFile } = config;
   const sentinels = config.redisSentinels && {
@@ -113,6 +121,7 @@ function openBridge(config: MergerConfig, parts: BridgeParts): Bridge {
       telemetry.mergeRefused(refusal.code);
       await refusals.record(refusal);
     },
+    wakeSession,
     events: telemetry,
   });
 }
@@ -140,8 +149,8 @@ function serveBus(
   telemetry: Telemetry,
 ) {
   const deps = { estate, policy: config.pillarenvPolicy };
-  const oneCompile = createTurnstile();
-  const oneExplanation = createTurnstile();
+  const queueCompile = createLowPriorityQueue();
+  const queueExplanation = createLowPriorityQueue();
   return bus.serve(
     {
       name: 'pillar-merger',
@@ -150,8 +159,10 @@ function serveBus(
       onHandled: telemetry.handled,
     },
     [
-      route(mergerExplain, (request, call) => oneExplanation(call, () => explainMerge(request, deps, call))),
-      route(mergerCompile, (request, call) => oneCompile(call, () => compilePillars(request, deps, call))),
+      route(mergerExplain, (request, call) =>
+        queueExplanation(call, () => explainMerge(request, deps, call)),
+      ),
+      route(mergerCompile, (request, call) => queueCompile(call, () => compilePillars(request, deps, call))),
       route(mergerRefresh, async (request) => ({ entry: await bridge.addRefresh(request) })),
     ],
   );

@@ -1,8 +1,8 @@
 import { toColonnadeError } from '@colonnade/contracts';
+import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
 import { createKeyedQueue, type KeyedQueue } from './kube/queue.ts';
 import type { PassDeps } from './pass.ts';
 import { reconcile } from './reconcile.ts';
-import { backoffMs } from './rules/backoff.ts';
 import { isListed } from './secrets/selection.ts';
 import { createProver } from './served/prover.ts';
 import { judgeSpec, type Spec } from './spec.ts';
@@ -67,7 +67,7 @@ export function startController(deps: ControllerDeps): Controller {
       if (error.code !== 'conflict') telemetry.passFailed({ name, error });
       queue.addAfter(
         name,
-        backoffMs(tries, { firstMs: error.code === 'conflict' ? 50 : 500, maxMs: 60_000 }),
+        backoffMs(tries, { firstMs: error.code === 'conflict' ? 50 : 500, maxMs: 60_000, jitter: JITTER }),
       );
     }
     telemetry.passTimed(performance.now() - startMs);

@@ -9,14 +9,16 @@ import {
   type Metrics,
   type Running,
 } from '@colonnade/service-kit';
+import { startJobs } from '@colonnade/service-kit/jobs';
 import type { TlsRotatorConfig } from './config.ts';
 import { type Controller, startController } from './controller.ts';
+import { rotatorJobs } from './jobs.ts';
 import { createKubeClient, type KubeClient } from './kube/client.ts';
-import { type Leadership, startLease } from './kube/lease.ts';
+import { createLeadership, type Leadership } from './kube/lease.ts';
 import { createNodeRoller } from './nodes/roller.ts';
-import { connectLate, type LateBus } from './record/late-bus.ts';
+import { createLateBus } from './record/late-bus.ts';
 import { createRecorder, type Recorder } from './record/recorder.ts';
-import { openSpool } from './record/spool.ts';
+import { openSpool, type Spool, type SpoolItem } from './record/spool.ts';
 import { createRoutes } from './routes.ts';
 import { createSecretSync } from './secrets/sync.ts';
 import type { Allowed } from './spec.ts';
@@ -49,16 +51,22 @@ export async function createTlsRotator(
   const { opsHost: host, opsPort: port } = config;
   const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
   const client = started.use(createKubeClient(config.kubeconfigFile));
-  const bus = started.use(connectLate(config, logger));
-  const recorder = await startRecorder(config, { bus, client, telemetry, logger, metrics, started });
+  const bus = started.use(createLateBus(config, logger));
+  const spool: Spool = await openSpool(config.spoolDir, bus.publish, telemetry, () =>
+    jobs.publishSpool.wake(),
+  );
+  const recorder = openRecorder(config, { spool, client, telemetry, logger, metrics, started });
   const allowed: Allowed = {
     sourceNamespaces: config.sourceNamespaces,
     pathPrefixes: config.pathPrefixes,
     nodeAddresses: config.nodeAddresses ?? { check: () => false },
   };
   let controller: Controller | undefined;
-  const lease = started.use(startLeadership(config, client, telemetry, () => controller?.kick()));
-  const isLeader = () => lease.isLeader();
+  const leadership = leadershipOf(config, client, telemetry, () => controller?.kick());
+  const jobs = started.use(
+    startJobs(rotatorJobs({ leadership, leaseMs: config.leaseMs, bus, spool, telemetry })),
+  );
+  const isLeader = () => leadership.isLeader();
   const { namespace, nodePollMs, resyncMs } = config;
   const roller = started.use(
     createNodeRoller({
@@ -88,7 +96,7 @@ export async function createTlsRotator(
     }),
   );
   const { watches } = controller;
-  const routes = createRoutes({ client, watches, allowed, sync, roller, leader: () => lease.holder() });
+  const routes = createRoutes({ client, watches, allowed, sync, roller, leader: () => leadership.holder() });
   started.use(bus.serve({ ...SERVICE, onHandled: telemetry.handled }, routes));
   health.addCheck('watches', () => {
     if (!controller.isSynced())
@@ -100,7 +108,7 @@ export async function createTlsRotator(
 }
 
 type Parts = {
-  bus: LateBus;
+  spool: Spool;
   client: KubeClient;
   telemetry: Telemetry;
   logger: Logger;
@@ -108,14 +116,13 @@ type Parts = {
   started: AsyncDisposableStack;
 };
 
-async function startRecorder(
+function openRecorder(
   config: TlsRotatorConfig,
-  { bus, client, telemetry, logger, metrics, started }: Parts,
-): Promise<Recorder> {
-  const spool = started.use(await openSpool(config.spoolDir, (item) => bus.publish(item), telemetry));
+  { spool, client, telemetry, logger, metrics, started }: Parts,
+): Recorder {
   // A record is stored once it is in the spool: NATS may come later.
   const kept = {
-    publishDurable: async (item: Parameters<typeof bus.publish>[0]) => {
+    publishDurable: async (item: SpoolItem) => {
       await spool.put([item]);
       return { seq: 0, duplicate: false };
     },
@@ -128,13 +135,13 @@ async function startRecorder(
   return createRecorder({ client, spool, auditor, username, failed: telemetry.tellingFailed });
 }
 
-function startLeadership(
+function leadershipOf(
   config: TlsRotatorConfig,
   client: KubeClient,
   telemetry: Telemetry,
   onGained: () => void,
 ): Leadership {
-  return startLease(client, {
+  return createLeadership(client, {
     namespace: config.namespace,
     name: LEASE_NAME,
     identity: `${config.identity ?? hostname()}_${randomUUID()}`,
@@ -147,6 +154,5 @@ function startLeadership(
       telemetry.leaderIs(false);
       telemetry.notLeading();
     },
-    onError: telemetry.leaseFailed,
   });
 }

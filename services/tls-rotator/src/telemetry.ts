@@ -1,7 +1,6 @@
 import type { ColonnadeError } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import type { ReflectorWatcher } from './kube/reflector.ts';
-import type { SpoolWatcher } from './record/spool.ts';
 import { COUNTED, type SyncWatcher } from './secrets/sync.ts';
 import { CONDITIONS, type Status } from './status.ts';
 import { EXPIRY_WARNING_MS } from './verdicts.ts';
@@ -85,10 +84,7 @@ function nodeEvents(logger: Logger, metrics: Metrics) {
   };
 }
 
-function recordEvents(
-  logger: Logger,
-  metrics: Metrics,
-): SpoolWatcher & { tellingFailed(what: string, error: unknown): void } {
+function recordEvents(logger: Logger, metrics: Metrics) {
   const waiting = metrics.gauge(
     'tls_spool_pending',
     'Audit records and events that NATS has not taken yet.',
@@ -97,19 +93,22 @@ function recordEvents(
   const gone = metrics.counter('tls_spool_lost_total', 'Audit records and events dropped.', []);
   let away = false;
   return {
-    pending(count) {
+    pending(count: number) {
       waiting.set(count);
       if (count === 0) away = false;
     },
-    lost(count, error) {
+    lost(count: number, error?: unknown) {
       gone.inc(count);
       logger.error({ count, err: error }, 'spool cannot keep a record');
     },
-    publishFailed(error) {
+    publishFailed(error: ColonnadeError) {
       if (!away) logger.warn({ code: error.code, err: error }, 'records wait for NATS');
       away = true;
     },
-    tellingFailed: (what, error) => logger.warn({ what, err: error }, 'not told'),
+    busUnreachable: (error: unknown) =>
+      logger.warn({ err: error }, 'NATS is unreachable: records and events are kept'),
+    servingFailed: (error: unknown) => logger.error({ err: error }, 'requests are not answered'),
+    tellingFailed: (what: string, error: unknown) => logger.warn({ what, err: error }, 'not told'),
   };
 }
 

@@ -4,11 +4,12 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { auditSubject, eventSubject } from '@colonnade/contracts';
 import { createSecret } from '@colonnade/service-kit';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { startRealBus } from '../../../test/support/real-bus.ts';
 import { skipWithout } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { connectLate } from '../src/record/late-bus.ts';
+import { createLateBus } from '../src/record/late-bus.ts';
 import { openSpool, type SpoolItem } from '../src/record/spool.ts';
 
 const item = (number: number): SpoolItem => ({
@@ -32,12 +33,27 @@ const watcher = () => {
   };
 };
 
+/** A spool with a job that drains it. */
+async function startSpool(
+  dir: string,
+  publish: (item: SpoolItem) => Promise<void>,
+  watch: ReturnType<typeof watcher>,
+) {
+  const spool = await openSpool(dir, publish, watch, () => job.wake());
+  const job = startJob({
+    run: ({ signal }) => spool.drain(signal),
+    backoff: { firstMs: 50 },
+    logFailure: watch.publishFailed,
+  });
+  return { ...spool, ...job };
+}
+
 test('what is put stays on disk until it is published, in order, also over a restart', async () => {
   await using dir = await tempDir('spool');
   const folder = path.join(dir.path, 'spool');
   const first = watcher();
   {
-    await using spool = await openSpool(folder, () => Promise.reject(new Error('away')), first);
+    await using spool = await startSpool(folder, () => Promise.reject(new Error('away')), first);
     for (const number of [1, 2, 3]) await spool.put([item(number), item(number + 10)]);
     assert.equal((await readdir(folder)).length, 3);
     await waitFor('a try', () => first.seen.failures > 0);
@@ -47,7 +63,7 @@ test('what is put stays on disk until it is published, in order, also over a res
   const published: string[] = [];
   const second = watcher();
   let tries = 0;
-  await using spool = await openSpool(
+  await using spool = await startSpool(
     folder,
     async ({ payload }) => {
       tries += 1;
@@ -72,7 +88,7 @@ test('NATS may be away at the start: what was kept is stored once it is there', 
   const { port } = new URL(real.nats.url);
   await real.nats.kill('SIGKILL');
   const logger = { info: () => {}, warn: () => {}, error: () => {} } as never;
-  await using bus = connectLate(
+  await using bus = createLateBus(
     {
       natsUrl: `nats://127.0.0.1:${port}`,
       natsNkeySeed: createSecret(real.nkeySeedOf('tls-rotator')),
@@ -80,8 +96,9 @@ test('NATS may be away at the start: what was kept is stored once it is there', 
     },
     logger,
   );
+  await using _connecting = startJob({ run: bus.connect, logFailure() {} });
   const watch = watcher();
-  await using spool = await openSpool(path.join(dir.path, 'spool'), (one) => bus.publish(one), watch);
+  await using spool = await startSpool(path.join(dir.path, 'spool'), (one) => bus.publish(one), watch);
   const payload = Buffer.from('{}');
   await spool.put([
     { subject: auditSubject('tls-rotator'), msgId: 'record', payload },

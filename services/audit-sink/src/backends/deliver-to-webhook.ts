@@ -9,7 +9,7 @@ import {
 } from '@colonnade/audit-webhook';
 import { type Delivery, DONE, type Verdict } from '@colonnade/bus';
 import type { DeadLetterReason } from '@colonnade/contracts';
-import type { Bury } from '../dead-letters.ts';
+import type { PublishDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 
 export type DeliverOptions = {
@@ -17,13 +17,13 @@ export type DeliverOptions = {
   filter?: EventFilter | undefined;
 };
 
-type Deps = { bury: Bury; send: SendOptions; telemetry: Telemetry };
+type Deps = { publishDeadLetter: PublishDeadLetter; send: SendOptions; telemetry: Telemetry };
 
 /** An event of a message, with its place in it. */
 type MessageItem = Item & { delivery: Delivery; index: number };
 
 /** What is left to do for one message: events the webhook does not have yet, and dead letters to store. */
-type Progress = { open: number; burials: (() => Promise<void>)[] };
+type Progress = { open: number; deadLetters: (() => Promise<void>)[] };
 
 const NAME = 'webhook';
 /** What was broken off comes again at once: to be skipped, or to the next replica. */
@@ -36,7 +36,7 @@ export function createDeliverer(options: DeliverOptions, deps: Deps) {
     stream: string,
     signal: AbortSignal,
   ): Promise<readonly Verdict[]> => {
-    const progress = new Map(batch.map((d): [Delivery, Progress] => [d, { open: 0, burials: [] }]));
+    const progress = new Map(batch.map((d): [Delivery, Progress] => [d, { open: 0, deadLetters: [] }]));
     const lose = (
       delivery: Delivery,
       index: number,
@@ -44,8 +44,9 @@ export function createDeliverer(options: DeliverOptions, deps: Deps) {
       reason: DeadLetterReason,
       detail: string,
     ) => {
-      const bury = () => deps.bury({ ...delivery, payload: bytes }, { reason, detail, stream, index });
-      progress.get(delivery)?.burials.push(bury);
+      const publishDeadLetter = () =>
+        deps.publishDeadLetter({ ...delivery, payload: bytes }, { reason, detail, stream, index });
+      progress.get(delivery)?.deadLetters.push(publishDeadLetter);
     };
     const items = batch.flatMap((delivery) => prepare(delivery, options, lose, deps.telemetry));
     for (const { delivery } of items) stepOf(progress, delivery).open += 1;
@@ -67,13 +68,13 @@ function stepOf(progress: ReadonlyMap<Delivery, Progress>, delivery: Delivery): 
   return progress.get(delivery) as Progress;
 }
 
-function verdictOf({ open, burials }: Progress): Verdict {
+function verdictOf({ open, deadLetters }: Progress): Verdict {
   if (open > 0) return AGAIN;
-  if (burials.length === 0) return DONE;
+  if (deadLetters.length === 0) return DONE;
   return {
     kind: 'poison',
-    bury: async () => {
-      for (const bury of burials) await bury();
+    publishDeadLetter: async () => {
+      for (const publishDeadLetter of deadLetters) await publishDeadLetter();
     },
   };
 }

@@ -4,15 +4,15 @@ import { namesOf } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
 import { auditCopyConsumer, auditFileConsumer, ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock, type Hold, watchHold } from '@colonnade/service-kit';
-import { createBury } from '../dead-letters.ts';
-import { createHousekeeping } from '../file/housekeeping.ts';
+import { createDeadLetterPublisher } from '../dead-letters.ts';
+import { createHousekeeping, type Housekeeping } from '../file/housekeeping.ts';
 import { openLog } from '../file/open-log.ts';
 import type { KeepOptions } from '../file/prune.ts';
 import { type BatchTakerOptions, createBatchTaker } from '../file/take-batch.ts';
 import { createPersister } from '../file/write-in-turn.ts';
 import type { Writer } from '../file/writer.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Backend } from './run-backends.ts';
+import type { Backend } from './backend.ts';
 
 export type FileBackendOptions = BatchTakerOptions & {
   path: string;
@@ -20,9 +20,14 @@ export type FileBackendOptions = BatchTakerOptions & {
   maxBytes: number;
   keep: KeepOptions;
   fsync: 'always' | 'batch' | 'never';
-  anchorMs: number;
   /** A second log, with a reader of its own. */
   isCopy?: boolean;
+};
+
+/** The backend of the log. One that writes to standard output has no housekeeping. */
+export type LogBackend = Backend & {
+  reopen(): Promise<void>;
+  housekeeping?: Pick<Housekeeping, 'anchor' | 'prune'>;
 };
 
 const NAME = 'file';
@@ -44,12 +49,12 @@ function openLead(lock: FileLock): Hold {
 /** The log file: every record once, in the order of the stream, written by one replica at a time. */
 export function createFileBackend(
   options: FileBackendOptions,
-  deps: { bus: Bus; telemetry: Telemetry },
-): Backend & { reopen(): Promise<void> } {
-  const { bus, telemetry } = deps;
+  deps: { bus: Bus; telemetry: Telemetry; wakePruning(): void },
+): LogBackend {
+  const { bus, telemetry, wakePruning } = deps;
   const consumer = options.isCopy ? auditCopyConsumer : auditFileConsumer;
   const names = namesOf(options.path);
-  const bury = createBury(bus, NAME, telemetry);
+  const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   let lead: Hold | undefined;
   const persister = createPersister(telemetry, () => {
     if (lead?.isHeld() !== true) throw new ColonnadeError('unavailable', `${names.lock} was removed`);
@@ -61,8 +66,17 @@ export function createFileBackend(
     telemetry,
     logName: path.basename(options.path),
     inTurn: persister.inTurn,
+    isLocked: () => lead?.isHeld() === true,
+    wakePruning,
   });
-  const takeBatch = createBatchTaker(options, { bus, consumer, names, bury, persister, telemetry });
+  const takeBatch = createBatchTaker(options, {
+    bus,
+    consumer,
+    names,
+    publishDeadLetter,
+    persister,
+    telemetry,
+  });
   let writer: Writer | undefined;
   const stepDown = async () => {
     await persister.idle();
@@ -95,7 +109,7 @@ export function createFileBackend(
       const state = await bus.consumerState(consumer);
       const sync = options.fsync !== 'never';
       writer = await openLog({ ...options, names, sync, onRotated: housekeeping.rotated }, state, telemetry);
-      housekeeping.start(writer);
+      housekeeping.opened(writer);
     },
     turn: () => lead?.lost ?? AbortSignal.abort(),
     process(batch, signal) {
@@ -104,9 +118,10 @@ export function createFileBackend(
     },
     async shutdown() {
       await persister.idle();
-      await housekeeping[Symbol.asyncDispose]();
+      await housekeeping.anchor().catch(telemetry.anchorFailed);
       await stepDown();
     },
+    housekeeping,
     check: persister.check,
     async reopen() {
       const open = writer;

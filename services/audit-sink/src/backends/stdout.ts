@@ -1,10 +1,10 @@
 import { applyFilter, type EventFilter, readMessage } from '@colonnade/audit-log';
 import { type Bus, type Delivery, DONE } from '@colonnade/bus';
 import { auditFileConsumer } from '@colonnade/contracts';
-import { createBury } from '../dead-letters.ts';
+import { createDeadLetterPublisher } from '../dead-letters.ts';
 import { type LogFormat, lineOf } from '../file/line-format.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Backend } from './run-backends.ts';
+import type { Backend } from './backend.ts';
 
 const NAME = 'file';
 const LINE_END = Buffer.from('\n');
@@ -18,7 +18,7 @@ export function createStdoutBackend(
   deps: { bus: Bus; telemetry: Telemetry; write?: (bytes: Uint8Array) => Promise<void> },
 ): Backend & { reopen(): Promise<void> } {
   const { bus, telemetry, write = writeStdout } = deps;
-  const bury = createBury(bus, NAME, telemetry);
+  const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   let stream = '';
   return {
     name: NAME,
@@ -33,7 +33,7 @@ export function createStdoutBackend(
         for (const [index, read] of readMessage(delivery.payload).entries()) {
           if (!read.ok) {
             const { reason, detail, bytes } = read;
-            await bury({ ...delivery, payload: bytes }, { reason, detail, stream, index });
+            await publishDeadLetter({ ...delivery, payload: bytes }, { reason, detail, stream, index });
             continue;
           }
           const taken = applyFilter(read, options.filter);

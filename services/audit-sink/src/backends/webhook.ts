@@ -1,10 +1,10 @@
 import { createThrottle, type ReloadingPoster, type SendOptions } from '@colonnade/audit-webhook';
 import { type Bus, type ConsumerState, type Delivery, DONE, type Verdict } from '@colonnade/bus';
 import { auditWebhookConsumer, LIMITS } from '@colonnade/contracts';
-import { createBury, createGapRecorder } from '../dead-letters.ts';
+import { createDeadLetterPublisher, createGapRecorder } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
+import type { Backend } from './backend.ts';
 import { createDeliverer, type DeliverOptions } from './deliver-to-webhook.ts';
-import type { Backend } from './run-backends.ts';
 
 export type WebhookBackendOptions = DeliverOptions & {
   poster: ReloadingPoster;
@@ -40,11 +40,11 @@ export function createWebhookBackend(
   deps: { bus: Bus; telemetry: Telemetry },
 ): WebhookBackend {
   const { bus, telemetry } = deps;
-  const bury = createBury(bus, NAME, telemetry);
+  const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   const recordGap = createGapRecorder(bus, NAME, telemetry);
   let skipping = new AbortController();
   const send = createSendOptions(options, telemetry, () => skipping.signal);
-  const deliver = createDeliverer(options, { bury, send, telemetry });
+  const deliver = createDeliverer(options, { publishDeadLetter, send, telemetry });
   let stream: string | undefined;
   let skipSeq = 0;
   let ackedSeq = 0;

@@ -1,5 +1,4 @@
-import { constants, type FileHandle, open, rename, stat } from 'node:fs/promises';
-import path from 'node:path';
+import { constants, type FileHandle, open, stat } from 'node:fs/promises';
 
 export const FILE_MODE = 0o600;
 
@@ -14,23 +13,6 @@ export async function writeAt(handle: FileHandle, bytes: Uint8Array, position: n
     const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, position + done);
     done += bytesWritten;
   }
-}
-
-/** Makes the names in a folder durable: a file that was made or renamed there is found after a power cut. */
-export async function syncFolder(dir: string): Promise<void> {
-  await using handle = await open(dir, constants.O_RDONLY | constants.O_DIRECTORY);
-  await handle.sync();
-}
-
-export async function replaceFile(file: string, text: string): Promise<void> {
-  const draft = `${file}.new`;
-  {
-    await using handle = await open(draft, 'w', FILE_MODE);
-    await handle.writeFile(text);
-    await handle.sync();
-  }
-  await rename(draft, file);
-  await syncFolder(path.dirname(file));
 }
 
 /** Identity of a file, whatever its name; undefined when there is none. */

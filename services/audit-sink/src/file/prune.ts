@@ -1,10 +1,11 @@
-import { createReadStream, createWriteStream } from 'node:fs';
-import { open, readdir, rename, rm } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { pipeline } from 'node:stream/promises';
+import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import type { FileNames, Rotated } from '@colonnade/audit-log';
-import { FILE_MODE, syncFolder } from './disk.ts';
+import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
+import { FILE_MODE } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 import { pointOf } from './recover.ts';
 
@@ -98,21 +99,13 @@ function isExpired({ stamp }: Rotated, { maxAgeDays }: KeepOptions, nowMs: numbe
 
 /** The original goes only when its compressed copy is whole and on the disk. */
 async function compress(log: string, signal: AbortSignal): Promise<void> {
-  const draft = `${log}${DRAFT}`;
+  // An error of the pipeline reaches the reader of its last stream.
+  const compressed = pipeline(createReadStream(log, { signal }), createGzip(), () => {});
   try {
-    await pipeline(createReadStream(log), createGzip(), createWriteStream(draft, { mode: FILE_MODE }), {
-      signal,
-    });
-    {
-      await using handle = await open(draft, 'r+');
-      await handle.sync();
-    }
-    await rename(draft, `${log}.gz`);
-    // POSIX promises no order of the two: a power cut could leave neither name.
-    await syncFolder(path.dirname(log));
+    await replaceFile(`${log}.gz`, compressed, { mode: FILE_MODE, draft: `${log}${DRAFT}` });
     await rm(log, { force: true });
   } catch (thrown) {
-    await rm(draft, { force: true });
+    compressed.destroy();
     if (!signal.aborted) throw thrown;
   }
 }

@@ -9,7 +9,8 @@ import {
   JOURNAL_FORMAT,
   nextStamp,
 } from '@colonnade/audit-log';
-import { inodeOf, openForWriting, replaceFile, syncFolder } from './disk.ts';
+import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
+import { FILE_MODE, inodeOf, openForWriting } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 
 /** The log and its journal, open, cut to what is known to be whole. */
@@ -132,7 +133,7 @@ export async function begin(
       inode,
       previous,
     });
-    await replaceFile(names.journal, text);
+    await replaceFile(names.journal, text, { mode: FILE_MODE, draft: `${names.journal}.new` });
     const journal = await openForWriting(names.journal);
     return { log, journal, inode, end: 0, journalEnd: Buffer.byteLength(text), point, previous };
   } catch (thrown) {

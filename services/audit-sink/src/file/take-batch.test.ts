@@ -54,7 +54,7 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
   const bus = { consumerState: async () => ({ ackedSeq: 25, waiting: 15, stream, ...state }) };
   const take = createBatchTaker(
     { format: 'json', acceptGapTo },
-    { bus, names, persister, telemetry, bury: async () => {} },
+    { bus, names, persister, telemetry, publishDeadLetter: async () => {} },
   );
   return {
     persister,

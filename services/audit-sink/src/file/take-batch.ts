@@ -1,7 +1,7 @@
 import type { EventFilter, FileNames } from '@colonnade/audit-log';
 import { type Bus, type Delivery, DONE, type Verdict } from '@colonnade/bus';
 import { auditFileConsumer, type ConsumerDefinition } from '@colonnade/contracts';
-import type { Bury } from '../dead-letters.ts';
+import type { PublishDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
 import { findOtherNumbering, timesIn } from './numbering.ts';
@@ -21,7 +21,7 @@ type Deps = {
   bus: Pick<Bus, 'consumerState'>;
   consumer?: ConsumerDefinition;
   names: FileNames;
-  bury: Bury;
+  publishDeadLetter: PublishDeadLetter;
   persister: Persister;
   telemetry: Telemetry;
 };
@@ -33,7 +33,7 @@ const HOLE_PATIENCE_MS = 4 * auditFileConsumer.ackWaitMs;
 
 /** Makes the function that brings one batch into the log and gives each message its verdict. */
 export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
-  const { bus, bury, persister, telemetry, consumer = auditFileConsumer } = deps;
+  const { bus, publishDeadLetter, persister, telemetry, consumer = auditFileConsumer } = deps;
   const seen = createSeenIds();
   let open: (Hole & { sinceMs: number }) | undefined;
   return async (
@@ -43,7 +43,7 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
   ): Promise<readonly Verdict[]> => {
     await startOverIfNumberedAnew(writer, batch, options, deps, signal);
     const plan = planBatch(batch, writer.point(), { ...options, seen });
-    await buryPoison(plan, bury, writer.point().stream);
+    await publishPoison(plan, publishDeadLetter, writer.point().stream);
     if (plan.entries.length > 0) await persister.persist(() => writer.append(plan.entries), signal);
     report(telemetry, batch, plan);
     if (plan.hole === undefined) {
@@ -66,9 +66,14 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
   };
 }
 
-async function buryPoison(plan: Plan, bury: Bury, stream: string): Promise<void> {
+async function publishPoison(
+  plan: Plan,
+  publishDeadLetter: PublishDeadLetter,
+  stream: string,
+): Promise<void> {
   // Before the journal says that they are dealt with: afterwards nobody would look at them again.
-  for (const { delivery, index, ...why } of plan.poison) await bury(delivery, { ...why, stream, index });
+  for (const { delivery, index, ...why } of plan.poison)
+    await publishDeadLetter(delivery, { ...why, stream, index });
 }
 
 async function startOverIfNumberedAnew(

@@ -1,10 +1,10 @@
 import { pause } from '@colonnade/service-kit';
+import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import type { Telemetry } from '../telemetry.ts';
 import type { Hole } from './plan.ts';
 
 const NAME = 'file';
-const RETRY_MIN_MS = 50;
-const RETRY_MAX_MS = 2000;
+const BACKOFF: Backoff = { firstMs: 50, maxMs: 2000 };
 
 export type Persister = ReturnType<typeof createPersister>;
 
@@ -29,7 +29,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
     idle: () => turn,
     /** Tries until it is done: the messages stay held meanwhile, so their order is kept. @throws at the signal, and without the lock */
     async persist(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
-      for (let delay = RETRY_MIN_MS; ; delay = Math.min(2 * delay, RETRY_MAX_MS)) {
+      for (let failures = 1; ; failures += 1) {
         try {
           await inTurn(work);
           if (fault !== undefined) telemetry.backendWorks(NAME);
@@ -40,7 +40,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
           requireLock();
           if (fault === undefined) telemetry.backendFailing(NAME, thrown);
           fault = `the log cannot be written: ${(thrown as NodeJS.ErrnoException).code ?? 'unknown'}`;
-          await pause(delay, signal);
+          await pause(backoffMs(failures, BACKOFF), signal);
           if (signal.aborted) throw thrown;
         }
       }

@@ -1,8 +1,9 @@
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
 import { type ChainPoint, type FileNames, nextStamp } from '@colonnade/audit-log';
+import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { buildChunk, type Chunk, countFitting, type Entry } from './chunk.ts';
-import { inodeOf, syncFolder, writeAt } from './disk.ts';
+import { inodeOf, writeAt } from './disk.ts';
 import { archiveJournal, begin, type OpenFiles } from './recover.ts';
 
 export type WriterOptions = {

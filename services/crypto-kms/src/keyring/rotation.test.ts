@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import { folderState } from '../state/folder.ts';
 import { openKeyring } from './keyring.ts';
-import { type RecordOwnAct, startRotation } from './rotation.ts';
+import { maintainKey, type RecordOwnAct } from './rotation.ts';
 import { toRootKey } from './versions.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));
@@ -17,7 +18,6 @@ const silent = {
   onRefreshed() {},
   onErased() {},
   onUsed() {},
-  onFault: (error: Error) => assert.fail(error),
 };
 
 test('the timer makes the next version when the active one is old enough, once for all replicas', async () => {
@@ -25,15 +25,18 @@ test('the timer makes the next version when the active one is old enough, once f
   const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 200 };
   const rings = await Promise.all([openKeyring(options), openKeyring(options)]);
   const made: string[] = [];
+  const faults: unknown[] = [];
   await using stack = new AsyncDisposableStack();
   for (const keyring of rings) {
     const onRotated = ({ kid }: { kid: string }) => void made.push(kid);
-    stack.use(startRotation({ ...silent, keyring, maxAgeMs: 1000, pollMs: 20, onRotated }));
+    const run = () => maintainKey({ ...silent, keyring, maxAgeMs: 1000, onRotated });
+    stack.use(startJob({ everyMs: 20, run, logFailure: (error) => faults.push(error) }));
   }
   await waitFor('a third version on both', () => rings.every((ring) => ring.active().kid === 'pillars-v3'));
   // The two keep one number line: no version was made twice.
   assert.deepEqual(made.slice(0, 2), ['pillars-v2', 'pillars-v3']);
   assert.equal(new Set(made).size, made.length);
+  assert.deepEqual(faults, []);
 });
 
 test('without an age it only reads what others make', async () => {
@@ -42,15 +45,9 @@ test('without an age it only reads what others make', async () => {
   const [mine, theirs] = [await openKeyring(options), await openKeyring(options)];
   const seen: number[] = [];
   const onRefreshed = (versions: readonly unknown[]) => void seen.push(versions.length);
-  await using _rotation = startRotation({
-    ...silent,
-    keyring: mine,
-    maxAgeMs: undefined,
-    pollMs: 10,
-    onRefreshed,
-  });
   await theirs.rotate();
-  await waitFor('it to be seen', () => mine.active().kid === 'pillars-v2');
+  await maintainKey({ ...silent, keyring: mine, maxAgeMs: undefined, onRefreshed });
+  assert.equal(mine.active().kid, 'pillars-v2');
   assert.deepEqual(seen, [2]);
 });
 
@@ -68,17 +65,8 @@ test('nothing happens by itself that cannot be put on record', async () => {
     if (isAway) throw new ColonnadeError('bus_unavailable', 'the stream is away');
     return work();
   };
-  const faults: string[] = [];
-  const onFault = (error: Error) => void faults.push(error.message);
-  await using _rotation = startRotation({
-    ...silent,
-    keyring,
-    maxAgeMs: 1,
-    pollMs: 10,
-    onFault,
-    record: recorded,
-  });
-  await waitFor('two turns', () => faults.length >= 2);
+  const maintain = () => maintainKey({ ...silent, keyring, maxAgeMs: 0, record: recorded });
+  await assert.rejects(maintain(), { code: 'bus_unavailable' });
   assert.deepEqual(
     keyring.versions().map(({ state, version }) => `${version} ${state}`),
     ['1 destroyed', '2 active'],
@@ -86,7 +74,8 @@ test('nothing happens by itself that cannot be put on record', async () => {
   assert.equal((await openKeyring(options)).active().kid, 'pillars-v2');
   assert.deepEqual([...new Set(asked)], ['erase 1']);
   isAway = false;
-  await waitFor('the next version', () => keyring.active().kid === 'pillars-v3');
+  await maintain();
+  assert.equal(keyring.active().kid, 'pillars-v3');
   assert.ok(asked.includes('rotate undefined'));
   const next = await openKeyring(options);
   await assert.rejects(next.undestroy(1), { code: 'conflict', message: /is gone/u });

@@ -1,11 +1,10 @@
 import type { Auditor } from '@colonnade/audit';
 import { toColonnadeError } from '@colonnade/contracts';
-import { repeat } from '@colonnade/service-kit';
 import { changeOnRecord } from '../audit-trail.ts';
 import type { Keyring, KeyVersion } from './keyring.ts';
 import { versionRef } from './versions.ts';
 
-/** `version`: of an erasure, which one. */
+/** `version` names the version that is erased. */
 export type RecordOwnAct = (
   act: 'rotate' | 'erase',
   version: number | undefined,
@@ -16,28 +15,22 @@ export type RotationOptions = {
   keyring: Pick<Keyring, 'refresh' | 'rotate' | 'ageMs' | 'versions' | 'eraseDue'>;
   /** Age at which the active version is followed by a next one, milliseconds; undefined: only by hand. */
   maxAgeMs: number | undefined;
-  /** How often other replicas' versions are looked for; well below the time a new version waits before it seals. */
-  pollMs: number;
   /** Around each act, which happens only if it can be put on record. */
   record: RecordOwnAct;
   onRotated: (version: KeyVersion) => void;
   onRefreshed: (versions: readonly KeyVersion[]) => void;
   onErased: (version: KeyVersion) => void;
-  /** After each turn, for how often each has encrypted. */
+  /** Called in each round, with the number of encryptions of each version. */
   onUsed: (versions: readonly KeyVersion[]) => void;
-  onFault: (error: Error) => void;
 };
 
 /**
- * Keeps a replica's view of a key fresh, makes the next version when the active one is old enough, and erases what was destroyed
- * long enough ago. Of replicas that find that at once, one does it and the others read it. Disposing waits for the turn under way.
+ * Reads what other replicas did to a key, erases what was destroyed long enough ago, and rotates the key when it is old enough.
+ * If several replicas try at once, one succeeds and the others read its version.
+ * @throws ColonnadeError `unavailable`, `bus_unavailable`
  */
-export function startRotation(options: RotationOptions): AsyncDisposable {
-  return repeat(options.pollMs, () => turn(options));
-}
-
-async function turn(options: RotationOptions): Promise<void> {
-  const { keyring, maxAgeMs, record, onRotated, onRefreshed, onErased, onUsed, onFault } = options;
+export async function maintainKey(options: RotationOptions): Promise<void> {
+  const { keyring, maxAgeMs, record, onRotated, onRefreshed, onErased, onUsed } = options;
   try {
     if (await keyring.refresh()) onRefreshed(keyring.versions());
     onUsed(keyring.versions());
@@ -48,12 +41,12 @@ async function turn(options: RotationOptions): Promise<void> {
     onRotated(await record('rotate', undefined, () => keyring.rotate()));
   } catch (thrown) {
     const error = toColonnadeError(thrown);
-    // Another replica was first: its version is read at the next turn.
-    if (error.code !== 'conflict') onFault(error);
+    // Another replica was first: its version is read in the next round.
+    if (error.code !== 'conflict') throw error;
   }
 }
 
-/** What this service does to a key by itself, on record as what an admin does to it: before it is begun, and after. */
+/** Records what this service does to a key as it records an admin's acts: before the act, and after it. */
 export function recordOwnActs(auditor: Auditor, key: string): RecordOwnAct {
   return (act, version, work) => {
     const name = version === undefined ? key : versionRef(key, version);

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { constants, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { link, open, rename, rm, unlink } from 'node:fs/promises';
+import { link, open, rm, unlink } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError, decode, encode } from '@colonnade/contracts';
+import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
 import type { z } from 'zod';
 
 /** Far above what any of our files needs; a larger one is not ours. */
@@ -94,7 +95,7 @@ export async function createStateFile<S extends z.ZodType>(
   } finally {
     await rm(temp, { force: true });
   }
-  await syncDir(path.dirname(file));
+  await syncFolder(path.dirname(file));
   return true;
 }
 
@@ -104,15 +105,14 @@ export async function replaceStateFile<S extends z.ZodType>(
   schema: S,
   content: z.output<S>,
 ): Promise<void> {
-  const dir = path.dirname(file);
-  const temp = await writeTemp(dir, encode(schema, content));
+  const bytes = encode(schema, content);
   try {
-    await rename(temp, file);
+    await replaceFile(file, bytes, { mode: 0o600, draft: tempIn(path.dirname(file)) });
   } catch (thrown) {
-    await rm(temp, { force: true });
     throw stateFault(thrown);
+  } finally {
+    bytes.fill(0);
   }
-  await syncDir(dir);
 }
 
 /** @returns false when there was none */
@@ -124,7 +124,7 @@ export async function removeStateFile(file: string): Promise<boolean> {
     if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return false;
     throw stateFault(thrown);
   }
-  await syncDir(path.dirname(file));
+  await syncFolder(path.dirname(file));
   return true;
 }
 
@@ -151,8 +151,12 @@ async function readPrivate(file: string, maxBytes: number): Promise<Buffer | und
   }
 }
 
+function tempIn(dir: string): string {
+  return path.join(dir, `${TEMP_PREFIX}${process.pid}-${randomUUID()}`);
+}
+
 async function writeTemp(dir: string, bytes: Uint8Array): Promise<string> {
-  const temp = path.join(dir, `${TEMP_PREFIX}${process.pid}-${randomUUID()}`);
+  const temp = tempIn(dir);
   try {
     await using handle = await open(temp, 'wx', 0o600);
     await handle.writeFile(bytes);
@@ -164,10 +168,4 @@ async function writeTemp(dir: string, bytes: Uint8Array): Promise<string> {
   } finally {
     bytes.fill(0);
   }
-}
-
-/** Makes the names in a folder survive a power cut. */
-export async function syncDir(dir: string): Promise<void> {
-  await using handle = await open(dir, constants.O_RDONLY | constants.O_DIRECTORY);
-  await handle.sync();
 }

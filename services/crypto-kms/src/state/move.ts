@@ -3,8 +3,9 @@ import { mkdtemp, readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, KMS_STATE_STREAM, PILLARS_KEY } from '@colonnade/contracts';
+import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { openVersionFiles } from '../keyring/versions.ts';
-import { openStateDir, syncDir } from './files.ts';
+import { openStateDir } from './files.ts';
 import { folderState } from './folder.ts';
 import { openReplica, type ReplicaOptions, readCopy } from './replica.ts';
 import {
@@ -63,7 +64,7 @@ export async function moveToFolder(options: ReplicaOptions, target: string): Pro
   }
   await swap(stream, nextSnapshot(snapshot, { isMovedOut: true }));
   await rename(draft, target);
-  await syncDir(path.dirname(target));
+  await syncFolder(path.dirname(target));
   return snapshot.entries.size;
 }
 

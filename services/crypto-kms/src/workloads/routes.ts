@@ -16,12 +16,12 @@ import {
   workloadSubject,
 } from '@colonnade/contracts';
 import type { TaskView, WorkloadIdentity } from '@colonnade/identity';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type BeginAs, changeOnRecord, onRecord, type Trail, verifyOnRecord } from '../audit-trail.ts';
 import { answerEach, checkBatchBytes, outcomeAnnotations } from '../batch.ts';
 import { aadOf, checkOpenContext } from '../context.ts';
 import { type Keys, openValue } from '../envelope.ts';
 import type { GrantGuard } from '../grants.ts';
-import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { HostKeys } from './host-keys.ts';
@@ -184,7 +184,7 @@ type WorkloadOpenDeps = {
   keys: Keys;
   tokens: Pick<WorkloadTokens, 'verify'>;
   tasks: Pick<TaskView, 'requireLive'>;
-  limit: RateLimit;
+  limit: RateLimiter;
   trail: Trail;
   telemetry: Telemetry;
 };
@@ -211,7 +211,7 @@ export function openForWorkloadRoute({
       async () => {
         if (workload.kind === 'task') await tasks.requireLive(workload.task);
         checkBatchBytes(items);
-        if (!limit.take(sub, items.length))
+        if (!limit.take(sub, items.length).allowed)
           throw new ColonnadeError(
             'rate_limited',
             'the workload asks for more items per second than its rate limit allows',

@@ -1,6 +1,7 @@
 import type { Bus, Route } from '@colonnade/bus';
 import { IDENTITY_KEY, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/contracts';
-import { createTaskView } from '@colonnade/identity';
+import { createTaskView, type TaskView } from '@colonnade/identity';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Trail } from '../audit-trail.ts';
 import type { KmsConfig } from '../config.ts';
 import type { Keys } from '../envelope.ts';
@@ -8,7 +9,6 @@ import type { GrantGuard } from '../grants.ts';
 import { rootKeysOf } from '../keyring/configured-keys.ts';
 import { type Keyring, openKeyring } from '../keyring/keyring.ts';
 import type { Mac } from '../mac-key.ts';
-import type { RateLimit } from '../rate-limit.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { State } from '../state/state.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -43,7 +43,8 @@ export async function openWorkloadState(config: KmsConfig, state: State): Promis
   return { keyring, rsaKeys, enrolments, hostKeys: openHostKeys(state, enrolments) };
 }
 
-export type Workloads = AsyncDisposable & {
+export type Workloads = {
+  tasks: TaskView;
   routes: readonly Route[];
   tokens: WorkloadTokens;
   jwks(): Promise<PublicJwk[]>;
@@ -59,7 +60,7 @@ export function createWorkloads(
     mac: Mac;
     revocations: Revocations;
     guard: GrantGuard;
-    limit: RateLimit;
+    limit: RateLimiter;
     trail: Trail;
     telemetry: Telemetry;
     nowS: () => number;
@@ -70,7 +71,10 @@ export function createWorkloads(
   const tokens = createWorkloadTokens({ keys: signing, issuer: config.identityIssuer, revocations, nowS });
   const tasks = createTaskView({
     read: (afterSeq) => bus.readEntries(TASK_STATES_STREAM, afterSeq),
-    onFault: telemetry.taskStatesFault,
+    onFault(error) {
+      telemetry.countTaskStatesFault();
+      telemetry.taskStatesFault(error);
+    },
   });
   const { enrolments, hostKeys } = state;
   const audiences = config.identityAudiences ?? [];
@@ -82,6 +86,6 @@ export function createWorkloads(
     ],
     tokens,
     jwks: () => signing.jwks(),
-    [Symbol.asyncDispose]: () => tasks[Symbol.asyncDispose](),
+    tasks,
   };
 }

@@ -94,7 +94,7 @@ async function serveSubscriber(
   const bury = async () => {
     while (!signal.aborted) {
       if ((await inbox.readFill()).incarnation !== opened.incarnation) throw new Error('the inbox was lost');
-      const count = await inbox.buryExhausted();
+      const count = await inbox.deadLetterExhausted();
       if (count > 0) parts.telemetry.buried(service, count);
       await pause(LOOK_EVERY_MS, signal);
     }

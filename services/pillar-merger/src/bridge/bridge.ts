@@ -6,7 +6,7 @@ import { type EntryOutcome, type HandleDeps, handleEntry } from './handle-entry.
 import { createBacklog, createInFlight } from './in-flight.ts';
 import { type Entry, startOf } from './messages.ts';
 import { startReadLoop } from './read-loop.ts';
-import { startRecovery } from './recovery.ts';
+import type { RecoveryOptions } from './recovery.ts';
 import { createRedis, fromRedisError, isUnknownFunction, type RedisAddress } from './redis.ts';
 import { createReplyStore } from './replies.ts';
 import { createSession, type Session, type SessionEvents } from './session.ts';
@@ -22,10 +22,11 @@ type BridgeOptions = {
   listMasters: () => Promise<readonly string[]>;
   answer: HandleDeps['answer'];
   recordRefusal: HandleDeps['recordRefusal'];
+  /** Wakes the job that calls `session.beat`. */
+  wakeSession(): void;
   events: SessionEvents & {
     outcome(outcome: EntryOutcome): void;
     claimed(entry: Entry): void;
-    waited(longestMs: number): void;
     redisFault(error: Error): void;
     streamFault(fault: StreamFault): void;
     recordFailed(thrown: unknown): void;
@@ -33,6 +34,13 @@ type BridgeOptions = {
 };
 
 export type Bridge = AsyncDisposable & {
+  session: Pick<Session, 'beat' | 'fault'>;
+  /** What the jobs that recover requests and streams work on. */
+  recovery: RecoveryOptions;
+  /** The longest time that a recent request waited before it was read, milliseconds. */
+  longestWaitMs(): number;
+  /** Stops reading, and answers the requests that were taken. */
+  drain(): Promise<void>;
   /** Throws why it does not work, or that it is behind. */
   check(): Promise<void>;
   /** The estate's masters may be others now. */
@@ -41,7 +49,7 @@ export type Bridge = AsyncDisposable & {
   addRefresh(refresh: Refresh): Promise<string>;
 };
 
-/** Answers the requests of all masters over Redis. Disposing drains: what was taken is answered. */
+/** Answers the requests of all masters over Redis. Call `drain` before disposing. */
 export function createBridge(options: BridgeOptions): Bridge {
   const { events, listMasters } = options;
   const consumer = `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`;
@@ -51,25 +59,34 @@ export function createBridge(options: BridgeOptions): Bridge {
     events.streamFault(fault);
     recordStreamFault(fault);
   });
-  const session = createSession({ commands, streams, consumer, listMasters, events });
+  const session = createSession({
+    commands,
+    streams,
+    consumer,
+    listMasters,
+    events,
+    wake: options.wakeSession,
+  });
   const backlog = createBacklog();
   const handleDeps = createHandleDeps(options, commands, session);
   const inFlight = createInFlight(options.concurrency, (entry) => handleEntry(entry, handleDeps));
-  const telling = setInterval(() => events.waited(backlog.oldestMs()), 1000).unref();
   let draining = false;
 
-  const shared = { consumer, session, streams, inFlight, onFault: events.redisFault };
+  const shared = { consumer, session, streams, inFlight };
   const onEntry = (entry: Entry) => backlog.noteAge(session.nowMs() - startOf(entry.id));
-  const readLoop = startReadLoop({ ...shared, reader, onEntry });
-  const recovery = startRecovery({
+  const readLoop = startReadLoop({ ...shared, reader, onEntry, onFault: events.redisFault });
+  const recovery = {
     ...shared,
     commands,
     claimIdleMs: options.claimIdleMs,
     isDraining: () => draining,
     onClaimed: events.claimed,
-  });
+  };
 
   return {
+    session,
+    recovery,
+    longestWaitMs: () => backlog.oldestMs(),
     async check() {
       if (session.fault !== undefined) throw new Error(session.fault);
       const waitedMs = backlog.oldestMs();
@@ -81,13 +98,13 @@ export function createBridge(options: BridgeOptions): Bridge {
     },
     refreshMasters: () => session.refreshMasters(),
     addRefresh: (refresh) => addRefresh(commands, refresh),
-    async [Symbol.asyncDispose]() {
+    async drain() {
       draining = true;
-      clearInterval(telling);
-      await session[Symbol.asyncDispose]();
+      session[Symbol.dispose]();
       await readLoop[Symbol.asyncDispose]();
       await inFlight.whenIdle();
-      await recovery[Symbol.asyncDispose]();
+    },
+    async [Symbol.asyncDispose]() {
       const forget = streams.masters.map((master) => forgetConsumer(commands, master, consumer, 0));
       await Promise.allSettled(forget);
       for (const connection of [commands, reader]) connection.disconnect();

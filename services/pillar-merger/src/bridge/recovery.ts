@@ -1,5 +1,4 @@
 import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
-import { repeat } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
 import { forgetConsumer } from './functions.ts';
 import { MAX_DELIVERIES } from './handle-entry.ts';
@@ -9,7 +8,7 @@ import { claimBuffers, fromRedisError, isNoGroup, isUnknownFunction } from './re
 import type { Session } from './session.ts';
 import type { Streams } from './streams.ts';
 
-type RecoveryOptions = {
+export type RecoveryOptions = {
   commands: Redis;
   consumer: string;
   session: Session;
@@ -20,7 +19,6 @@ type RecoveryOptions = {
   /** While it drains it takes over nothing more. */
   isDraining: () => boolean;
   onClaimed: (entry: Entry) => void;
-  onFault: (error: Error) => void;
 };
 
 type Pending = { id: string; owner: string; deliveries: number };
@@ -28,30 +26,16 @@ type Pending = { id: string; owner: string; deliveries: number };
 /** An owner that was not seen for so long, and for two claim times, is dead; until then it may only stand still. */
 const DEAD_AFTER_MS = 2500;
 
-const GUARD_EVERY_MS = 500;
-const FORGET_EVERY_MS = 60_000;
 /** A live merger shows itself to every stream each half second. */
 const FORGET_AFTER_MS = 10 * 60_000;
 
-/** Takes over what dead mergers left behind, removes their names, and mends streams, while the bridge works. */
-export function startRecovery(options: RecoveryOptions): AsyncDisposable {
-  const whileWorking = (turn: (options: RecoveryOptions) => Promise<void>) => async () => {
-    if (options.session.fault === undefined) await turn(options);
-  };
-  const work = new AsyncDisposableStack();
-  work.use(repeat(FORGET_EVERY_MS, whileWorking(removeDead)));
-  work.use(repeat(GUARD_EVERY_MS, whileWorking(guardStreams)));
-  work.use(repeat(Math.ceil(options.claimIdleMs / 3), whileWorking(sweep)));
-  return work;
-}
-
-/** Looks after every stream, since one that is broken keeps the others from being read. */
-async function guardStreams({ commands, session, streams, onFault }: RecoveryOptions): Promise<void> {
+/** Repairs broken streams, because one of them keeps all others from being read. */
+export async function guardStreams({ commands, session, streams }: RecoveryOptions): Promise<void> {
   try {
     await streams.guard(commands);
   } catch (thrown) {
     if (isUnknownFunction(thrown)) session.invalidate();
-    else onFault(fromRedisError(thrown));
+    else throw fromRedisError(thrown);
   }
 }
 
@@ -59,14 +43,14 @@ async function guardStreams({ commands, session, streams, onFault }: RecoveryOpt
  * Takes over what another merger left behind, and shows that our own entries are being worked on, so that a slow
  * answer is not mistaken for a dead merger.
  */
-async function sweep(options: RecoveryOptions): Promise<void> {
+export async function claimAbandoned(options: RecoveryOptions): Promise<void> {
   try {
     await keepOwn(options);
     if (options.isDraining()) return;
     await Promise.all(options.streams.masters.map((master) => takeOver(master, options)));
   } catch (thrown) {
     if (isNoGroup(thrown)) options.session.invalidate();
-    else options.onFault(fromRedisError(thrown));
+    else throw fromRedisError(thrown);
   }
 }
 

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
+import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { Redis, type RedisOptions } from 'ioredis';
 
 export type RedisAddress = {
@@ -24,8 +25,7 @@ export type RedisAddress = {
 
 /** How long a command may take before the bridge counts as unavailable. */
 const COMMAND_TIMEOUT_MS = 2000;
-const RETRY_MIN_MS = 50;
-const RETRY_MAX_MS = 2000;
+const RECONNECT: Backoff = { firstMs: 100, maxMs: 2000, jitter: [0.5, 1] };
 
 /**
  * One connection to the bridge's Redis, not yet opened. It reconnects for ever; while there is no connection every
@@ -50,10 +50,7 @@ export function createRedis(address: RedisAddress, use: 'reader' | 'commands', n
     ...(use === 'commands'
       ? { commandTimeout: COMMAND_TIMEOUT_MS, socketTimeout: 2 * COMMAND_TIMEOUT_MS }
       : {}),
-    retryStrategy: (attempt) => {
-      const delayMs = Math.min(RETRY_MIN_MS * 2 ** attempt, RETRY_MAX_MS);
-      return delayMs / 2 + Math.random() * (delayMs / 2);
-    },
+    retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),
   });
   // When the buffers of all clients are over their limit, Redis closes the largest. That is to be a flooding one, and
   // not the merger that is reading what it sent.

@@ -1,12 +1,13 @@
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
-import { repeat } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
 import { loadFunctions } from './functions.ts';
 import { checkRedis, fromRedisError } from './redis.ts';
 import type { Streams } from './streams.ts';
 
 /** Whether the bridge may work with the Redis it is connected to now. */
-export type Session = AsyncDisposable & {
+export type Session = Disposable & {
+  /** Prepares the connection if need be, and shows that a merger lives. Never rejects: a failure becomes `fault`. */
+  beat(): Promise<void>;
   /** Undefined when it may, else why not. */
   readonly fault: string | undefined;
   /** Something is not there any more (functions, groups): prepare again. */
@@ -29,11 +30,12 @@ type SessionOptions = {
   consumer: string;
   listMasters: () => Promise<readonly string[]>;
   events: SessionEvents;
+  /** Wakes the job that calls `beat`. */
+  wake(): void;
 };
 
 /** The alive key lives for this long after the last sign of the last merger. */
 const ALIVE_MS = 5000;
-const ALIVE_REFRESH_MS = 1000;
 /** Someone may change the settings of a running Redis. */
 const RECHECK_MS = 30_000;
 
@@ -42,7 +44,7 @@ const RECHECK_MS = 30_000;
  * keeps checking while Redis is not as it must be.
  */
 export function createSession(options: SessionOptions): Session {
-  const { commands, events } = options;
+  const { commands, events, wake } = options;
   const verdict = createVerdict(events.prepared);
   let checkedAtMs = Number.NEGATIVE_INFINITY;
   let clock = { redisMs: Date.now(), atMs: performance.now() };
@@ -67,25 +69,24 @@ export function createSession(options: SessionOptions): Session {
       fail(fromRedisError(thrown).message, events.refused);
     }
   };
-  const heart = repeat(ALIVE_REFRESH_MS, beat);
   const closed = () => fail('not connected', events.lost);
-  commands.on('ready', heart.now);
+  commands.on('ready', wake);
   commands.on('close', closed);
 
   return {
+    beat,
     get fault() {
       return verdict.fault();
     },
     invalidate() {
       fail("Redis lost the bridge's functions or consumer groups", events.lost);
-      heart.now();
+      wake();
     },
     refreshMasters: () => updateStreams(options),
     nowMs: () => clock.redisMs + (performance.now() - clock.atMs),
-    async [Symbol.asyncDispose]() {
-      commands.off('ready', heart.now);
+    [Symbol.dispose]() {
+      commands.off('ready', wake);
       commands.off('close', closed);
-      await heart[Symbol.asyncDispose]();
     },
   };
 }

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
 import type { KubeClient } from './client.ts';
-import { startLease } from './lease.ts';
+import { createLeadership } from './lease.ts';
 
 /** An API server with one Lease, whose answers can be held back. */
 function createSlowServer() {
@@ -40,24 +39,27 @@ function createSlowServer() {
   };
 }
 
-test('a leadership that lapsed while an answer was slow is told as lost and gained again', async () => {
+test('a leadership that lapsed while an answer was slow is told as lost and gained again', async (t) => {
   const server = createSlowServer();
   const told: string[] = [];
-  await using leadership = startLease(server.client, {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const leadership = createLeadership(server.client, {
     namespace: 'n',
     name: 'l',
     identity: 'me',
     durationMs: 200,
     onGained: () => void told.push('gained'),
     onLost: () => void told.push('lost'),
-    onError: ({ code }) => void told.push(code),
   });
-  await waitFor('leadership', () => told.includes('gained'));
-  {
-    using _ = server.hold();
-    await waitFor('it to lapse', () => !leadership.isLeader());
-  }
-  await waitFor('it to come back', () => leadership.isLeader() && told.at(-1) === 'gained');
-  // Whoever was turned away meanwhile is looked at again by what `gained` does.
-  assert.deepEqual(told.slice(0, 3), ['gained', 'lost', 'gained']);
+  await leadership.renew();
+  nowMs = 100;
+  const slow = server.hold();
+  const renewing = leadership.renew();
+  nowMs = 200;
+  assert.equal(leadership.isLeader(), false);
+  slow[Symbol.dispose]();
+  await renewing;
+  assert.equal(leadership.isLeader(), true);
+  assert.deepEqual(told, ['gained', 'lost', 'gained']);
 });

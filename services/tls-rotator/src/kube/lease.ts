@@ -1,24 +1,26 @@
-import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit';
+import { toColonnadeError } from '@colonnade/contracts';
 import { type KubeClient, MERGE_PATCH, type ObjectMeta, undefinedIfNotFound } from './client.ts';
 
-export type Leadership = AsyncDisposable & {
+export type Leadership = {
+  /** Takes or renews the Lease if that is allowed, and reports a change of the lead. @throws what the API server answers */
+  renew(): Promise<void>;
+  /** Gives the Lease back, so that the next process need not wait. Never rejects. */
+  release(): Promise<void>;
   /** By our own clock, and false well before anyone else may take over. */
   isLeader(): boolean;
-  /** Who has the Lease, as we saw it last. */
+  /** The holder of the Lease at the last look. */
   holder(): string | undefined;
 };
 
 export type LeaseOptions = {
   namespace: string;
   name: string;
-  /** Of this process; no other ever has the same. */
+  /** The name of this process. No other ever has the same. */
   identity: string;
   /** For so long nobody else takes over, milliseconds. */
   durationMs: number;
   onGained: () => void;
   onLost: () => void;
-  onError: (error: ColonnadeError) => void;
 };
 
 type Lease = {
@@ -35,10 +37,9 @@ type Lease = {
  * Leadership by a Lease of coordination.k8s.io. As in client-go the clocks of two machines are never compared: another
  * holder is taken for gone when its Lease has not changed for its duration, as we see it.
  */
-export function startLease(client: KubeClient, options: LeaseOptions): Leadership {
+export function createLeadership(client: KubeClient, options: LeaseOptions): Leadership {
   const base = `/apis/coordination.k8s.io/v1/namespaces/${encodeURIComponent(options.namespace)}/leases`;
   const path = `${base}/${encodeURIComponent(options.name)}`;
-  const stopped = new AbortController();
   let seen = { version: '', atMs: 0 };
   let leaderUntilMs = 0;
   let wasLeader = false;
@@ -77,36 +78,33 @@ export function startLease(client: KubeClient, options: LeaseOptions): Leadershi
       return;
     }
     holder = options.identity;
-    // Answers that were slow let it lapse, and somebody has asked meanwhile whether we lead: that has to be told.
-    note();
-    // A fifth is left to those whose clock runs faster.
+    // The lead may have lapsed during a slow answer. Reporting the loss lets `onGained` repeat the passes that were refused.
+    reportChange();
+    // The last fifth is a margin for processes whose clock runs faster.
     leaderUntilMs = startMs + options.durationMs * 0.8;
   };
-  const note = () => {
+  const reportChange = () => {
     const is = performance.now() < leaderUntilMs;
     if (is === wasLeader) return;
     wasLeader = is;
     (is ? options.onGained : options.onLost)();
   };
-  const loop = (async () => {
-    while (!stopped.signal.aborted) {
-      await tryOnce().catch((thrown) => {
-        const error = toColonnadeError(thrown);
-        if (error.code !== 'conflict') options.onError(error);
-      });
-      note();
-      await pause(options.durationMs / 4, stopped.signal);
-    }
-  })();
   return {
     isLeader: () => performance.now() < leaderUntilMs,
     holder: () => holder,
-    async [Symbol.asyncDispose]() {
-      stopped.abort();
-      await loop;
+    async renew() {
+      try {
+        await tryOnce();
+      } catch (thrown) {
+        // A conflict means that another process was first.
+        if (toColonnadeError(thrown).code !== 'conflict') throw thrown;
+      } finally {
+        reportChange();
+      }
+    },
+    async release() {
       if (performance.now() >= leaderUntilMs) return;
       leaderUntilMs = 0;
-      // Given back, so that the next one need not wait.
       await client
         .request('PATCH', path, {
           body: { spec: { holderIdentity: null } },

@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
-import { backoffMs } from '../rules/backoff.ts';
+import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
 import { type KubeClient, type KubeList, type KubeObject, type KubeStatus, kubeError } from './client.ts';
 import { createCopy } from './object-cache.ts';
 
@@ -117,7 +117,7 @@ async function run<T>(
       // Gone: the list comes again at once.
       if (error.code === 'expired') continue;
       options.watcher.watchFailed(options.path, error);
-      await pause(backoffMs(failures, { firstMs: 200, maxMs: 30_000 }), stop);
+      await pause(backoffMs(failures, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
     }
   }
 }
@@ -171,7 +171,7 @@ async function watchFrom<T>(
     }
     // One that ends at once and has said nothing, over and over: a balancer without an API server behind it.
     short = version === began && performance.now() - startMs < SHORT_MS ? short + 1 : 0;
-    if (short > 0) await pause(backoffMs(short, { firstMs: 200, maxMs: 30_000 }), stop);
+    if (short > 0) await pause(backoffMs(short, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
   }
 }
 

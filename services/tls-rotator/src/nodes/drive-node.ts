@@ -1,6 +1,6 @@
 import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
-import { backoffMs } from '../rules/backoff.ts';
+import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
 import type { Journal, NodeFacts } from '../rules/node-facts.ts';
 import {
   type Action,
@@ -65,7 +65,7 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
       await job.onStepFailed(action.do, error);
       const isAway = performance.now() < seen.awayUntilMs && (action.do !== 'park' || error.retryable);
       if (!isAway && count >= HELPER_TRIES) return giveUp(error, action, seen.facts);
-      await pause(backoffMs(count, { firstMs: job.pollMs, maxMs: 10_000 }), job.stop);
+      await pause(backoffMs(count, { firstMs: job.pollMs, maxMs: 10_000, jitter: JITTER }), job.stop);
     }
     if (job.stop.aborted)
       return { end: 'waiting', message: 'tls-rotator is stopping; the next leader continues' };

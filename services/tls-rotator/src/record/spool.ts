@@ -1,10 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit';
-import { backoffMs } from '../rules/backoff.ts';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 export type SpoolItem = { subject: string; msgId: string; payload: Uint8Array };
 
@@ -13,62 +10,41 @@ export type SpoolWatcher = {
   pending(count: number): void;
   /** Given up, because there are too many or the disk has no room. */
   lost(count: number, error?: unknown): void;
-  publishFailed(error: ColonnadeError): void;
 };
 
-/** Messages for NATS that outlive NATS, and us: on disk before `put` returns, gone from there once stored. */
-export type Spool = AsyncDisposable & {
+/** Messages for NATS that survive its outage and a restart. Each is on disk from `put` until the stream has it. */
+export type Spool = {
   /** Never throws: a rotation does not stop because nobody can be told of it. */
   put(items: readonly SpoolItem[]): Promise<void>;
+  /** Publishes the waiting messages in their order, until none is left or until the signal. @throws what `publish` throws */
+  drain(signal: AbortSignal): Promise<void>;
 };
 
 type Batch = { file: string | undefined; items: readonly SpoolItem[] };
 const MAX_PENDING = 50_000;
-const FLUSH_MS = 2000;
+const DRAFT = '.draft';
 
 /**
  * @param publish resolves once the stream has acknowledged the message; called in order, again after a failure
+ * @param wake wakes the job that calls `drain`
  * @throws what the file system throws when the folder cannot be made
  */
 export async function openSpool(
   dir: string,
   publish: (item: SpoolItem) => Promise<void>,
   watcher: SpoolWatcher,
+  wake: () => void,
 ): Promise<Spool> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
   const batches: Batch[] = await readBatches(dir);
-  const stopped = new AbortController();
   let pending = batches.reduce((sum, { items }) => sum + items.length, 0);
   let sequence = Date.now() * 1000;
-  let wake = Promise.withResolvers<void>();
   watcher.pending(pending);
 
   const count = (change: number) => {
     pending += change;
     watcher.pending(pending);
   };
-  const drain = async () => {
-    for (let failures = 0; !stopped.signal.aborted; ) {
-      const [batch] = batches;
-      if (batch === undefined) {
-        await wake.promise;
-        wake = Promise.withResolvers<void>();
-        continue;
-      }
-      try {
-        for (const item of batch.items) await publish(item);
-        if (batch.file !== undefined) await rm(batch.file, { force: true });
-        batches.shift();
-        count(-batch.items.length);
-        failures = 0;
-      } catch (thrown) {
-        failures += 1;
-        watcher.publishFailed(toColonnadeError(thrown));
-        await pause(backoffMs(failures, { firstMs: 250, maxMs: 10_000 }), stopped.signal);
-      }
-    }
-  };
-  const drained = drain();
   return {
     async put(items) {
       if (items.length === 0) return;
@@ -82,39 +58,34 @@ export async function openSpool(
       );
       batches.push({ file: kept, items });
       count(items.length);
-      wake.resolve();
+      wake();
     },
-    async [Symbol.asyncDispose]() {
-      const untilMs = performance.now() + FLUSH_MS;
-      while (pending > 0 && performance.now() < untilMs) await sleep(20);
-      stopped.abort();
-      wake.resolve();
-      await drained;
+    async drain(signal) {
+      for (let [batch] = batches; batch !== undefined && !signal.aborted; [batch] = batches) {
+        for (const item of batch.items) await publish(item);
+        if (batch.file !== undefined) await rm(batch.file, { force: true });
+        batches.shift();
+        count(-batch.items.length);
+      }
     },
   };
 }
 
 /** Whole or not at all, and there after a power cut. */
 async function writeBatch(file: string, items: readonly SpoolItem[]): Promise<void> {
-  const draft = `${file}.draft`;
   const rows = items.map(({ subject, msgId, payload }) => ({
     subject,
     msgId,
     payload: Buffer.from(payload).toString('base64'),
   }));
-  await using handle = await open(draft, 'w', 0o600);
-  await handle.writeFile(JSON.stringify(rows));
-  await handle.sync();
-  await rename(draft, file);
-  await using folder = await open(path.dirname(file), 'r');
-  await folder.sync();
+  await replaceFile(file, JSON.stringify(rows), { mode: 0o600, draft: `${file}${DRAFT}` });
 }
 
 /** What an earlier process has left, oldest first. A file that cannot be read is left where it is. */
 async function readBatches(dir: string): Promise<Batch[]> {
   const names = (await readdir(dir)).sort();
   await Promise.all(
-    names.filter((n) => n.endsWith('.draft')).map((n) => rm(path.join(dir, n), { force: true })),
+    names.filter((n) => n.endsWith(DRAFT)).map((n) => rm(path.join(dir, n), { force: true })),
   );
   const batches: Batch[] = [];
   for (const name of names.filter((n) => /^\d+-[0-9a-f]+\.json$/u.test(n))) {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backoffMs } from '../rules/backoff.ts';
 import { gateFor, type NodeView, pickNode } from '../rules/rollout.ts';
 import { isContested, NO_CONTEST, noteFight, ownerOf, selectNamespaces } from './selection.ts';
 
@@ -59,12 +58,6 @@ test('three fights in ten minutes are a contest; its pauses grow and are forgott
   assert.equal(contest.backOffUntilMs, 42 * minute);
   for (const at of [3000, 3001, 3002]) contest = noteFight(contest, at * minute);
   assert.equal(contest.backOffUntilMs, 3012 * minute);
-});
-
-test('pauses double up to their limit', () => {
-  const at = (tries: number) => backoffMs(tries, { firstMs: 100, maxMs: 1000, random: () => 0 });
-  assert.deepEqual([1, 2, 3, 4, 5, 500].map(at), [100, 200, 400, 800, 1000, 1000]);
-  assert.equal(backoffMs(1, { firstMs: 100, random: () => 1 }), 75);
 });
 
 test('one node at a time: what was begun first, and never while another is down', () => {

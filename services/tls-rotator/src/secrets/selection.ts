@@ -1,3 +1,4 @@
+import { backoffMs } from '@colonnade/service-kit/backoff';
 import type { Spec } from '../spec.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -101,6 +102,6 @@ export function noteFight(contest: Contest, nowMs: number): Contest {
   const rounds = nowMs - Math.max(last, contest.backOffUntilMs) > CALM_MS ? 0 : contest.rounds;
   const fights = [...contest.fights.filter((at) => nowMs - at < WINDOW_MS), nowMs];
   if (fights.length < FIGHTS) return { fights, backOffUntilMs: 0, rounds };
-  const pauseMs = Math.min(WINDOW_MS * 2 ** rounds, MAX_BACK_OFF_MS);
+  const pauseMs = backoffMs(rounds + 1, { firstMs: WINDOW_MS, maxMs: MAX_BACK_OFF_MS });
   return { fights: [], backOffUntilMs: nowMs + pauseMs, rounds: rounds + 1 };
 }

@@ -1,5 +1,5 @@
+import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
 import type { KubeClient, Secret } from '../kube/client.ts';
-import { backoffMs } from '../rules/backoff.ts';
 import { type Contest, isContested, NO_CONTEST, noteFight, type Selection } from './selection.ts';
 import {
   dataHash,
@@ -66,7 +66,7 @@ type Attempt = {
   version: string | undefined;
 };
 
-const RETRY = { firstMs: 5000, maxMs: 10 * 60_000 };
+const RETRY = { firstMs: 5000, maxMs: 10 * 60_000, jitter: JITTER };
 
 type Tally = ReturnType<typeof createTally>;
 

@@ -1,6 +1,6 @@
+import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
 import type { KubeClient } from '../kube/client.ts';
 import { retryOf } from '../nodes/plan-node.ts';
-import { backoffMs } from '../rules/backoff.ts';
 import type { IngressTls } from '../spec.ts';
 import type { Served } from '../status.ts';
 import { checkHosts, type HostCheck } from './hosts.ts';
@@ -32,7 +32,8 @@ export function createProver(client: KubeClient, everyMs: number, onResult: (nam
     memory.served = served;
     memory.tries = isProven ? 0 : memory.tries + 1;
     memory.dueAtMs =
-      Date.now() + (isProven ? everyMs : backoffMs(memory.tries, { firstMs: 1000, maxMs: everyMs }));
+      Date.now() +
+      (isProven ? everyMs : backoffMs(memory.tries, { firstMs: 1000, maxMs: everyMs, jitter: JITTER }));
     onResult(name);
   };
   return {

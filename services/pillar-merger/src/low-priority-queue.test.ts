@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { startCall } from '@colonnade/contracts';
-import { createTurnstile } from './turnstile.ts';
+import { createLowPriorityQueue } from './low-priority-queue.ts';
 
 const busyFor = (ms: number) => {
   for (const until = performance.now() + ms; performance.now() < until; );
 };
 
 test('pieces of work come one after the other, in order, and a failure holds up nobody', async () => {
-  const pass = createTurnstile();
+  const pass = createLowPriorityQueue();
   const seen: string[] = [];
   const piece = (name: string) => async () => {
     seen.push(`${name} begins`);
@@ -27,7 +27,7 @@ test('pieces of work come one after the other, in order, and a failure holds up 
 });
 
 test('others have their turn between two long pieces, and whoever waited too long is not worked for', async () => {
-  const pass = createTurnstile();
+  const pass = createLowPriorityQueue();
   let others = 0;
   let worked = 0;
   const long = async () => {

@@ -6,13 +6,13 @@ import { type Call, ColonnadeError, remainingMs } from '@colonnade/contracts';
  * turns, and after a long one as much time is left to others as it took, its answer included.
  * @throws ColonnadeError `unavailable` when the caller's time is up before its turn comes, or what the work throws
  */
-type Turnstile = <T>(call: Call, work: () => Promise<T>) => Promise<T>;
+type LowPriorityQueue = <T>(call: Call, work: () => Promise<T>) => Promise<T>;
 
 /** A piece that took less is followed by no pause, milliseconds; and the longest pause. */
 const SHORT_MS = 20;
 const LONGEST_PAUSE_MS = 1000;
 
-export function createTurnstile(): Turnstile {
+export function createLowPriorityQueue(): LowPriorityQueue {
   let free: Promise<void> = Promise.resolve();
   return (call, work) => {
     let startedMs: number | undefined;

@@ -1,0 +1,43 @@
+// Everything that crypto-kms does by itself. packages/service-kit/README.md explains the fields.
+import { toColonnadeError } from '@colonnade/contracts';
+import type { TaskView } from '@colonnade/identity';
+import type { JobTable } from '@colonnade/service-kit/jobs';
+import { type KmsConfig, keyPollMs } from './config.ts';
+import { maintainKey, type RotationOptions } from './keyring/rotation.ts';
+import type { Telemetry } from './telemetry.ts';
+
+/** The jobs of every replica. None needs a lease: the state refuses the second of two changes. */
+export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) {
+  return {
+    readTaskStates: {
+      everyMs: 500,
+      run: tasks.refresh,
+      countFailure: telemetry.countTaskStatesFault,
+      logFailure: telemetry.taskStatesFault,
+    },
+  } satisfies JobTable;
+}
+
+export type KeyParts = { name: string; rotation: RotationOptions; publishEvents(): Promise<void> };
+
+/** The jobs for each key of the keyring. */
+export function keyJobs(config: KmsConfig, key: KeyParts, telemetry: Telemetry) {
+  return {
+    maintainKey: {
+      // Well below the time that a new version waits before it encrypts.
+      everyMs: keyPollMs(config),
+      waitsFirst: true,
+      run: () => maintainKey(key.rotation),
+      countFailure: telemetry.countKeyringFault,
+      logFailure: (error) => telemetry.keyringFault(toColonnadeError(error)),
+    },
+    publishKeyEvents: {
+      everyMs: 1000,
+      run: key.publishEvents,
+      countFailure: telemetry.countKeyEventFault,
+      logFailure(error, { inARow }) {
+        if (inARow === 1) telemetry.keyEventFault(key.name, error);
+      },
+    },
+  } satisfies JobTable;
+}

@@ -1,0 +1,55 @@
+// Everything that pillar-merger does by itself. packages/service-kit/README.md explains the fields.
+// Only the loop that reads the masters' requests, bridge/read-loop.ts, runs outside this table.
+import { toColonnadeError } from '@colonnade/contracts';
+import type { JobTable } from '@colonnade/service-kit/jobs';
+import type { Refusals } from './audit-records.ts';
+import type { Bridge } from './bridge/bridge.ts';
+import { claimAbandoned, guardStreams, removeDead } from './bridge/recovery.ts';
+import type { EstateCache, MasterWatch } from './estate-cache.ts';
+import type { Telemetry } from './telemetry.ts';
+
+type Parts = {
+  bridge: Bridge;
+  estate: EstateCache;
+  masters: MasterWatch;
+  refusals: Refusals;
+  telemetry: Telemetry;
+};
+
+/** The jobs of every merger. None needs a lease: Redis gives each request to one merger. */
+export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Parts) {
+  const { session, recovery } = bridge;
+  const onRedis = {
+    waitsFirst: true,
+    // `redisFault` counts every failure, and shares one limit for its log lines with the read loop.
+    countFailure: (error: unknown) => telemetry.redisFault(toColonnadeError(error)),
+    logFailure() {},
+  };
+  const isPrepared = (): boolean => session.fault === undefined;
+  return {
+    // Also woken when Redis connects, or has lost the functions.
+    beat: { ...onRedis, everyMs: 1000, run: session.beat },
+    guardStreams: { ...onRedis, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
+    claimAbandoned: {
+      ...onRedis,
+      everyMs: Math.ceil(recovery.claimIdleMs / 3),
+      when: isPrepared,
+      run: () => claimAbandoned(recovery),
+    },
+    removeDeadMergers: { ...onRedis, everyMs: 60_000, when: isPrepared, run: () => removeDead(recovery) },
+    measureWait: { ...onRedis, everyMs: 1000, run: () => telemetry.waited(bridge.longestWaitMs()) },
+    watchMasters: {
+      everyMs: 500,
+      waitsFirst: true,
+      run: () => masters.look(estate, bridge),
+      // The readiness shows a store or a Redis that is away.
+      logFailure() {},
+    },
+    recordRefusals: {
+      everyMs: 10_000,
+      waitsFirst: true,
+      run: refusals.flush,
+      logFailure: telemetry.recordFailed,
+    },
+  } satisfies JobTable;
+}
