@@ -98,9 +98,6 @@ importers:
       esbuild:
         specifier: 0.28.2
         version: 0.28.2
-      fast-check:
-        specifier: 4.11.0
-        version: 4.11.0
       knip:
         specifier: 6.44.2
         version: 6.44.2
@@ -140,10 +137,6 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   packages/audit-log:
     dependencies:
@@ -314,15 +307,15 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
-      '@colonnade/crypto-kms':
-        specifier: workspace:*
-        version: link:../../services/crypto-kms
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../embedded
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/keyring':
+        specifier: workspace:*
+        version: link:../keyring
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../service-kit
@@ -389,10 +382,6 @@ importers:
       mongodb:
         specifier: 'catalog:'
         version: 7.9.0(socks@2.8.11)
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   packages/identity:
     dependencies:
@@ -405,6 +394,24 @@ importers:
       jose:
         specifier: 'catalog:'
         version: 6.2.18
+
+  packages/keyring:
+    dependencies:
+      '@colonnade/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../contracts
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
+      '@colonnade/value':
+        specifier: workspace:*
+        version: link:../value
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
     devDependencies:
       fast-check:
         specifier: 'catalog:'
@@ -445,10 +452,6 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/audit-sink:
     dependencies:
@@ -492,6 +495,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/keyring':
+        specifier: workspace:*
+        version: link:../../packages/keyring
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../../packages/service-kit
@@ -532,9 +538,6 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/pillar-api:
     dependencies:
@@ -581,9 +584,6 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/pillar-merger:
     dependencies:
@@ -627,9 +627,6 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   services/tls-rotator:
     dependencies:
@@ -667,9 +664,6 @@ importers:
       '@types/ssh2':
         specifier: 'catalog:'
         version: 1.15.6
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
 
   test:
     dependencies:
@@ -694,6 +688,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../packages/identity
+      '@colonnade/keyring':
+        specifier: workspace:*
+        version: link:../packages/keyring
       '@colonnade/value':
         specifier: workspace:*
         version: link:../packages/value

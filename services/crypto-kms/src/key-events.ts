@@ -12,10 +12,9 @@ import {
   subjectOfEvent,
   zCloudEvent,
 } from '@colonnade/contracts';
+import type { Keyring, KeyVersion, State } from '@colonnade/keyring';
+import { zKeyName } from '@colonnade/keyring';
 import { z } from 'zod';
-import type { Keyring, KeyVersion } from './keyring/keyring.ts';
-import { zKeyName } from './keyring/versions.ts';
-import type { State } from './state/state.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 2000;

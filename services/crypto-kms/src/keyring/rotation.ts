@@ -1,8 +1,8 @@
 import type { Auditor } from '@colonnade/audit';
 import { toColonnadeError } from '@colonnade/contracts';
+import type { Keyring, KeyVersion } from '@colonnade/keyring';
+import { versionRef } from '@colonnade/keyring';
 import { changeOnRecord } from '../audit-trail.ts';
-import type { Keyring, KeyVersion } from './keyring.ts';
-import { versionRef } from './versions.ts';
 
 /** `version` names the version that is erased. */
 export type RecordOwnAct = (

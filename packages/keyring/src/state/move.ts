@@ -4,7 +4,7 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, KMS_STATE_STREAM, PILLARS_KEY } from '@colonnade/contracts';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
-import { openVersionFiles } from '../keyring/versions.ts';
+import { openVersionFiles } from '../versions.ts';
 import { openStateDir } from './files.ts';
 import { folderState } from './folder.ts';
 import { openReplica, type ReplicaOptions, readCopy } from './replica.ts';

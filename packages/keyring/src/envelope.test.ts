@@ -3,9 +3,9 @@ import { createCipheriv, createSecretKey, randomBytes } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { ColonnadeError, dekWrapAad, encodeTree, zEnc } from '@colonnade/contracts';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/property.ts';
 import { type Kek, openValue, sealValue } from './envelope.ts';
-import { fixedKeys } from './keyring/configured-keys.ts';
+import { fixedKeys } from './fixed-keys.ts';
 
 const kek: Kek = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
 const keys = fixedKeys(kek);
