@@ -261,6 +261,10 @@ describe('the estate over HTTP', () => {
       await walk({ master: 'm1', minion_id: 'db-2' }),
       count((p) => p.tgt_id === 'db-2'),
     );
+    // Every filter holds: a minion's own pillars are in no plain environment.
+    assert.ok(count((p) => p.tgt_id === 'db-2') > 0);
+    assert.equal(await walk({ env: 'dev', minion_id: 'db-2' }), 0);
+    assert.equal(await walk({ env: 'dev', minion_id: 'db-2', master: 'm1' }), 0);
     assert.equal(await walk({ name: 'page-3' }), 1);
     assert.equal(await walk({ name: 'page-none' }), 0);
     assertProblem(

@@ -62,15 +62,16 @@ function filterOf(body: PillarList): PillarFilter {
     throw new ColonnadeError('unprocessable', why, { field: 'tgt_type' });
   }
   const all = ofMinion ? (['minion'] as const) : (['minion', 'root'] as const);
+  const { minion_id: id, master } = body;
+  // The minion's own environment only narrows the search. It must not replace the one that was asked for.
+  const pillarenv =
+    body.env ?? (id === undefined || master === undefined ? undefined : minionEnv(id, master));
   return {
     tgtTypes: body.tgt_type === undefined ? all : [body.tgt_type],
-    ...(body.env === undefined ? {} : { pillarenv: body.env }),
+    ...(pillarenv === undefined ? {} : { pillarenv }),
     ...(body.name === undefined ? {} : { name: body.name }),
-    ...(body.minion_id === undefined ? {} : { tgtId: body.minion_id }),
-    ...(body.master === undefined ? {} : { master: body.master }),
-    ...(body.minion_id === undefined || body.master === undefined
-      ? {}
-      : { pillarenv: minionEnv(body.minion_id, body.master) }),
+    ...(id === undefined ? {} : { tgtId: id }),
+    ...(master === undefined ? {} : { master }),
   };
 }
 
