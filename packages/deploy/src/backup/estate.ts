@@ -7,6 +7,7 @@ import { type CopyReport, copyStore, type EstatePlace } from '@colonnade/estate-
 import { downloadFrom, runOn } from '../hosts/shell.ts';
 import { type Installation, stateDir } from '../installation.ts';
 import { mongodbEstate } from '../servers/mongodb.ts';
+import { damage } from './damage.ts';
 import { ESTATE } from './manifest.ts';
 
 /** The number of rows in each table. A backup may lack this file. */
@@ -56,14 +57,14 @@ export async function loadEstate(site: Installation, dir: string): Promise<void>
   await copyFromBackup(dir, mongodbEstate(site));
 }
 
-/** Copies the estate of a backup into a folder of this machine. @returns its rows @throws Error if it is damaged, or has other counts than the backup recorded */
+/** Copies the estate of a backup into a folder of this machine. @returns its rows @throws ColonnadeError `unprocessable` for other counts than the backup recorded; what the store throws */
 export async function rehearseEstate(dir: string, into: string): Promise<number> {
   const found = rowsOf(await copyFromBackup(dir, sqlite(into)));
   const file = path.join(dir, ROWS);
   const recorded = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : {};
   for (const [table, rows] of Object.entries(found)) {
     if (rows !== (recorded[table] ?? rows))
-      throw new Error(
+      throw damage(
         `the table ${table} has ${quantity(rows, 'row')}, and the backup recorded ${recorded[table]}`,
       );
   }

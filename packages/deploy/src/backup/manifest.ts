@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { hashFile } from '../hash-file.ts';
 import { hostsOf, type Installation, stateDir } from '../installation.ts';
 import { writePrivate } from '../secrets.ts';
-import { digest } from '../text.ts';
+import { digest, messageOf } from '../text.ts';
 
 const MANIFEST = 'backup.json';
 export const ESTATE = 'estate.db';
@@ -99,11 +99,18 @@ export async function verifyBackup(dir: string): Promise<Manifest> {
   return manifest;
 }
 
-/** @throws ColonnadeError `unprocessable` that names the files that differ from their checksums */
+/** @throws ColonnadeError `unprocessable` that names the files that are missing or changed; `unavailable` for one that cannot be read */
 export async function verifyFiles(dir: string, manifest: Manifest): Promise<void> {
   const damaged: string[] = [];
   for (const [name, hash] of Object.entries(manifest.files)) {
-    if ((await hashFile(path.join(dir, name)).catch(() => '')) !== hash) damaged.push(name);
+    const found = await hashFile(path.join(dir, name)).catch((thrown: NodeJS.ErrnoException) => {
+      if (thrown.code === 'ENOENT') return undefined;
+      throw new ColonnadeError(
+        'unavailable',
+        `this machine could not read ${name} of ${dir}: ${messageOf(thrown)}`,
+      );
+    });
+    if (found !== hash) damaged.push(name);
   }
   if (damaged.length > 0)
     throw new ColonnadeError(

@@ -19,6 +19,7 @@ import type { Installation } from '../installation.ts';
 import { readOutput, startProgram } from '../program.ts';
 import { QUIET } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
+import { damage, isDamage, isSystemError } from './damage.ts';
 import { rehearseEstate, scratch } from './estate.ts';
 import { ESTATE, type Manifest } from './manifest.ts';
 import { loadStream } from './streams.ts';
@@ -32,7 +33,8 @@ const NAMED_SECRETS = 5;
 
 /**
  * Restores the estate, the streams and the audit logs into a temporary folder, and checks that they are whole.
- * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable` that names what failed
+ * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable` that names the damage;
+ * `unavailable` if this machine could not finish a check
  */
 export async function proveBackup(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
   const { secrets } = site;
@@ -43,7 +45,10 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
     site.signal.throwIfAborted();
     site.say(`checking ${what}`);
     return look().catch((thrown) => {
-      throw new ColonnadeError('unprocessable', `${dir} failed the check of ${what}: ${messageOf(thrown)}`);
+      site.signal.throwIfAborted();
+      const why = messageOf(thrown);
+      if (isDamage(thrown)) throw damage(`${dir} failed the check of ${what}: ${why}`);
+      throw new ColonnadeError('unavailable', `this machine could not check ${what} of ${dir}: ${why}`);
     });
   };
   const rows = await check('the estate', () => rehearseEstate(dir, work.dir));
@@ -51,13 +56,19 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
   for (const name of manifest.streams)
     messages += await check(`the stream ${name}`, () => loadStream(server.nats, name, dir, true));
   const decrypt = await check('the keys', () =>
-    openRestoredKeys(server.bus, work.dir, secrets.rootKey(), oldKey),
+    openRestoredKeys(server.bus, work.dir, secrets.rootKey(), oldKey).catch(blameKeys),
   );
   const decrypted = await check('the secrets', () => decryptAll(path.join(work.dir, ESTATE), decrypt));
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
     lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), work.dir));
   return { rows, messages, decrypted, audit_lines: lines };
+}
+
+/** The root key is known to be the right one, so keys that it cannot open are missing or damaged. */
+function blameKeys(thrown: unknown): never {
+  const isRefused = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
+  throw isRefused && !isSystemError(thrown) ? damage(thrown.message) : thrown;
 }
 
 /** A server on the loopback address that admits only this process. */
@@ -102,7 +113,7 @@ async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typeof ope
     }
   }
   if (faults.size === 0) return count;
-  throw new Error(`${faults.size} cannot be decrypted: ${[...faults].slice(0, NAMED_SECRETS).join('; ')}`);
+  throw damage(`${faults.size} cannot be decrypted: ${[...faults].slice(0, NAMED_SECRETS).join('; ')}`);
 }
 
 /** Reads an archive to its end, and follows the hash chain of an audit log. @returns the lines of that log */
@@ -118,7 +129,7 @@ async function checkFolder({ signal }: Installation, bus: Bus, archive: string, 
   const anchors = stored.map(({ payload }) => decode(zAuditAnchor, payload));
   const { lines, fault } = await verifyLog(path.join(dir, 'audit.log'), anchors);
   if (fault === undefined) return lines;
-  throw new Error(
+  throw damage(
     `${fault.what} in ${fault.file}, line ${fault.line}${fault.detail ? `: ${fault.detail}` : ''}`,
   );
 }

@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict';
+import { mkdir, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { ColonnadeError } from '@colonnade/contracts';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { findForTests, skipWithout } from '../../../test/support/servers.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { isDamage } from '../src/backup/damage.ts';
+import { drillBackup } from '../src/backup/drill.ts';
+import { ESTATE, LAST_PROVEN, writeManifest } from '../src/backup/manifest.ts';
+import { openInstallation } from '../src/index.ts';
+import { readOutput, startProgram } from '../src/program.ts';
+import { digest } from '../src/text.ts';
+
+const CREATED_AT = '2026-01-31T12:00:00.000Z';
+const needsNats = { skip: await skipWithout('nats') };
+
+/** A proven backup of an empty estate. `spoil` changes the estate before the checksums are taken. */
+async function prepare(t: TestContext, spoil: (estate: string) => Promise<void> = async () => {}) {
+  const temp = await tempDir('drill');
+  const env = { ...process.env };
+  t.after(async () => {
+    for (const name of Object.keys(process.env)) if (!(name in env)) delete process.env[name];
+    Object.assign(process.env, env);
+    await temp[Symbol.asyncDispose]();
+  });
+  process.env.PATH = `${path.dirname((await findForTests('nats')).path)}${path.delimiter}${env.PATH}`;
+  const description = path.join(temp.path, 'colonnade.yaml');
+  await writeFile(description, 'hosts: [a.example]\nrelease: r.tar.gz\n');
+  const stop = new AbortController();
+  const site = openInstallation(description, {
+    version: '0',
+    signal: stop.signal,
+    say() {},
+    createSecrets: true,
+  });
+  const dir = path.join(temp.path, 'backup');
+  const estate = path.join(dir, ESTATE);
+  await mkdir(dir);
+  await (await openSqliteStore({ path: estate }))[Symbol.asyncDispose]();
+  await spoil(estate);
+  const root_key = digest(site.secrets.rootKey());
+  await writeManifest(dir, { version: '0', created_at: CREATED_AT, root_key, streams: [] });
+  site.secrets.put(LAST_PROVEN, CREATED_AT);
+  return { site, dir, estate, stop, isProven: () => site.secrets.find(LAST_PROVEN) === CREATED_AT };
+}
+
+test('a temporary folder that cannot be used fails the drill, and the proof stays', needsNats, async (t) => {
+  const { site, dir, isProven } = await prepare(t);
+  site.say = () => {
+    process.env.TMPDIR = path.join(dir, 'missing');
+  };
+  await assert.rejects(drillBackup(site, dir), {
+    code: 'unavailable',
+    message: /could not check the estate/u,
+  });
+  assert.equal(isProven(), true);
+});
+
+test('an interrupted check erases no proof', needsNats, async (t) => {
+  const { site, dir, stop, isProven } = await prepare(t, (estate) => truncate(estate, 8192));
+  site.say = () => stop.abort();
+  await assert.rejects(drillBackup(site, dir), { name: 'AbortError' });
+  assert.equal(isProven(), true);
+});
+
+test('a file that cannot be read keeps the proof, and a missing one loses it', needsNats, async (t) => {
+  const { site, dir, estate, isProven } = await prepare(t);
+  await rm(estate);
+  await symlink(estate, estate);
+  await assert.rejects(drillBackup(site, dir), {
+    code: 'unavailable',
+    message: /could not read estate\.db/u,
+  });
+  assert.equal(isProven(), true);
+  await rm(estate);
+  await assert.rejects(drillBackup(site, dir), { code: 'unprocessable', message: /Missing or changed/u });
+  assert.equal(isProven(), false);
+});
+
+test('a corrupt estate loses its proof', needsNats, async (t) => {
+  const { site, dir, isProven } = await prepare(t, (estate) => truncate(estate, 8192));
+  await assert.rejects(drillBackup(site, dir), {
+    code: 'unprocessable',
+    message: /failed the check of the estate/u,
+  });
+  assert.equal(isProven(), false);
+});
+
+test('a backup without keys loses its proof', needsNats, async (t) => {
+  const { site, dir, isProven } = await prepare(t);
+  await assert.rejects(drillBackup(site, dir), {
+    code: 'unprocessable',
+    message: /failed the check of the keys/u,
+  });
+  assert.equal(isProven(), false);
+});
+
+test('a broken archive is damage, and a full disk, a missing program or an unknown error is not', async () => {
+  const failureOf = (program: string) =>
+    readOutput(startProgram(program, ['-tzf', import.meta.filename], {})).catch((thrown: unknown) => thrown);
+  assert.equal(isDamage(await failureOf('tar')), true);
+  const others = [
+    await failureOf('no-such-program'),
+    new ColonnadeError('unavailable', 'the disk of the estate file is full'),
+    new ColonnadeError('unavailable', 'NATS refuses a restore: insufficient storage resources available'),
+    new ColonnadeError('unavailable', 'tar: audit.log: Cannot write: No space left on device'),
+    new Error('timeout'),
+  ];
+  assert.deepEqual(others.filter(isDamage), []);
+});
