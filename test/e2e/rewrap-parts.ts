@@ -2,8 +2,8 @@ import { createSecretKey } from 'node:crypto';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
 import { type Kek, type Keys, openValue, rewrapDek } from '@colonnade/keyring';
+import { holdLease } from '../../packages/service-kit/src/jobs/index.ts';
 import { aadOf } from '../../services/crypto-kms/src/context.ts';
-import { holdLease } from '../../services/pillar-api/src/secrets/rewrap/lease.ts';
 import { rewrapAll } from '../../services/pillar-api/src/secrets/rewrap/run.ts';
 
 export const [OLD_KID, NEW_KID] = ['pillars-v1', 'pillars-v2'] as const;
@@ -36,7 +36,8 @@ export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<vo
     failed: 0,
     left: 0,
   };
-  await using lease = await holdLease(store, { name: 'key-rewrap', holder: 'test', ttlMs: 10_000 });
+  await using lease = await holdLease({ store, name: 'key-rewrap', holder: 'test', ttlMs: 10_000 });
+  if (lease === undefined) throw new Error('another process has the lease key-rewrap');
   await rewrapAll([OLD_KID], progress, {
     store,
     kms: {
@@ -55,7 +56,7 @@ export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<vo
       }),
     },
     events: { rewrapped() {}, rewrapFaulty() {} },
-    lease,
+    checkLease: lease.check,
     perSecond: 1_000_000,
     signal: new AbortController().signal,
   });

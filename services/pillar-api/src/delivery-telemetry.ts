@@ -12,11 +12,12 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
     logger.warn(fields, text);
   };
   return {
+    countFailure: () => faults.inc({ kind: 'exchange' }),
     failed: (err: unknown, subscriber?: string) =>
-      warn('exchange', { err, subscriber }, 'events cannot be delivered now; trying again'),
+      logger.warn({ err, subscriber }, 'events cannot be delivered now; trying again'),
     gap: (subscriber: string, stream: string, missed: number | null) =>
       warn('gap', { subscriber, stream, missed }, 'events were gone before they reached an inbox'),
-    buried: (subscriber: string, count: number) =>
+    deadLettered: (subscriber: string, count: number) =>
       warn('dead_letter', { subscriber, count }, 'events became dead letters', count),
     webhookFailed: (subscriber: string, attempt: number, why: string) =>
       warn('webhook', { subscriber, attempt, why }, 'a webhook did not take an event'),

@@ -140,8 +140,10 @@ function createRelayEvents(logger: Logger, metrics: Metrics) {
     relayed(e: { duplicate: boolean }): void {
       published.inc({ duplicate: String(e.duplicate) });
     },
+    countRelayFailure({ code }: { code: string }): void {
+      failures.inc({ code });
+    },
     relayFailed(e: { error: { code: string }; retryInMs: number }): void {
-      failures.inc({ code: e.error.code });
       logger.warn({ err: e.error, retryInMs: e.retryInMs }, 'the outbox could not be published');
     },
     relayLeads(e: { fence: number | undefined }): void {

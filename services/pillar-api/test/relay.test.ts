@@ -5,12 +5,16 @@ import { after, afterEach, before, beforeEach, describe, test } from 'node:test'
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { RELAY_LEASE, type Relay, startRelay } from '../src/estate/outbox-relay.ts';
+import { createRelay } from '../src/estate/outbox-relay.ts';
+import { type JobParts, leasesOf, pillarApiJobs } from '../src/jobs.ts';
 import { type ApiWorld, plain, readStream, sendPlain, startWorld } from './support.ts';
+
+const RELAY_LEASE = 'outbox-relay';
 
 /** Every event in the stream: `[clock, index]`, in the order of the stream. Asserts that no id is there twice. */
 async function published(bus: RealBus): Promise<[number, number][]> {
@@ -49,9 +53,9 @@ describe('the relay', () => {
         told.relayed += 1;
         if (e.duplicate) told.duplicates += 1;
       },
-      relayFailed: (e: { error: { code: string } }) => void told.failures.push(e.error.code),
+      countRelayFailure: ({ code }: { code: string }) => void told.failures.push(code),
+      relayFailed: () => {},
       relayLeads: (e: { fence: number | undefined }) => void told.leads.push(e.fence),
-      outboxSeen: () => {},
     };
     return { told, events };
   };
@@ -59,8 +63,16 @@ describe('the relay', () => {
   async function relay(through?: Pick<Bus, 'publishDurable' | 'isConnected'>, holder = randomUUID()) {
     const { told, events } = log();
     const api = through ?? (await bus.as('pillar-api'));
-    const started: Relay = startRelay({ store, bus: api, events, holder, pollMs: 20, leaseMs: 10_000 });
-    scope.use(started);
+    const config = { relayPollMs: 20, relayLeaseMs: 10_000 };
+    const lease = { ...leasesOf(store, config).relay, holder };
+    const parts = {
+      config,
+      store,
+      events,
+      retention: {},
+      relay: createRelay({ store, bus: api, events, lease }),
+    };
+    const started = scope.use(startJob(pillarApiJobs(parts as unknown as JobParts).relayOutbox));
     return { started, told };
   }
 
@@ -100,7 +112,7 @@ describe('the relay', () => {
     const { started } = await relay();
     await write(1);
     started.wake();
-    await waitFor('its lease', async () => (await store.readOutbox(1)).length === 0);
+    await started.idle();
     for (let i = 0; i < 50; i += 1) await write(3);
     await started[Symbol.asyncDispose]();
     assert.equal((await store.readOutbox(1)).length, 0);

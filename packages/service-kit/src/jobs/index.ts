@@ -1,3 +1,3 @@
 export { type Job, type NextRound, type Round, type RunningJob, startJob } from './job.ts';
-export { createLease, holdLease, type LeaseStore, type LeaseTerms } from './lease.ts';
+export { createLease, type HeldLease, holdLease, type LeaseStore, type LeaseTerms } from './lease.ts';
 export { type JobTable, runTogether, startJobs } from './table.ts';

@@ -1,7 +1,8 @@
 import type { Auditor } from '@colonnade/audit';
-import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, Retention } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
+import { holdLease, type LeaseTerms } from '@colonnade/service-kit/jobs';
 import type { Events } from '../telemetry.ts';
 
 export type RetentionSettings = {
@@ -15,92 +16,73 @@ export type RetentionSettings = {
 
 export type RetentionRun = { removed: number; finished: boolean };
 
-/** Removes what the settings do not keep. Of all processes on a store, one at a time does. */
-export type HistoryRetention = AsyncDisposable & {
+/** Removes the versions that the settings do not keep. A run that uses up its time is continued by the next. */
+export type HistoryRetention = {
   settings: RetentionSettings;
+  /** The pause between two scheduled runs, milliseconds; undefined if there are none. */
+  everyMs: number | undefined;
+  /** A scheduled run. The job holds the lease. @throws ColonnadeError `unavailable` */
+  runScheduled(signal: AbortSignal): Promise<void>;
   /**
-   * One run, for at most `budgetMs`; the next one goes on where it ended.
-   * @throws ColonnadeError `conflict` while another process is at it | `unavailable`
+   * A run that a user has asked for. It takes the lease itself.
+   * @throws ColonnadeError `conflict` during another run | `unavailable`
    */
   run(budgetMs: number, by: string): Promise<RetentionRun>;
 };
 
-const RETENTION_LEASE = 'history-retention';
-const LEASE_MS = 30_000;
-/** How long a run by the clock lasts at most. */
-const RUN_BUDGET_MS = 10 * 60_000;
+const SCHEDULED_BUDGET_MS = 10 * 60_000;
 /** Between two batches: other writes go first. */
 const PAUSE_MS = 20;
 const DAY_MS = 86_400_000;
 
 type Deps = {
-  store: Pick<EstateStore, 'trimHistory' | 'acquireLease' | 'releaseLease'>;
+  store: Pick<EstateStore, 'trimHistory'>;
   auditor: Auditor;
-  events: Pick<Events, 'historyTrimmed' | 'historyTrimFailed'>;
-  /** Unique among all processes on this store. */
-  holder: string;
+  events: Pick<Events, 'historyTrimmed'>;
+  lease: LeaseTerms;
 };
 
-export function startRetention(settings: RetentionSettings, deps: Deps): HistoryRetention {
-  const stopping = new AbortController();
-  const { signal } = stopping;
+export function createRetention(settings: RetentionSettings, deps: Deps): HistoryRetention {
   let after: string | undefined;
-  let running: Promise<RetentionRun> | undefined;
+  let isRunning = false;
 
-  const trim = async (budgetMs: number): Promise<RetentionRun> => {
+  const trim = async (budgetMs: number, signal: AbortSignal): Promise<RetentionRun> => {
     const deadline = performance.now() + budgetMs;
     let removed = 0;
-    while (!signal.aborted) {
-      const lease = await deps.store.acquireLease(RETENTION_LEASE, deps.holder, LEASE_MS);
-      if (lease === undefined)
-        throw new ColonnadeError('conflict', 'another process is removing old versions; try again later');
+    for (; !signal.aborted; await pause(PAUSE_MS, signal)) {
       const batch = await deps.store.trimHistory(retentionOf(settings), { after });
       removed += batch.removed;
       after = batch.next;
       if (after === undefined) return { removed, finished: true };
       if (performance.now() + PAUSE_MS > deadline) break;
-      await pause(PAUSE_MS, signal);
     }
     return { removed, finished: false };
   };
-  const runOnce = async (budgetMs: number, by: string): Promise<RetentionRun> => {
+  const trimOnRecord = async (budgetMs: number, by: string, signal: AbortSignal): Promise<RetentionRun> => {
     const span = deps.auditor.begin(describe(by));
+    isRunning = true;
     try {
-      const done = await trim(budgetMs);
+      const done = await trim(budgetMs, signal);
       deps.events.historyTrimmed(done);
       const annotations = { 'colonnade/removed': String(done.removed) };
       if (done.removed > 0) await span.complete({ code: 200, annotations });
       return done;
     } finally {
-      await deps.store.releaseLease(RETENTION_LEASE, deps.holder).catch(() => undefined);
+      isRunning = false;
     }
   };
-  const run: HistoryRetention['run'] = async (budgetMs, by) => {
-    if (running !== undefined)
-      throw new ColonnadeError('conflict', 'old versions are being removed just now; try again later');
-    running = runOnce(budgetMs, by);
-    try {
-      return await running;
-    } finally {
-      running = undefined;
-    }
-  };
-  const isOn = settings.runMs > 0 && (settings.keepVersions !== undefined || settings.keepDays !== undefined);
-  const timer = isOn ? setInterval(tick, settings.runMs) : undefined;
-  timer?.unref();
-  function tick(): void {
-    run(RUN_BUDGET_MS, 'pillar-api').catch((thrown) => {
-      const error = toColonnadeError(thrown);
-      if (error.code !== 'conflict') deps.events.historyTrimFailed({ error });
-    });
-  }
+  const hasLimit = settings.keepVersions !== undefined || settings.keepDays !== undefined;
   return {
     settings,
-    run,
-    async [Symbol.asyncDispose]() {
-      clearInterval(timer);
-      stopping.abort();
-      await running?.catch(() => undefined);
+    everyMs: hasLimit && settings.runMs > 0 ? settings.runMs : undefined,
+    runScheduled: async (signal) => void (await trimOnRecord(SCHEDULED_BUDGET_MS, 'pillar-api', signal)),
+    async run(budgetMs, by) {
+      if (isRunning)
+        throw new ColonnadeError('conflict', 'old versions are being removed just now; try again later');
+      await using lease = await holdLease(deps.lease);
+      if (lease === undefined)
+        throw new ColonnadeError('conflict', 'another process is removing old versions; try again later');
+      return await trimOnRecord(budgetMs, by, lease.lost);
     },
   };
 }
@@ -109,7 +91,7 @@ function retentionOf({ keepVersions: keep, keepDays }: RetentionSettings): Reten
   return { keep, beforeMs: keepDays === undefined ? undefined : Date.now() - keepDays * DAY_MS };
 }
 
-/** Old versions are removed on record, whoever asked. */
+/** The audit record of a run, scheduled or not. */
 function describe(by: string): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'deletecollection',

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { createMetrics, type Logger } from '@colonnade/service-kit';
 import { createEvents } from '../telemetry.ts';
-import { watchTokenEnds } from './token-ends.ts';
+import { measureTokenEnds } from './token-ends.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -14,7 +14,7 @@ test('the metric names the lasting tokens that expire soon, until they are delet
   const metrics = createMetrics('pillar-api');
   const events = createEvents({} as Logger, metrics);
   const shown = async (tokens: ApiTokenRecord[]) => {
-    await watchTokenEnds({ listTokens: async () => tokens }, events)[Symbol.asyncDispose]();
+    await measureTokenEnds({ listTokens: async () => tokens }, events);
     const lines = (await metrics.render()).matchAll(
       /^colonnade_api_token_expiry_seconds\{token="(\w+)".* (\d+)$/gmu,
     );

@@ -11,6 +11,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import type { OpsRoute } from '@colonnade/service-kit';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify';
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
@@ -29,7 +30,7 @@ import { rateKeyOfHost } from './key-rates.ts';
 import { refuseEmptyId, tellNoRoute } from './no-route.ts';
 import { withParser } from './own-parser.ts';
 import { fromHttpError, writeProblem } from './problem.ts';
-import { limitRate, type Rates } from './rates.ts';
+import { limitRate } from './rates.ts';
 import { type OnRefused, tellRefusal } from './refusal.ts';
 import type { Route } from './route.ts';
 import { acceptStreams } from './streamed-route.ts';
@@ -54,7 +55,7 @@ declare module 'fastify' {
     scope?: OperationScope;
     /** Media types of a body that is read as it arrives. */
     accepts?: readonly string[] | undefined;
-    rates?: Rates | undefined;
+    rates?: RateLimiter | undefined;
     sizeHint?: string | undefined;
     onRefused?: OnRefused | undefined;
   }
@@ -66,7 +67,7 @@ export type AppOptions = {
   /** Liveness, readiness, metrics. */
   opsRoutes: readonly OpsRoute[];
   metricsAnonymous: boolean;
-  rates: Rates;
+  rates: RateLimiter;
   denials: DenialLimit;
   audit: AuditPlugin;
   /** Proxies whose X-Forwarded-For counts. */

@@ -15,6 +15,7 @@ import {
   type KeySet,
   type MasterCredential,
 } from '@colonnade/identity';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Estate } from '../estate/estate.ts';
 import { minionEvent } from '../estate/estate-events.ts';
 import { PROBLEMS } from '../http/problem.ts';
@@ -22,7 +23,7 @@ import type { Events } from '../telemetry.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { findRuled, settleMinion } from './membership/settle.ts';
 
-/** Who registers in the name of nobody: a merger that met a new minion. */
+/** The author of a registration that a merger asked for. */
 const REGISTRAR = 'pillar-merger';
 
 /** The bus endpoint by which a merger has a minion registered that it sees for the first time. */
@@ -37,7 +38,9 @@ export function registerMinionRoute(parts: {
   minionsPerMinute: number;
 }): Route {
   const { estate, keys, lifecycle, auditor, events, minionsPerMaster: maxOfMaster } = parts;
-  const rate = createRegistrationRate(parts.minionsPerMinute);
+  const { minionsPerMinute: perMinute } = parts;
+  // The holder of a master's token could name any number of minions.
+  const registrations = createRateLimiter({ perMinute, burst: perMinute });
   const verify = createMasterVerifier({
     findKey: keys.findOfMasters,
     verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE }),
@@ -54,7 +57,10 @@ export function registerMinionRoute(parts: {
     const facts = await lifecycle.factsOf(masterId, id);
     const collections = [...(await findRuled(estate.store, { master: masterId, id, facts }))];
     if (!register) return { collections };
-    rate.take(masterId);
+    if (!registrations.take(masterId).allowed) {
+      const why = `the master has more than ${quantity(perMinute, 'new minion')} a minute`;
+      throw new ColonnadeError('rate_limited', why);
+    }
     const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };
     // Without a record nothing is changed, and without the record of its end nothing is answered.
     const span = auditor.begin(describe(masterId, id));
@@ -100,32 +106,4 @@ function checkClaims(claims: MasterCredential, master: MasterRecord): void {
   const listed = master.tokenIds.includes(claims.tokenId);
   if (!ofMaster || !listed)
     throw new ColonnadeError('unauthorized', 'the token is not valid for this master');
-}
-
-/** Masters remembered; the estate has as many as have a valid token. */
-const MAX_MASTERS = 10_000;
-
-/**
- * How fast a master may have new minions registered: whoever has its token could name any number of them.
- * @param perMinute also how many may come at once
- * @param now milliseconds, of a clock that never goes back
- */
-export function createRegistrationRate(perMinute: number, now: () => number = () => performance.now()) {
-  const levels = new Map<string, { left: number; atMs: number }>();
-  return {
-    /** @throws ColonnadeError `rate_limited` */
-    take(master: string): void {
-      const atMs = now();
-      const before = levels.get(master) ?? { left: perMinute, atMs };
-      const left = Math.min(perMinute, before.left + ((atMs - before.atMs) / 60_000) * perMinute);
-      levels.delete(master);
-      levels.set(master, { left: left < 1 ? left : left - 1, atMs });
-      if (levels.size > MAX_MASTERS) levels.delete(levels.keys().next().value as string);
-      if (left >= 1) return;
-      throw new ColonnadeError(
-        'rate_limited',
-        `the master has more than ${quantity(perMinute, 'new minion')} a minute`,
-      );
-    },
-  };
 }

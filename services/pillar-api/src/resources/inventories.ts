@@ -8,13 +8,13 @@ import {
   type zInventoryView,
 } from '@colonnade/contracts';
 import type { InventoryRecord } from '@colonnade/estate-store';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { z } from 'zod';
 import { requireOn, type Target } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { inventoryEvent } from '../estate/estate-events.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
-import { createRates } from '../http/rates.ts';
 import { recordsOf } from '../http/records.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -93,7 +93,7 @@ const REASON_CHARACTERS = 1024;
  */
 function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
   const perMinute = LIMITS.failedInventoriesPerMinute;
-  const rates = createRates({ perMinute, burst: perMinute });
+  const rates = createRateLimiter({ perMinute, burst: perMinute });
   return ({ principal, error, body }) => {
     if (error.retryable || !FAULTS_OF_INVENTORY.has(error.code)) return undefined;
     if (!principal.access.whole.has('minion:write')) return undefined;

@@ -1,11 +1,11 @@
 import type { Bus } from '@colonnade/bus';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Oidc } from '../auth/oidc.ts';
 import type { PillarApiConfig } from '../config.ts';
 import type { Changes } from '../estate/changes/changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { HistoryRetention } from '../estate/retention.ts';
 import type { Idempotency } from '../http/idempotency.ts';
-import type { Rates } from '../http/rates.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Lifecycle } from '../minions/lifecycle.ts';
 import type { Schemas } from '../schemas/schemas.ts';
@@ -23,9 +23,9 @@ export type Parts = {
     'request' | 'survey' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
   >;
   /** Of each service, for its events. */
-  eventRates: Rates;
+  eventRates: RateLimiter;
   /** The rates of all other requests. */
-  rates: Rates;
+  rates: RateLimiter;
   subscriptions: Subscriptions;
   events: Pick<Events, 'serviceEvent' | 'inventoryFailed'>;
   idempotency: Idempotency;

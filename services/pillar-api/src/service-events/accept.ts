@@ -14,7 +14,7 @@ import type { Estate } from '../estate/estate.ts';
 import { decodeInput } from '../http/body.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Events } from '../telemetry.ts';
-import { buryServiceEvent } from './dead-letters.ts';
+import { deadLetterServiceEvent } from './dead-letters.ts';
 import { checkServiceEvent, publishServiceEvent, refusalReason } from './publish.ts';
 
 export type AcceptParts = {
@@ -60,7 +60,7 @@ export async function acceptEvent(
   } catch (thrown) {
     const reason = refusalReason(thrown);
     if (reason === undefined) throw thrown;
-    await buryServiceEvent(bus, service, body, { reason, error: toColonnadeError(thrown) }, call);
+    await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(thrown) }, call);
     events.serviceEvent(reason);
     throw thrown;
   }

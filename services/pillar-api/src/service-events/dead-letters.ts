@@ -28,7 +28,7 @@ const CUT_CHARS = 256;
  * @param body as it came; it may be no event at all
  * @throws ColonnadeError `bus_unavailable`: it is not stored
  */
-export async function buryServiceEvent(
+export async function deadLetterServiceEvent(
   bus: Pick<Bus, 'publishDurable'>,
   service: ServiceRecord,
   body: Value,

@@ -1,14 +1,19 @@
 import { type Call, ColonnadeError, LIMITS, type SentEvent, toColonnadeError } from '@colonnade/contracts';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { currentTraceparent } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
-import { limitRate, type Rates } from '../http/rates.ts';
+import { limitRate } from '../http/rates.ts';
 import { operationOf, type Route, writeAnswer } from '../http/route.ts';
 import { type AcceptParts, acceptEvent, callingService, type Sender, storeEvent } from './accept.ts';
 import { readEventRequest } from './http-binding.ts';
 
-type PublishParts = AcceptParts & { estate: Estate; eventRates: Rates; config: { eventsPerMinute: number } };
+type PublishParts = AcceptParts & {
+  estate: Estate;
+  eventRates: RateLimiter;
+  config: { eventsPerMinute: number };
+};
 
 /** `POST /events`: one event or a batch. The answer comes when the stream has them all. */
 export function publishRoute(parts: PublishParts): Route {

@@ -8,11 +8,11 @@ import {
   workloadSubject,
 } from '@colonnade/contracts';
 import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { PROBLEMS } from '../http/problem.ts';
-import type { Rates } from '../http/rates.ts';
 import { type AcceptParts, acceptEvent, storeEvent } from './accept.ts';
 
-export type IntakeParts = AcceptParts & { store: Pick<EstateStore, 'getService'>; eventRates: Rates };
+export type IntakeParts = AcceptParts & { store: Pick<EstateStore, 'getService'>; eventRates: RateLimiter };
 
 /** The events of one service that wait for their check, and how many have no answer yet. */
 type Line = { waiting: Publication[]; unanswered: number; isMoving: boolean };

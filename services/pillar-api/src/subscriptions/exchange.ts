@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import {
   type Bus,
   connectExchange,
@@ -16,14 +15,13 @@ import {
   zServiceName,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { type Health, type Logger, pause } from '@colonnade/service-kit';
+import type { Health, Logger } from '@colonnade/service-kit';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { noteAcceptedKey, rateKeyOfHost } from '../http/key-rates.ts';
-import type { Rates } from '../http/rates.ts';
 import type { Kms } from '../kms/kms.ts';
-import { holdLease } from '../secrets/rewrap/lease.ts';
 import { createIntake, type IntakeParts } from '../service-events/over-nats.ts';
 import type { Events } from '../telemetry.ts';
-import { deliverEvents } from './deliver.ts';
+import type { DeliveryParts } from './deliver.ts';
 import type { ExchangeConfig } from './settings.ts';
 import { type Subscriber, subscriptionText } from './subscriber.ts';
 import { checkWebhook, webhookSecret } from './webhook.ts';
@@ -32,24 +30,21 @@ type ExchangeParts = IntakeParts & {
   store: EstateStore;
   bus: Bus;
   kms: Kms;
-  rates: Rates;
+  rates: RateLimiter;
   events: Events;
   health: Health;
   logger: Logger;
 };
 
 /** What routes need of the exchange. A method that needs it throws ColonnadeError `conflict` if the installation has none. */
-export type Subscriptions = ReturnType<typeof startSubscriptions>;
+export type Subscriptions = ReturnType<typeof createSubscriptions>;
 
-const RETRY_MS = 1000;
 const LOGIN_MS = 4000;
 
-/** Connects to the exchange in the background: while it is away, the rest of pillar-api works. @throws ColonnadeError `misconfigured` */
-export function startSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
+/** A job connects to the exchange, so the rest of pillar-api works while it is away. @throws ColonnadeError `misconfigured` */
+export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
   const access = readAccess(config);
-  const stop = new AbortController();
   const link: Link = {};
-  const running = access && keepServing(config, access, parts, link, stop.signal);
   const requireAccess = () => {
     if (access !== undefined) return access;
     const how =
@@ -59,6 +54,36 @@ export function startSubscriptions(config: ExchangeConfig, parts: ExchangeParts)
   // It sends nothing: an exchange that hangs must not delay the probes of pillar-api.
   if (access) parts.health.addCheck('exchange', () => void connected(link), { isOptional: true });
   return {
+    /** Connects to the exchange, if there is one. From then on this process answers logins and publications. */
+    async connect(): Promise<void> {
+      if (access === undefined || link.exchange !== undefined) return;
+      link.connecting = connectExchange({
+        ...access,
+        caFile: config.exchangeCaFile,
+        logger: parts.logger,
+        replicas: config.exchangeReplicas,
+        attemptsS: config.deliveryAttemptsS,
+        admit: (...login) => admit(parts, ...login),
+        take: createIntake(parts, config.requestBudgetMs),
+      });
+      link.exchange = await link.connecting;
+    },
+    /** What the delivery of events needs; undefined before the first connection. */
+    deliveryParts(): DeliveryParts | undefined {
+      const { exchange } = link;
+      if (access === undefined || exchange === undefined) return undefined;
+      const { store, bus, events } = parts;
+      const { inboxEvents, webhookOrigins } = config;
+      return {
+        store,
+        bus,
+        exchange,
+        key: access.key,
+        inboxEvents,
+        webhookOrigins,
+        telemetry: events.delivery,
+      };
+    },
     /** @throws ColonnadeError `bus_unavailable` */
     ping: () => withExchange(link, (exchange) => exchange.ping()),
     /** Checks a subscription, and gives its text for the store. @throws ColonnadeError `unprocessable`, `bus_unavailable` */
@@ -80,9 +105,7 @@ export function startSubscriptions(config: ExchangeConfig, parts: ExchangeParts)
     secretOf: (subscriber: Subscriber) =>
       `whsec_${webhookSecret(requireAccess().key, subscriber).toString('base64')}`,
     async [Symbol.asyncDispose]() {
-      stop.abort();
       await (await link.connecting?.catch(() => undefined))?.[Symbol.asyncDispose]();
-      await running;
     },
   };
 }
@@ -113,49 +136,6 @@ function readAccess({ exchangeUrl: servers, exchangeKey }: ExchangeConfig): Acce
   const key = exchangeKey.reveal();
   deriveExchangeSecret(key, 'a short key must stop the start');
   return { servers, key };
-}
-
-/** Every pillar-api answers logins and publications. The one with the lease also delivers. */
-async function keepServing(
-  config: ExchangeConfig,
-  access: Access,
-  parts: ExchangeParts,
-  link: Link,
-  signal: AbortSignal,
-): Promise<void> {
-  const { store, bus, logger, events } = parts;
-  const { inboxEvents, webhookOrigins, relayLeaseMs: ttlMs } = config;
-  const holder = randomUUID();
-  while (!signal.aborted) {
-    try {
-      if (link.exchange === undefined) {
-        link.connecting = connectExchange({
-          ...access,
-          caFile: config.exchangeCaFile,
-          logger,
-          replicas: config.exchangeReplicas,
-          attemptsS: config.deliveryAttemptsS,
-          admit: (...login) => admit(parts, ...login),
-          take: createIntake(parts, config.requestBudgetMs),
-        });
-        link.exchange = await link.connecting;
-      }
-      await using lease = await holdLease(store, { name: 'deliver-events', holder, ttlMs });
-      const delivery = {
-        store,
-        bus,
-        exchange: link.exchange,
-        key: access.key,
-        inboxEvents,
-        webhookOrigins,
-        telemetry: events.delivery,
-      };
-      await deliverEvents(delivery, AbortSignal.any([signal, lease.lost]));
-    } catch (error) {
-      if (toColonnadeError(error).code !== 'conflict') events.delivery.failed(error);
-    }
-    await pause(RETRY_MS, signal);
-  }
 }
 
 /** The store is asked first, so that a stranger's login costs crypto-kms nothing. */

@@ -41,5 +41,4 @@ export const exchangeSettings = {
 
 export type ExchangeConfig = ConfigOf<typeof exchangeSettings> & {
   requestBudgetMs: number;
-  relayLeaseMs: number;
 };

@@ -10,24 +10,22 @@ import {
   zTaskEntry,
 } from '@colonnade/contracts';
 import { type EstateStore, isEndState, type TaskRecord } from '@colonnade/estate-store';
-import { pause } from '@colonnade/service-kit';
 
 type StatesStore = Pick<EstateStore, 'listTasks' | 'getTask' | 'snapshot'>;
 
 export type TaskStatesOptions = {
   store: StatesStore;
   bus: Pick<Bus, 'readEntries' | 'putEntry'>;
-  /** Between two beats, well below what readers wait for, milliseconds. */
-  beatMs?: number;
   nowMs?: () => number;
+  /** Called when `announce` fails. */
   onFault: (error: unknown) => void;
 };
 
 /** Tells services that do not read the estate which tasks live. */
-export type TaskStates = AsyncDisposable & {
-  /** After a write. */
-  wake(): void;
-  /** A task that was just made: who gets its token may use it at once. As good as it can be, for the next turn says it too. */
+export type TaskStates = {
+  /** One round of the job: writes the entries that have changed, and then a beat. @throws ColonnadeError of the store or the bus */
+  publish(): Promise<void>;
+  /** Writes the entry of a new task, so that its token works at once. Never rejects: the next round writes the entry too. */
   announce(task: Pick<TaskRecord, 'id' | 'expiresAtMs'>): Promise<void>;
 };
 
@@ -40,30 +38,13 @@ const MINUTE_MS = 60_000;
 /**
  * Writes the bucket of task states. Every process on the store does, without a lease: an entry that says "lives" is only
  * ever made where there is none, and one that says "ended" replaces any, so no order of writers brings an ended task
- * back. A beat after each turn says that everything known by then is written.
+ * back. A beat after each round says that everything known by then is written.
  */
-export function startTaskStates(options: TaskStatesOptions): TaskStates {
-  const { beatMs = 1000, onFault } = options;
-  const stopped = new AbortController();
-  const state: State = { since: undefined, unwritten: [], woken: new AbortController() };
-  const loop = async (): Promise<void> => {
-    while (!stopped.signal.aborted) {
-      state.woken = new AbortController();
-      await turn(options, state).catch(onFault);
-      const signal = AbortSignal.any([stopped.signal, state.woken.signal]);
-      await pause(beatMs, signal);
-    }
-  };
-  const running = loop();
+export function createTaskStates(options: TaskStatesOptions): TaskStates {
+  const state: State = { since: undefined, unwritten: [] };
   return {
-    wake: () => state.woken.abort(),
-    announce: async (task) => {
-      await putLive(options, task).catch(onFault);
-    },
-    async [Symbol.asyncDispose]() {
-      stopped.abort();
-      await running;
-    },
+    publish: () => publishChanges(options, state),
+    announce: (task) => putLive(options, task).catch(options.onFault),
   };
 }
 
@@ -72,10 +53,9 @@ type State = {
   since: { incarnation: string; tick: number } | undefined;
   /** Tasks up to that clock whose entry failed all the same. */
   unwritten: readonly string[];
-  woken: AbortController;
 };
 
-async function turn(options: TaskStatesOptions, state: State): Promise<void> {
+async function publishChanges(options: TaskStatesOptions, state: State): Promise<void> {
   const { store, bus } = options;
   const { clock, changed } = await store.snapshot({ ...NOTHING, since: state.since });
   const attempts = createAttempts();
@@ -89,13 +69,13 @@ async function turn(options: TaskStatesOptions, state: State): Promise<void> {
 }
 
 type Attempts = {
-  /** Whose entry was not written, and why. */
+  /** The tasks whose entry was not written, with the error. */
   failed: ReadonlyMap<string, unknown>;
   /** @throws what two attempts in a row failed with: the bus is away, and each other would wait for it too */
   run(id: string, write: () => Promise<void>): Promise<void>;
 };
 
-/** One entry that fails is left for the next turn, and keeps none of the others from being written. */
+/** One entry that fails is left for the next round, and keeps none of the others from being written. */
 function createAttempts(): Attempts {
   const failed = new Map<string, unknown>();
   let hasJustFailed = false;

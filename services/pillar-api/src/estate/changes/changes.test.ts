@@ -31,7 +31,7 @@ function caller(renew: () => Promise<Principal>): Principal {
 
 test('a stream ends when the token it was opened with is gone', async () => {
   const store = { snapshot: async () => snapshot };
-  await using changes = createChanges({ store, pollMs: 5, failed: () => {}, beatMs: 5 });
+  using changes = createChanges(store);
   let isGone = false;
   const renew = async (): Promise<Principal> => {
     if (isGone) throw new ColonnadeError('unauthorized', 'gone');
@@ -40,6 +40,7 @@ test('a stream ends when the token it was opened with is gone', async () => {
   const body = await changes.open(caller(renew), undefined);
   const all = text(body);
   isGone = true;
+  changes.beat();
   assert.match(
     await all,
     /^id: life\.7\nevent: ready[\s\S]*event: end\ndata: \{"code":"unauthorized"\}\n\n$/u,
@@ -48,7 +49,7 @@ test('a stream ends when the token it was opened with is gone', async () => {
 
 test('a store that is away refuses a new stream and keeps no place for it', async () => {
   const store = { snapshot: () => Promise.reject(new ColonnadeError('unavailable', 'away')) };
-  await using changes = createChanges({ store, pollMs: 5, failed: () => {} });
+  using changes = createChanges(store);
   for (let i = 0; i < 20; i += 1) {
     await assert.rejects(
       changes.open(

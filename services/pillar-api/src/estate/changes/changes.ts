@@ -6,13 +6,16 @@ import { selectOn } from '../../auth/rights.ts';
 import { type Change, createFeed, type Feed, readChange, subjectOfKey } from './feed.ts';
 import { createEventStream, type EventStream, writeEventId } from './stream.ts';
 
-/** The changes of the estate, for whoever may read it. Keys only: what is new is read with the other routes. */
-export type Changes = AsyncDisposable & {
+/** Streams of the estate's changes. They carry only keys, and a reader gets the new content from the other routes. */
+export type Changes = Disposable & {
   /** Goes on until the reader leaves. @throws ColonnadeError `overloaded` | `rate_limited` (too many streams) */
   open(principal: Principal, since: Clock | undefined): Promise<Readable>;
   /** What there is now, and the end. */
   once(principal: Principal, since: Clock | undefined): Promise<string>;
-  wake(): void;
+  /** Sends the readers what is new in the store. @throws ColonnadeError `unavailable` */
+  poll(): Promise<void>;
+  /** Checks the token of each reader again, and sends it a sign of life. */
+  beat(): void;
 };
 
 type Reader = {
@@ -23,27 +26,16 @@ type Reader = {
   telling: Promise<void>;
 };
 
-/** Between two signs of life, which are also when a token is looked at again. */
-const BEAT_MS = 15_000;
-
-export function createChanges(options: {
-  store: Pick<EstateStore, 'snapshot'>;
-  pollMs: number;
-  failed: (error: unknown) => void;
-  beatMs?: number;
-}): Changes {
-  const feed: Feed = createFeed(options);
+export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
+  const feed: Feed = createFeed(store);
   const readers = new Set<Reader>();
-  const beat = setInterval(() => {
-    for (const reader of readers) void look(reader);
-  }, options.beatMs ?? BEAT_MS).unref();
 
-  const look = async (reader: Reader) => {
+  const renew = async (reader: Reader) => {
     try {
       reader.principal = await reader.principal.renew();
       reader.stream.beat();
     } catch (thrown) {
-      // While nobody can say who somebody is, nothing is told to him.
+      // A reader whose token cannot be checked hears nothing more.
       reader.stream.end(toColonnadeError(thrown).code);
     }
   };
@@ -71,7 +63,7 @@ export function createChanges(options: {
           else reader.heard.push(change);
         });
         stream.body.once('close', leave);
-        const first = await readChange(options.store, since);
+        const first = await readChange(store, since);
         stream.send({ name: 'ready', id: writeEventId(since ?? first.clock), data: {} });
         reader.told = since?.tick ?? first.clock.tick;
         tell(reader, first);
@@ -87,17 +79,19 @@ export function createChanges(options: {
     },
     async once(principal, since) {
       const stream = createEventStream(LIMITS.changeBacklogBytes);
-      const first = await readChange(options.store, since);
+      const first = await readChange(store, since);
       stream.send({ name: 'ready', id: writeEventId(since ?? first.clock), data: {} });
       const event = await eventOf(principal, first);
       if (event !== undefined && (first.changed === 'all' || first.changed.length > 0)) stream.send(event);
       return String(stream.body.read() ?? '');
     },
-    wake: feed.wake,
-    async [Symbol.asyncDispose]() {
-      clearInterval(beat);
+    poll: feed.poll,
+    beat() {
+      // One slow check must not delay the others.
+      for (const reader of readers) void renew(reader);
+    },
+    [Symbol.dispose]() {
       for (const { stream } of readers) stream.end('unavailable');
-      await feed[Symbol.asyncDispose]();
     },
   };
 }
@@ -111,7 +105,7 @@ function checkRoom(readers: ReadonlySet<Reader>, { rateKey }: Principal): void {
   throw new ColonnadeError('rate_limited', `you have ${own} open streams of changes already`);
 }
 
-/** What this reader may hear of a change; undefined: nothing of it is his business. */
+/** The part of a change that this reader may see; undefined if there is none. */
 async function eventOf(principal: Principal, { clock, changed }: Change) {
   const id = writeEventId(clock);
   if (changed === 'all') return { name: 'reset', id, data: { clock: clock.tick } };

@@ -1,7 +1,6 @@
-import { randomUUID } from 'node:crypto';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { type HeldLease, holdLease } from './lease.ts';
+import { type HeldLease, holdLease } from '@colonnade/service-kit/jobs';
 import { barredKids, type Key } from './plan.ts';
 
 /** What the key service answers when it has changed nothing. */
@@ -9,14 +8,13 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
   ...(['kms_refused', 'forbidden', 'unauthorized', 'bad_request', 'not_found', 'conflict'] as const),
 ]);
 
-/** How long one that was killed keeps the next from deciding. */
+/** How long a killed process keeps the next request waiting. */
 const LEASE_MS = 10_000;
 
 /**
- * Bars versions of a key in the store and in the KMS, or lets them open again. The store comes first when they are barred: from its answer on
- * nothing can come to stand under them. It comes last when they are let open again. When the KMS refuses, what the store had closed is as
- * before; when it gives no answer it may have barred them, so they stay closed until somebody asks again. One at a time does it: of two at
- * once, the one that was refused would let open what the other has barred.
+ * Bars versions of a key in the store and in the KMS, or allows them again. Barring begins with the store, so that no new value
+ * can use them. Allowing ends with the store. If the KMS refuses, the store is reset. If the KMS does not answer, it may have
+ * barred them, so they stay closed until the next request. A lease keeps a refused request from undoing a concurrent one.
  * @param readKey as the KMS has it
  * @throws ColonnadeError `conflict` while another one does it; what the store or the KMS says
  */
@@ -26,8 +24,12 @@ export async function closeInStep(
   version: number,
   tellKms: () => Promise<unknown>,
 ): Promise<void> {
-  const lease = { name: 'key-min-version', holder: randomUUID(), ttlMs: LEASE_MS };
-  await using held = await holdLease(store, lease).catch(asBusy);
+  await using held = await holdLease({ store, name: 'key-min-version', ttlMs: LEASE_MS });
+  if (held === undefined) {
+    const why =
+      'the minimum version of the key is being set by another request: check the key, and ask again';
+    throw new ColonnadeError('conflict', why);
+  }
   const key = await readKey();
   if (version < key.min_version) {
     await tellKms();
@@ -46,7 +48,7 @@ export async function closeInStep(
   }
 }
 
-/** Not when somebody else may have begun meanwhile. */
+/** Only under the lease: without it, another request may have begun. */
 async function reopen(
   store: Pick<EstateStore, 'closeKids'>,
   before: readonly string[],
@@ -54,15 +56,6 @@ async function reopen(
 ): Promise<void> {
   held.check();
   await store.closeKids(before);
-}
-
-function asBusy(thrown: unknown): never {
-  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'conflict') throw thrown;
-  throw new ColonnadeError(
-    'conflict',
-    'the minimum version of the key is being set by another request: check the key, and ask again',
-    { cause: thrown },
-  );
 }
 
 function asUnknown(thrown: unknown): unknown {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { rootTarget } from '@colonnade/contracts';
 import {
   type EstateStore,
@@ -9,12 +8,13 @@ import {
   openSqliteStore,
   type RewrapProgress,
 } from '@colonnade/estate-store';
+import { untilAborted } from '@colonnade/service-kit';
+import { holdLease, type LeaseStore } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../../test/support/temp.ts';
-import { holdLease } from './lease.ts';
 import { rewrapAll } from './run.ts';
 
-const TTL_MS = 200;
+const TTL_MS = 60_000;
 const NAME = 'key-rewrap';
 
 describe('the lease of a rewrap', () => {
@@ -28,53 +28,63 @@ describe('the lease of a rewrap', () => {
 
   /** Whether somebody else gets it. */
   const isFree = async () => (await store.acquireLease(NAME, 'another', TTL_MS)) !== undefined;
-  const hold = () => holdLease(store, { name: NAME, holder: 'this', ttlMs: TTL_MS });
+  async function hold(through: LeaseStore = store) {
+    const lease = await holdLease({ store: through, name: NAME, holder: 'this', ttlMs: TTL_MS });
+    assert.ok(lease);
+    return lease;
+  }
 
-  test('lives for as long as it is held, and is given up', async () => {
+  test('keeps others out while it is held, and is given back', async () => {
     {
-      await using lease = await hold();
-      const endMs = performance.now() + 5 * TTL_MS;
-      while (performance.now() < endMs) assert.equal(await isFree(), false);
-      lease.check();
+      await using _lease = await hold();
+      assert.equal(await isFree(), false);
     }
     assert.equal(await isFree(), true);
-    await assert.rejects(hold(), { code: 'conflict' });
+    assert.equal(await holdLease({ store, name: NAME, ttlMs: TTL_MS }), undefined);
     await store.releaseLease(NAME, 'another');
   });
 
-  test('that another process got is lost, and says so', async () => {
+  test('is lost when the store names another holder', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] });
     await using lease = await hold();
     await store.releaseLease(NAME, 'this');
     assert.equal(await isFree(), true);
-    await new Promise((done) => lease.lost.addEventListener('abort', done));
+    t.mock.timers.tick(TTL_MS / 4);
+    await untilAborted(lease.lost);
     assert.throws(() => lease.check(), { code: 'conflict' });
     await store.releaseLease(NAME, 'another');
   });
 
-  test('of a store that does not answer is lost when its time is over', async () => {
-    let isAway = false;
-    const flaky = {
-      acquireLease: async (...ask: Parameters<EstateStore['acquireLease']>) => {
-        if (isAway) throw new Error('away');
-        return store.acquireLease(...ask);
+  test('is lost when its time is over, although the store never answers', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+    t.mock.method(performance, 'now', () => Date.now());
+    const renewal = Promise.withResolvers<void>();
+    let requests = 0;
+    await using lease = await hold({
+      async acquireLease() {
+        requests += 1;
+        if (requests === 1) return {};
+        renewal.resolve();
+        return await new Promise(() => {});
       },
-      releaseLease: store.releaseLease.bind(store),
-    };
-    await using lease = await holdLease(flaky, { name: NAME, holder: 'this', ttlMs: TTL_MS });
-    isAway = true;
-    lease.check();
-    await new Promise((done) => lease.lost.addEventListener('abort', done));
-    assert.throws(() => lease.check(), { code: 'conflict' });
+      releaseLease: () => new Promise(() => {}),
+    });
+    t.mock.timers.tick(TTL_MS / 4);
+    await renewal.promise;
+    assert.equal(lease.lost.aborted, false);
+    t.mock.timers.tick((3 * TTL_MS) / 4);
+    assert.equal(lease.lost.aborted, true);
   });
 
-  test('outlives the waits of a run that may do two values a second, each of which is done once', async () => {
+  test('is held while a run rewraps each value once, two at a time, and pauses between its steps', async (t) => {
     const names = ['a', 'b', 'c', 'd', 'e'];
     await fill(store, names);
     await using lease = await hold();
-    const asked: string[] = [];
+    const steps: string[][] = [];
     const kms = {
-      rewrap: async ({ items }: { items: readonly { context: { name: string } }[] }) => {
-        asked.push(...items.map(({ context }) => context.name));
+      async rewrap({ items }: { items: readonly { context: { name: string } }[] }) {
+        assert.equal(await isFree(), false);
+        steps.push(items.map(({ context }) => context.name));
         const result = { kid: 'k2', dek_wrap_nonce_b64: 'n', dek_wrapped_b64: 'w' };
         return { items: items.map(() => ({ ok: true as const, result })) };
       },
@@ -83,26 +93,15 @@ describe('the lease of a rewrap', () => {
       }),
     };
     const events = { rewrapped: () => {}, rewrapFaulty: () => {} };
-    const { signal } = new AbortController();
-    let isOver = false;
-    const startedMs = performance.now();
-    const running = rewrapAll(['k1'], PROGRESS, {
-      store,
-      kms,
-      events,
-      lease,
-      signal,
-      perSecond: 2,
-    }).finally(() => {
-      isOver = true;
-    });
-    while (!isOver) {
-      assert.equal(await isFree(), false);
-      await delay(10);
-    }
-    assert.equal((await running).rewrapped, names.length);
-    assert.deepEqual(asked.sort(), names);
-    assert.ok(performance.now() - startedMs > 1500, 'no faster than it may');
+    // On a clock that stands still, a step takes no time, so each pause is the whole second.
+    const nowMs = performance.now();
+    t.mock.method(performance, 'now', () => nowMs);
+    const timers = t.mock.method(globalThis, 'setTimeout');
+    const deps = { store, kms, events, checkLease: lease.check, signal: lease.lost, perSecond: 2 };
+    assert.equal((await rewrapAll(['k1'], PROGRESS, deps)).rewrapped, names.length);
+    assert.deepEqual(steps.flat().sort(), names);
+    assert.ok(steps.every((step) => step.length <= 2));
+    assert.equal(timers.mock.calls.filter(({ arguments: [, ms] }) => ms === 1000).length, 2);
   });
 });
 

@@ -1,9 +1,9 @@
 import { startCall } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
+import type { Round } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../../kms/kms.ts';
 import type { Events } from '../../telemetry.ts';
-import type { HeldLease } from './lease.ts';
 import { rewrapRows } from './step.ts';
 
 /** Values of one step at most: a transaction of a few milliseconds. */
@@ -12,15 +12,12 @@ const KMS_BUDGET_MS = 10_000;
 /** How often progress is written down. */
 const NOTE_MS = 1000;
 
-export type RunDeps = {
+export type RunDeps = Round & {
   store: Pick<EstateStore, 'listSealed' | 'swapSealed' | 'writeRewrap'>;
   kms: Pick<Kms, 'rewrap' | 'check'>;
   events: Pick<Events, 'rewrapped' | 'rewrapFaulty'>;
-  lease: Pick<HeldLease, 'check'>;
   /** Values a second at most. */
   perSecond: number;
-  /** Aborted when this process stops, or has lost the lease. */
-  signal: AbortSignal;
 };
 
 /**
@@ -41,7 +38,7 @@ export async function rewrapAll(
   for (const kid of kids) {
     for (let after: string | undefined; !deps.signal.aborted; ) {
       const startedMs = performance.now();
-      deps.lease.check();
+      deps.checkLease();
       const page = await deps.store.listSealed(kid, { after, limit });
       const { swapped, failed } = await rewrapRows(page.rows, { ...deps, call: startCall(KMS_BUDGET_MS) });
       deps.events.rewrapped({ swapped, failed: failed.length });
@@ -62,8 +59,8 @@ export async function rewrapAll(
       if (dueMs > 0) await pause(dueMs, deps.signal);
     }
   }
-  // What another process has come to meanwhile is not written over.
-  deps.lease.check();
+  // The progress of a process that has taken over must not be overwritten.
+  deps.checkLease();
   await deps.store.writeRewrap(now);
   return now;
 }

@@ -1,9 +1,9 @@
 import type { Auditor } from '@colonnade/audit';
 import { type Call, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
+import type { Round } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../../kms/kms.ts';
 import type { Events } from '../../telemetry.ts';
-import { type HeldLease, holdLease } from './lease.ts';
 import {
   activeKid,
   barredKids,
@@ -19,25 +19,25 @@ import { rewrapAll } from './run.ts';
 export type RewrapSettings = {
   /** Values rewrapped in a second at most. */
   perSecond: number;
-  /** How often it is looked whether something is to be rewrapped, milliseconds; 0: only when asked. */
+  /** The pause between two searches for values to rewrap, milliseconds; 0: only when asked. */
   runMs: number;
 };
 
 export type RewrapStatus = { key: Key; kid: string; left: number; run: RewrapProgress | undefined };
 
-/** Brings stored values under the key that seals. Of all processes on a store, one at a time does. */
-export type Rewrap = AsyncDisposable & {
+/** Brings stored values under the active version of the key. */
+export type Rewrap = {
+  /** Whether a run was asked for, was left unfinished, or is due by the clock. @throws as `status` */
+  isDue(): Promise<boolean>;
+  /** One round of the job, after `isDue` and under the lease. */
+  run(round: Round): Promise<void>;
   /** Live. @throws ColonnadeError `not_found`, `kms_unavailable`, `unavailable` */
   status(name: string, call: Call): Promise<RewrapStatus>;
   /** Asks for a run and does not wait for it; one under way stays as it is. @throws as status */
   start(name: string, by: string, call: Call): Promise<RewrapStatus>;
 };
 
-/** How often it is looked whether a process that was killed left a run behind, or another one was asked for one. */
-const POLL_MS = 2000;
 const BUDGET_MS = 10_000;
-/** How long one that was killed keeps the others from going on. */
-const LEASE_MS = 10_000;
 
 type Deps = {
   store: Pick<
@@ -49,49 +49,19 @@ type Deps = {
     | 'writeRewrap'
     | 'readClosedKids'
     | 'closeKids'
-    | 'acquireLease'
-    | 'releaseLease'
   >;
   kms: Pick<Kms, 'rewrap' | 'check' | 'listKeys'>;
   auditor: Auditor;
-  events: Pick<
-    Events,
-    'rewrapped' | 'rewrapFaulty' | 'rewrapEnded' | 'rewrapFailed' | 'rewrapLeft' | 'keysReopened'
-  >;
-  /** Unique among all processes on this store. */
-  holder: string;
+  events: Pick<Events, 'rewrapped' | 'rewrapFaulty' | 'rewrapEnded' | 'rewrapLeft' | 'keysReopened'>;
+  /** Wakes the job. */
+  wake(): void;
 };
 
-export function startRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
+export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
   const { store } = deps;
-  const stopping = new AbortController();
-  let running: Promise<void> | undefined;
   let lookedMs = Number.NEGATIVE_INFINITY;
-
-  const turn = async (): Promise<void> => {
-    const run = await store.readRewrap();
-    const isAsked = run !== undefined && run.finishedAtMs === undefined;
-    const isTime = settings.runMs > 0 && performance.now() - lookedMs >= settings.runMs;
-    if (!isAsked && !isTime) return;
-    lookedMs = performance.now();
-    const key = (await deps.kms.listKeys(startCall(BUDGET_MS))).find(sealsValues);
-    if (key === undefined) return;
-    await using lease = await holdLease(store, { name: 'key-rewrap', holder: deps.holder, ttlMs: LEASE_MS });
-    await closeBarred(key, deps);
-    const signal = AbortSignal.any([stopping.signal, lease.lost]);
-    await runDue(key, run, { ...settings, ...deps, lease, signal });
-  };
-  const wake = (): void => {
-    running ??= turn()
-      .catch((thrown) => {
-        const error = toColonnadeError(thrown);
-        if (error.code !== 'conflict') deps.events.rewrapFailed({ error });
-      })
-      .finally(() => {
-        running = undefined;
-      });
-  };
-  const timer = setInterval(wake, POLL_MS).unref();
+  /** The key that `isDue` has found for the next round. */
+  let dueKey: Key | undefined;
 
   const status = async (name: string, call: Call): Promise<RewrapStatus> => {
     const key = findKey(await deps.kms.listKeys(call), name);
@@ -101,19 +71,33 @@ export function startRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
     return { key, kid: activeKid(key) ?? '', left, run: await store.readRewrap() };
   };
   return {
+    async isDue() {
+      const run = await store.readRewrap();
+      const isAsked = run !== undefined && run.finishedAtMs === undefined;
+      const isTime = settings.runMs > 0 && performance.now() - lookedMs >= settings.runMs;
+      if (!isAsked && !isTime) return false;
+      lookedMs = performance.now();
+      dueKey = (await deps.kms.listKeys(startCall(BUDGET_MS))).find(sealsValues);
+      return dueKey !== undefined;
+    },
+    async run(round) {
+      if (dueKey === undefined) return;
+      try {
+        await closeBarred(dueKey, deps);
+        await runDue(dueKey, await store.readRewrap(), { ...settings, ...deps, ...round });
+      } catch (thrown) {
+        // A conflict means that another process has taken over.
+        if (toColonnadeError(thrown).code !== 'conflict') throw thrown;
+      }
+    },
     status,
     async start(name, by, call) {
       const now = await status(name, call);
       if (now.run !== undefined && now.run.finishedAtMs === undefined) return now;
       const run = newRun(now.key, by, now.left);
       await store.writeRewrap(run);
-      wake();
+      deps.wake();
       return { ...now, run };
-    },
-    async [Symbol.asyncDispose]() {
-      clearInterval(timer);
-      stopping.abort();
-      await running;
     },
   };
 }
@@ -132,7 +116,7 @@ async function closeBarred(key: Key, { store, events }: Pick<Deps, 'store' | 'ev
   }
 }
 
-type RunDeps = Deps & RewrapSettings & { lease: HeldLease; signal: AbortSignal };
+type RunDeps = Deps & RewrapSettings & Round;
 
 async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps): Promise<void> {
   const { store, signal } = deps;
@@ -145,7 +129,7 @@ async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps)
   const begun = isUnfinished ? last : newRun(key, 'pillar-api', left);
   await store.writeRewrap(begun);
   const span = deps.auditor.begin(describe(begun));
-  // Written while it was walked over: a second walk finds it.
+  // A value that was written during a walk is found by the next walk.
   let run = begun;
   for (let before = -1; run.rewrapped > before && !signal.aborted; ) {
     before = run.rewrapped;
@@ -180,7 +164,7 @@ function newRun(key: Key, by: string, left: number): RewrapProgress {
   };
 }
 
-/** A run is on record when it ends, whoever asked for it. */
+/** The audit record of a run, which is written when the run ends. */
 function describe({ key, by }: RewrapProgress): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'rewrap',

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { EstateSnapshot } from '@colonnade/estate-store';
+import { startJob } from '@colonnade/service-kit/jobs';
+import { createFeed } from './estate/changes/feed.ts';
+import { type JobParts, leasesOf, pillarApiJobs } from './jobs.ts';
+
+test('the leases keep the names that earlier versions use', () => {
+  const leases = leasesOf({} as JobParts['store'], { relayLeaseMs: 1 });
+  assert.deepEqual(
+    Object.values(leases).map(({ name }) => name),
+    ['outbox-relay', 'history-retention', 'key-rewrap', 'deliver-events'],
+  );
+});
+
+test('listeners hear of a write that arrives during a look at the store, without waiting for the next period', async () => {
+  let tick = 1;
+  let duringLook = () => {};
+  const changes = createFeed({
+    async snapshot() {
+      const clock = { incarnation: 'life', tick };
+      duringLook();
+      return { clock, changed: [] } as unknown as EstateSnapshot;
+    },
+  });
+  const heard: number[] = [];
+  await changes.listen(({ clock }) => heard.push(clock.tick));
+  const parts = { config: { changesPollMs: 3_600_000 }, changes, retention: {}, events: {} };
+  await using job = startJob(pillarApiJobs(parts as unknown as JobParts).streamChanges);
+  await job.idle();
+  const write = () => {
+    tick += 1;
+    job.wake();
+  };
+  duringLook = () => {
+    duringLook = () => {};
+    write();
+  };
+  write();
+  await job.idle();
+  assert.deepEqual(heard, [2, 3]);
+});

@@ -1,0 +1,164 @@
+// Everything that pillar-api does by itself. packages/service-kit/README.md explains the fields.
+import { toColonnadeError } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import { untilAborted } from '@colonnade/service-kit';
+import { type Job, type JobTable, runTogether, startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { sweepImports } from './bulk/import.ts';
+import type { PillarApiConfig } from './config.ts';
+import type { Changes } from './estate/changes/changes.ts';
+import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
+import type { HistoryRetention } from './estate/retention.ts';
+import { measureTokenEnds } from './health/token-ends.ts';
+import type { Rewrap } from './secrets/rewrap/worker.ts';
+import {
+  createWorkers,
+  type Delivery,
+  type DeliveryParts,
+  disconnectRevoked,
+  openDelivery,
+} from './subscriptions/deliver.ts';
+import type { Subscriptions } from './subscriptions/exchange.ts';
+import type { TaskStates } from './tasks/task-states.ts';
+import type { Events } from './telemetry.ts';
+
+/** The leases of the store. Their names must not change: processes of two versions share them during an upgrade. */
+export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiConfig, 'relayLeaseMs'>) {
+  return {
+    relay: { store, name: 'outbox-relay', ttlMs: relayLeaseMs },
+    retention: { store, name: 'history-retention', ttlMs: 30_000 },
+    rewrap: { store, name: 'key-rewrap', ttlMs: 10_000 },
+    delivery: { store, name: 'deliver-events', ttlMs: relayLeaseMs },
+  };
+}
+
+export type JobParts = {
+  config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs'>;
+  store: EstateStore;
+  relay: Relay;
+  taskStates: TaskStates;
+  changes: Changes;
+  retention: HistoryRetention;
+  rewrap: Rewrap;
+  subscriptions: Subscriptions;
+  events: Events;
+  /** Wakes the job `deliverEvents`. */
+  wakeDelivery(): void;
+};
+
+/** For a job that only measures or tidies up: the readiness and the other jobs report a store that is away. */
+function ignoreFailure(): void {}
+
+export function pillarApiJobs(parts: JobParts) {
+  const { config, store, relay, taskStates, changes, retention, rewrap, subscriptions, events } = parts;
+  const leases = leasesOf(store, config);
+  return {
+    // Woken by each write. The relay keeps `leases.relay` between its rounds, and fences its drops with it.
+    relayOutbox: {
+      everyMs: config.relayPollMs,
+      run: ({ signal }) => relay.publish(signal),
+      finish: () => relay.finish(),
+      backoff: { firstMs: 100, maxMs: 5000, jitter: [0.5, 1] },
+      countFailure: (error) => events.countRelayFailure(toColonnadeError(error)),
+      logFailure: (error, { retryInMs }) => events.relayFailed({ error: toColonnadeError(error), retryInMs }),
+    },
+    // Woken by each write.
+    publishTaskStates: {
+      everyMs: 1000,
+      run: () => taskStates.publish(),
+      logFailure: events.taskStatesFailed,
+    },
+    // Woken by each write.
+    streamChanges: {
+      everyMs: config.changesPollMs,
+      run: () => changes.poll(),
+      logFailure: events.changesFailed,
+    },
+    beatChangeStreams: {
+      everyMs: 15_000,
+      run: () => changes.beat(),
+      logFailure: events.changesFailed,
+    },
+    trimHistory: {
+      everyMs: retention.everyMs,
+      waitsFirst: true,
+      lease: leases.retention,
+      run: ({ signal }) => retention.runScheduled(signal),
+      logFailure: (error) => events.historyTrimFailed({ error: toColonnadeError(error) }),
+    },
+    // Woken when a user asks for a run. The period finds the runs that other processes have left.
+    rewrapValues: {
+      everyMs: 2000,
+      waitsFirst: true,
+      when: () => rewrap.isDue(),
+      lease: leases.rewrap,
+      run: (round) => rewrap.run(round),
+      logFailure: (error) => events.rewrapFailed({ error: toColonnadeError(error) }),
+    },
+    // Runs until it has succeeded once. After that, the client reconnects by itself.
+    connectExchange: {
+      run: () => subscriptions.connect().then(parts.wakeDelivery),
+      backoff: { firstMs: 1000 },
+      ...reportDelivery(events.delivery),
+    },
+    // One round lasts as long as the lease, and runs the jobs of `deliverEvents` below.
+    deliverEvents: {
+      everyMs: 1000,
+      when: () => subscriptions.deliveryParts() !== undefined,
+      lease: leases.delivery,
+      run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
+      ...reportDelivery(events.delivery),
+    },
+    measureOutbox: { everyMs: 1000, run: () => measureOutbox(store, events), logFailure: ignoreFailure },
+    measureTokenEnds: {
+      everyMs: 300_000,
+      run: () => measureTokenEnds(store, events),
+      logFailure: ignoreFailure,
+    },
+    sweepImports: { everyMs: 60_000, run: () => sweepImports(store, events), logFailure: ignoreFailure },
+  } satisfies JobTable;
+}
+
+/** The jobs of the process that holds the lease `deliver-events`, with one more for each subscriber. */
+async function deliverEvents(parts: DeliveryParts, signal: AbortSignal): Promise<void> {
+  const workers = createWorkers(parts, (subscriber, readEnds) =>
+    startJob({
+      run: async (round) => serveSubscriber(await openDelivery(parts, subscriber, readEnds), round.signal),
+      backoff: { firstMs: 1000 },
+      ...reportDelivery(parts.telemetry, subscriber.service),
+    }),
+  );
+  const eachSecond = {
+    everyMs: 1000,
+    when: () => parts.exchange.isConnected(),
+    ...reportDelivery(parts.telemetry),
+  };
+  await using _jobs = startJobs({
+    matchWorkers: { ...eachSecond, run: workers.match },
+    disconnectRevoked: { ...eachSecond, run: () => disconnectRevoked(parts) },
+  });
+  await untilAborted(signal);
+  // The subscribers' jobs stop first, because another process may have the lease by now.
+  await workers[Symbol.asyncDispose]();
+}
+
+/** The jobs of one subscriber. They share an inbox, so they fail and start again together. */
+function serveSubscriber(delivery: Delivery, signal: AbortSignal): Promise<void> {
+  return runTogether(
+    {
+      fillInbox: { everyMs: 100, run: delivery.fillInbox },
+      moveDeadLetters: { everyMs: 1000, run: delivery.moveDeadLetters },
+      postToWebhook: { run: (round) => delivery.postToWebhook(round.signal) },
+    },
+    signal,
+  );
+}
+
+function reportDelivery(
+  telemetry: Events['delivery'],
+  subscriber?: string,
+): Pick<Job, 'countFailure' | 'logFailure'> {
+  return {
+    countFailure: () => telemetry.countFailure(),
+    logFailure: (error) => telemetry.failed(error, subscriber),
+  };
+}
