@@ -1,7 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { pino } from 'pino';
 import { retryStart } from './retry-start.ts';
-import { createLogger, LOG_LEVELS, type Logger, type LogLevel } from './telemetry.ts';
+import { createLogger, LOG_LEVELS, type Logger, type LogLevel, openLogDestination } from './telemetry.ts';
 import { startTracing } from './tracing.ts';
 
 const FORCE_EXIT_MS = 10_000;
@@ -22,7 +21,7 @@ export async function runService(options: {
   const logger = createLogger({
     service: options.name,
     level: levelOf(process.env.LOG_LEVEL),
-    destination: pino.destination({ dest: options.logFd?.(process.env) ?? 1, sync: false }),
+    destination: openLogDestination(options.logFd?.(process.env) ?? 1),
   });
   process.on('uncaughtException', (err) => leave(logger, err, 'uncaught exception'));
   process.on('unhandledRejection', (err) => leave(logger, err, 'unhandled rejection'));

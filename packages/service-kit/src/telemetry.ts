@@ -40,8 +40,27 @@ export function createLogger(options: {
       redact: { paths, censor: '[redacted]' },
       serializers: { err: describeError },
     },
-    options.destination ?? pino.destination({ dest: 1, sync: false }),
+    options.destination ?? openLogDestination(1),
   );
+}
+
+/** Lines that cannot be written wait in memory up to this size. Later ones are dropped. */
+const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+
+/** Writes the log to standard output or standard error. A full disk under it neither ends the process nor blocks its exit. */
+export function openLogDestination(fd: 1 | 2): DestinationStream {
+  const destination = pino.destination({ dest: fd, sync: false, maxLength: MAX_WAITING_BYTES });
+  let isFailing = false;
+  destination.on('error', () => {
+    isFailing = true;
+  });
+  destination.on('write', () => {
+    isFailing = false;
+  });
+  // pino calls this at the exit, and it would retry a failing write for ever.
+  const flushSync = destination.flushSync.bind(destination);
+  destination.flushSync = () => (isFailing ? undefined : flushSync());
+  return destination;
 }
 
 function describeError(thrown: unknown): object {

@@ -1,19 +1,21 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 const kit = fileURLToPath(new URL('../src/index.ts', import.meta.url));
 const contracts = import.meta.resolve('@colonnade/contracts');
 
-function run(start: string): { child: ChildProcess; output: () => string } {
+function run(start: string, stdout: 'pipe' | number = 'pipe'): { child: ChildProcess; output: () => string } {
   const program = `
     import { runService } from ${JSON.stringify(kit)};
     import { ColonnadeError } from ${JSON.stringify(contracts)};
     await runService({ name: 'test', start: ${start} });`;
   const child = spawn(process.execPath, ['--input-type=module-typescript', '-e', program], {
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', stdout, 'pipe'],
   });
   let text = '';
   for (const stream of [child.stdout, child.stderr])
@@ -45,6 +47,22 @@ describe('the life of a service', () => {
     assert.equal(await exit, 0);
     assert.match(one.output(), /"url":"http:\/\/x"/u);
     assert.match(one.output(), /DISPOSED/u);
+  });
+
+  test('a log on a full disk neither ends it nor blocks its exit', {
+    skip: !existsSync('/dev/full'),
+    timeout: 60_000,
+  }, async (t) => {
+    await using full = await open('/dev/full', 'w');
+    const one = run(
+      `async () => {
+        process.kill(process.pid, 'SIGTERM');
+        return { async [Symbol.asyncDispose]() {} };
+      }`,
+      full.fd,
+    );
+    t.after(() => one.child.kill('SIGKILL'));
+    assert.equal(await exitOf(one.child), 0);
   });
 
   test('a fault of the configuration exits 78 and says it plainly', async () => {
