@@ -4,6 +4,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { checkImports } from './checks/imports.ts';
 import { checkLinks } from './checks/links.ts';
+import { checkLoops } from './checks/loops.ts';
 import { checkMachinePaths } from './checks/machine-paths.ts';
 import { checkOpenApi } from './checks/openapi.ts';
 import { checkReadmes } from './checks/readmes.ts';
@@ -30,6 +31,7 @@ const checks: Check[] = [
   { name: 'the lists of operations, routes and commands', run: () => checkReference(root, LISTS) },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
   { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },
+  { name: 'background work only as jobs', run: async () => checkLoops(root, await trackedFiles(root)) },
   { name: 'links between pages', run: async () => checkLinks(root, await trackedFiles(root)) },
   { name: 'no paths of one machine', run: async () => checkMachinePaths(root, await trackedFiles(root)) },
 ];

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { tempDir } from '../../test/support/temp.ts';
+import { checkLoops } from './checks/loops.ts';
 import { checkImports } from './imports.ts';
 import { checkLinks } from './links.ts';
 import { checkMachinePaths } from './machine-paths.ts';
@@ -19,6 +20,23 @@ async function withFiles(
   }
   return await check(dir.path, Object.keys(contents));
 }
+
+describe('checkLoops', () => {
+  it('refuses loops and repeating timers in services, but not in tuned files, tests or commands', async () => {
+    const text = 'setInterval(look, 5);\nsetTimeout(look, 5);\nwhile (!stop.signal.aborted) look();\n';
+    const files = [
+      'services/a/src/b/c.ts',
+      'services/a/src/c.test.ts',
+      'packages/bus/src/consume.ts',
+      'packages/cli/src/c.ts',
+    ];
+    const faults = await withFiles(Object.fromEntries(files.map((file) => [file, text])), checkLoops);
+    assert.deepEqual(
+      faults.map((fault) => fault.split(': ')[0]),
+      ['services/a/src/b/c.ts:1', 'services/a/src/b/c.ts:3'],
+    );
+  });
+});
 
 describe('checkReadmes', () => {
   it('asks for one in every package and service', () => {

@@ -1,0 +1,31 @@
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+
+/** The sources of the services, and of the packages that run inside them. */
+const SERVICE_CODE =
+  /^(?:services\/[^/]+|packages\/(?:audit|audit-webhook|bus|estate-store|identity|keyring|service-kit))\/src\/.*(?<!\.test)\.ts$/;
+const OWN_LOOP = /\bsetInterval\(|\bwhile \(![\w.?]*\.aborted\)/;
+
+/** The kit itself, and the loops that are tuned for speed. packages/service-kit/README.md names them too. */
+const ALLOWED = [
+  'packages/service-kit/src/jobs/',
+  'packages/service-kit/src/run-service.ts',
+  'packages/bus/src/consume.ts',
+  'packages/bus/src/pull.ts',
+  'packages/estate-store/src/mongo/write-queue.ts',
+  'services/pillar-merger/src/bridge/read-loop.ts',
+  'services/tls-rotator/src/kube/reflector.ts',
+];
+
+/** The places where a service runs a loop or a repeating timer that should be a job. */
+export async function checkLoops(root: string, files: readonly string[]): Promise<string[]> {
+  const faults: string[] = [];
+  for (const file of files) {
+    if (!SERVICE_CODE.test(file) || ALLOWED.some((start) => file.startsWith(start))) continue;
+    const lines = (await readFile(path.join(root, file), 'utf8')).split('\n');
+    for (const [index, line] of lines.entries()) {
+      if (OWN_LOOP.test(line)) faults.push(`${file}:${index + 1}: make this a job in the service's jobs.ts`);
+    }
+  }
+  return faults;
+}
