@@ -412,10 +412,21 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
+
+  packages/merge:
+    dependencies:
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../contracts
+      '@colonnade/estate-store':
+        specifier: workspace:*
+        version: link:../estate-store
+      '@colonnade/policies':
+        specifier: workspace:*
+        version: link:../policies
+      '@colonnade/value':
+        specifier: workspace:*
+        version: link:../value
 
   packages/policies:
     dependencies:
@@ -559,6 +570,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/merge':
+        specifier: workspace:*
+        version: link:../../packages/merge
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../../packages/policies
@@ -602,6 +616,9 @@ importers:
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
+      '@colonnade/merge':
+        specifier: workspace:*
+        version: link:../../packages/merge
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../../packages/policies
