@@ -3,9 +3,9 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { tempDir } from '../../test/support/temp.ts';
-import { checkLoops } from './checks/loops.ts';
 import { checkImports } from './imports.ts';
 import { checkLinks } from './links.ts';
+import { checkLoops } from './loops.ts';
 import { checkMachinePaths } from './machine-paths.ts';
 import { checkReadmes } from './readmes.ts';
 

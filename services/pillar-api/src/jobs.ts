@@ -120,21 +120,18 @@ export function pillarApiJobs(parts: JobParts) {
 
 /** The jobs of the process that holds the lease `deliver-events`, with one more for each subscriber. */
 async function deliverEvents(parts: DeliveryParts, signal: AbortSignal): Promise<void> {
+  const whileConnected = { everyMs: 1000, when: () => parts.exchange.isConnected() };
   const workers = createWorkers(parts, (subscriber, readEnds) =>
     startJob({
+      ...whileConnected,
       run: async (round) => serveSubscriber(await openDelivery(parts, subscriber, readEnds), round.signal),
-      backoff: { firstMs: 1000 },
       ...reportDelivery(parts.telemetry, subscriber.service),
     }),
   );
-  const eachSecond = {
-    everyMs: 1000,
-    when: () => parts.exchange.isConnected(),
-    ...reportDelivery(parts.telemetry),
-  };
+  const report = reportDelivery(parts.telemetry);
   await using _jobs = startJobs({
-    matchWorkers: { ...eachSecond, run: workers.match },
-    disconnectRevoked: { ...eachSecond, run: () => disconnectRevoked(parts) },
+    matchWorkers: { ...whileConnected, run: workers.match, ...report },
+    disconnectRevoked: { ...whileConnected, run: () => disconnectRevoked(parts), ...report },
   });
   await untilAborted(signal);
   // The subscribers' jobs stop first, because another process may have the lease by now.

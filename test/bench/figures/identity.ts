@@ -11,8 +11,8 @@ import {
 } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { createTaskView, createWorkloadVerifier } from '@colonnade/identity';
-import { startJob } from '../../../packages/service-kit/src/jobs/index.ts';
 import { jwtVerify, SignJWT } from 'jose';
+import { startJob } from '../../../packages/service-kit/src/jobs/index.ts';
 import { tempDir } from '../../support/temp.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { against, type Figure } from '../figure.ts';

@@ -7,6 +7,7 @@ import {
   AUDIT_ANCHOR_STREAM,
   ColonnadeError,
   decode,
+  KMS_STATE_STREAM,
   LIMITS,
   pillarAad,
   zAuditAnchor,
@@ -55,9 +56,11 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
   let messages = 0;
   for (const name of manifest.streams)
     messages += await check(`the stream ${name}`, () => loadStream(server.nats, name, dir, true));
-  const decrypt = await check('the keys', () =>
-    openRestoredKeys(server.bus, work.dir, secrets.rootKey(), oldKey).catch(blameKeys),
-  );
+  const decrypt = await check('the keys', async () => {
+    if (!manifest.streams.includes(KMS_STATE_STREAM))
+      throw damage(`the stream ${KMS_STATE_STREAM} is missing`);
+    return await openRestoredKeys(server.bus, work.dir, secrets.rootKey(), oldKey).catch(blameKeys);
+  });
   const decrypted = await check('the secrets', () => decryptAll(path.join(work.dir, ESTATE), decrypt));
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))

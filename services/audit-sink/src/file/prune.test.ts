@@ -41,5 +41,5 @@ test('a log goes only when the name of its compressed copy is on the disk', asyn
     syncBuiltinESMExports();
   }
   const name = path.basename(log);
-  assert.deepEqual(steps.slice(0, 3), [`rename ${name}.gz`, 'sync the folder', `remove ${name}`]);
+  assert.deepEqual(steps.slice(-3), [`rename ${name}.gz`, 'sync the folder', `remove ${name}`]);
 });

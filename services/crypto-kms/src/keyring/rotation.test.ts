@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { startJob } from '@colonnade/service-kit/jobs';
 import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { type RecordOwnAct, maintainKey } from './rotation.ts';
+import { maintainKey, type RecordOwnAct } from './rotation.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));
 const record: RecordOwnAct = (_act, _version, work) => work();

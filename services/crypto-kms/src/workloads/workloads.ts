@@ -1,8 +1,8 @@
 import type { Bus, Route } from '@colonnade/bus';
 import { IDENTITY_KEY, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/contracts';
+import { createTaskView, type TaskView } from '@colonnade/identity';
 import type { Keys, State } from '@colonnade/keyring';
 import { type Keyring, openKeyring } from '@colonnade/keyring';
-import { createTaskView, type TaskView } from '@colonnade/identity';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Trail } from '../audit-trail.ts';
 import type { KmsConfig } from '../config.ts';
