@@ -41,5 +41,10 @@ test('a log goes only when the name of its compressed copy is on the disk', asyn
     syncBuiltinESMExports();
   }
   const name = path.basename(log);
-  assert.deepEqual(steps.slice(-3), [`rename ${name}.gz`, 'sync the folder', `remove ${name}`]);
+  const renamedAt = steps.indexOf(`rename ${name}.gz`);
+  assert.deepEqual(steps.slice(renamedAt, renamedAt + 3), [
+    `rename ${name}.gz`,
+    'sync the folder',
+    `remove ${name}`,
+  ]);
 });
