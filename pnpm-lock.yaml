@@ -165,6 +165,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
@@ -228,6 +231,9 @@ importers:
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../policies
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
@@ -317,6 +323,9 @@ importers:
       '@colonnade/keyring':
         specifier: workspace:*
         version: link:../keyring
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@nats-io/jetstream':
         specifier: 'catalog:'
         version: 3.4.0
@@ -401,6 +410,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value

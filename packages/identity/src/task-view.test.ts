@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode, TASK_BEAT_SUBJECT, taskStateSubject, zTaskBeat, zTaskEntry } from '@colonnade/contracts';
+import { startJob } from '@colonnade/service-kit/jobs';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createTaskView, type TaskViewOptions } from './task-view.ts';
+import { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';
 
 type Entry = { subject: string; seq: number; payload: Uint8Array };
 
@@ -31,14 +32,16 @@ function newBucket() {
   };
 }
 
-const open = (bucket: ReturnType<typeof newBucket>, more: Partial<TaskViewOptions> = {}) =>
-  createTaskView({ read: bucket.read, pollMs: 5, staleMs: 5000, ...more });
+function open(bucket: ReturnType<typeof newBucket>, more: Partial<TaskViewOptions> = {}) {
+  const view = createTaskView({ read: bucket.read, staleMs: 5000, ...more });
+  return { ...view, ...startJob({ everyMs: 5, run: view.refresh, logFailure() {} }) };
+}
 const codeOf = (work: Promise<unknown>) =>
   work.then(
     () => 'ok',
     (thrown) => (thrown as { code: string }).code,
   );
-const waitOk = (view: ReturnType<typeof open>, task: string) =>
+const waitOk = (view: TaskView, task: string) =>
   waitFor('the view', async () => (await codeOf(view.requireLive(task))) === 'ok');
 
 /** Beats as pillar-api sends them. */
@@ -66,7 +69,7 @@ test('one that was made a moment ago is looked for at once', async () => {
   const bucket = newBucket();
   using _beats = beating(bucket);
   bucket.say('old', true);
-  await using view = open(bucket, { pollMs: 60_000 });
+  const view = createTaskView({ read: bucket.read, staleMs: 5000 });
   await waitOk(view, 'old');
   bucket.say('new', true);
   assert.equal(await codeOf(view.requireLive('new')), 'ok');

@@ -1,7 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { pino } from 'pino';
-import { startPatiently } from './start-patiently.ts';
-import { createLogger, LOG_LEVELS, type Logger, type LogLevel } from './telemetry.ts';
+import { retryStart } from './retry-start.ts';
+import { createLogger, LOG_LEVELS, type Logger, type LogLevel, openLogDestination } from './telemetry.ts';
 import { startTracing } from './tracing.ts';
 
 const FORCE_EXIT_MS = 10_000;
@@ -22,14 +21,14 @@ export async function runService(options: {
   const logger = createLogger({
     service: options.name,
     level: levelOf(process.env.LOG_LEVEL),
-    destination: pino.destination({ dest: options.logFd?.(process.env) ?? 1, sync: false }),
+    destination: openLogDestination(options.logFd?.(process.env) ?? 1),
   });
   process.on('uncaughtException', (err) => leave(logger, err, 'uncaught exception'));
   process.on('unhandledRejection', (err) => leave(logger, err, 'unhandled rejection'));
   try {
     const asked = stopSignal();
     const tracing = await startTracing(options.name, logger);
-    const running = await startPatiently(() => options.start(process.env, logger), asked, logger);
+    const running = await retryStart(() => options.start(process.env, logger), asked, logger);
     if (running !== undefined)
       logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
     const signal = await asked;
