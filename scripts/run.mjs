@@ -60,7 +60,7 @@ run(command, args).then(
   },
   (error) => {
     console.error(error instanceof StepError ? error.report() : error);
-    // Whoever counts tests must see that the run failed, whatever it failed on.
+    // The closing count must show a failure, whatever the run failed on.
     if (command === 'test') console.log('0 passed, 1 failed');
     process.exitCode = 1;
   },

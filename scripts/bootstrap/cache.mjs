@@ -21,7 +21,7 @@ export function isWritable(dir) {
 }
 
 /**
- * One folder after the other: Node.js's own recursive way never ends where none can be made, as below /proc.
+ * Creates one folder after the other. Node.js' recursive mkdir never ends where none can be made, as below /proc.
  * @param {string} dir
  */
 function makeDir(dir) {

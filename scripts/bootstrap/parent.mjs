@@ -1,4 +1,4 @@
-// Who was started by a process that is gone goes too: npm, and the shell between, do not pass every signal on.
+// Ends a process when its parent is gone. npm, and the shell in between, do not pass every signal on.
 import process from 'node:process';
 
 /** As it was when we started: it may end while we are still installing. */

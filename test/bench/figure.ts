@@ -22,7 +22,7 @@ export type Row = {
 export type BenchOptions = {
   /** Rounds that count. */
   repeats: number;
-  /** Of one trial, milliseconds. */
+  /** The length of one trial, in milliseconds. */
   trialMs: number;
   /** Sizes that take minutes and gigabytes too. */
   large: boolean;

@@ -34,7 +34,7 @@ type Reach = {
   asks: readonly string[];
   /** Events it may publish. */
   events?: readonly string[];
-  /** Of streams: `read AUDIT as file`, … */
+  /** Rights on streams, such as `read AUDIT as file`. */
   streams?: readonly string[];
   deadLetters?: boolean;
 };

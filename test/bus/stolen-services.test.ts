@@ -83,7 +83,7 @@ describe('a stolen nkey of a service', () => {
       const said = await honest.request(subject, JSON.stringify(request), { timeout: 2000 });
       assert.equal(Buffer.from(said.data).toString(), answer);
       assert.ok(heard.join().includes(told));
-      // Of the queue group nobody is to be left who answers the next test.
+      // No member of the queue group may be left to answer the next test.
       serving.unsubscribe();
       await thief.flush();
     });

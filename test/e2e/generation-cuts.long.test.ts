@@ -111,7 +111,8 @@ describe('a generation cut at each step', () => {
           const seen = await motdOf(minion).catch((error: Error) => `unreadable: ${error.message}`);
           if (seen !== undefined && !values.includes(seen)) faults.push(`${minion} has ${seen}`);
         }
-        // The second answer is asked for when the first has come: who leads then and led before is one.
+        // The second runner is asked after the first has answered, so a runner that led at both times is the only
+        // leader.
         const [first, second] = runners as [ServiceProcess, ServiceProcess];
         if ((await leads(first)) && (await leads(second)) && (await leads(first))) faults.push('two lead');
         await sleep(20);
@@ -126,7 +127,7 @@ describe('a generation cut at each step', () => {
     };
   }
 
-  /** Whom the master was told to refresh, since an entry. */
+  /** The minions that the master was told to refresh since an entry. */
   const told = async (since: string) => {
     const entries = await redis.xrange(bridgeRefreshKey(MASTER), `(${since}`, '+');
     return new Set(

@@ -128,7 +128,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
       merges += 1;
       if (fault === '') passing += 1;
       else if (fault !== undefined) faults.push(fault);
-      // Who is refused does not ask again at once, and processes that start anew need the machine too.
+      // A refused client pauses, because restarting processes need the machine too.
       await delay(fault === '' ? 50 : 10);
     }
   }

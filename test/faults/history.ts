@@ -15,7 +15,7 @@ export type Operation = {
   outcome: 'ok' | 'refused' | 'unknown';
   call: number;
   return: number;
-  /** Of the pillar, where it is known. */
+  /** The pillar's pid, where it is known. */
   pid?: string;
   /** The clock the answer named. */
   tick?: number;

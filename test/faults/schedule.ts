@@ -10,7 +10,7 @@ export type Fault = {
   kind: FaultKind;
   /** A part, a link or a group, by its name. */
   target: string;
-  /** How long it lasts, milliseconds; of `kill` how long the process stays away, of `restart` nothing. */
+  /** How long the fault lasts, in milliseconds. For `kill`, how long the process stays away. `restart` ignores it. */
   ms: number;
 };
 /** Faults at the same time, and how long all is well afterwards, milliseconds. */
@@ -39,8 +39,9 @@ const LONG = 5;
 const CALM_MS = 500;
 
 /**
- * What is done to whom and when: the same for the same seed. Every kind meets every target before one comes again; one
- * step in four has two faults at once, one in sixteen three, each of another target. Every eighth step is a failover alone.
+ * Plans the faults, their targets and their times. The same seed gives the same plan. Every kind meets every target
+ * before one repeats. One step in four has two faults at once, and one in sixteen has three, each on another target.
+ * Every eighth step is a failover alone.
  */
 export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
   const random = createRandom(seed);

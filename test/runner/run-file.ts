@@ -90,7 +90,7 @@ function createCollector(file: string) {
         takePass(event.data);
         break;
       case 'test:fail':
-        // Whoever only contains a failure is not counted beside it.
+        // A suite or test that only contains a failed test is not counted again.
         if (failureType(event.data.details.error) === 'subtestsFailed') break;
         failures.push({ name: fullName(event.data), error: event.data.details.error });
         break;

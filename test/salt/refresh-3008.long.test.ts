@@ -14,7 +14,10 @@ const MASTER = 'm1';
 const WEB = 'web-1';
 const DB = 'db-1';
 
-/** A file of the master that both minions' pillar takes in: who refreshes holds its newest text, who does not the one before. */
+/**
+ * A file on the master that both minions' pillars include. A minion that refreshed has its newest text, and the other
+ * has the previous one.
+ */
 const witness = (text: string) => `witness: ${text}\n`;
 
 describe('the engines refresh pillars and deliver tokens', { skip: await reasonToSkip() }, () => {

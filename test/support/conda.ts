@@ -13,8 +13,8 @@ const ENVIRONMENTS = {
 const MICROMAMBA = 'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html';
 
 /**
- * Installs programs from conda-forge into the tools cache, once. Of several who ask at once one installs and the others
- * wait.
+ * Installs programs from conda-forge into the tools cache, once. When several processes ask at once, one installs and
+ * the others wait.
  * @returns the folder that holds the programs
  * @throws ColonnadeError `unavailable` with what micromamba said; Error when there is no micromamba
  */

@@ -111,8 +111,9 @@ export async function assertRefused(
 }
 
 /**
- * Asserts that whoever has no key makes no token of those there are: each mutant is `unauthorized`, whatever was let in before.
- * @param genuine tokens; a mutant that is one of them again is not asked with
+ * Asserts that no token can be forged from genuine ones without the key: each mutant is `unauthorized`, whatever was
+ * accepted before.
+ * @param genuine tokens; a mutant that equals one of them is not tried
  */
 export function assertMutantsRefused(
   genuine: readonly string[],

@@ -9,8 +9,9 @@ export function skipWithoutGo(): false | string {
 }
 
 /**
- * Builds the Go program in a folder, once for each state of its sources, into the tools cache. Of several who ask at once
- * one builds and the others wait. The first build compiles its dependencies, for a minute or two, politely.
+ * Builds the Go program in a folder into the tools cache, once for each state of its sources. When several processes
+ * ask at once, one builds and the others wait. The first build compiles its dependencies for a minute or two, at a low
+ * priority.
  * @returns the program's path
  * @throws ColonnadeError `unavailable` with the compiler's last lines
  */

@@ -9,7 +9,7 @@ export type OidcIssuer = AsyncDisposable & {
   clientId: string;
   /** Serves with this certificate from now on, as an ingress does that has read its Secret anew. */
   serve(material: { cert: string; key: string }): void;
-  /** A token signed with a key that nobody has seen before: who checks it has to ask for the keys. */
+  /** A token signed with a new key, so that a verifier has to ask for the keys. */
   freshToken(subject: string): string;
 };
 

@@ -32,8 +32,8 @@ function isBetween(version: string): boolean {
 }
 
 /**
- * A virtual environment with exactly these pinned requirements, made once and kept in the tools cache.
- * It appears whole or not at all; of several who ask at once one makes it and the others wait.
+ * A virtual environment with exactly these pinned requirements, made once and kept in the tools cache. It appears whole
+ * or not at all. When several processes ask at once, one makes it and the others wait.
  * @param name for people; the folder's name is completed by a hash of Python's version and the requirements
  * @returns the path of its Python
  * @throws Error with the end of what pip said

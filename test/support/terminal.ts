@@ -20,7 +20,7 @@ export async function runInPipe(
 ): Promise<Ended> {
   const [command, ...args] = argv;
   const child = spawn(command, args, { env, cwd, stdio: 'pipe', timeout: LIMIT_MS });
-  // Whoever ends without reading is not a fault of the test.
+  // A command may end without reading its input.
   child.stdin.on('error', () => {});
   child.stdin.end(stdin);
   const [stdout, stderr, code] = await Promise.all([

@@ -2,13 +2,13 @@ import path from 'node:path';
 import { type AuditAnchor, plural } from '@colonnade/contracts';
 import type { ChainPoint, Fault, Verification } from './verification.ts';
 
-/** Remembers which anchors a walk has met, and says at its end which of them it should have met. */
+/** Remembers which anchors a walk has met, and says at its end which ones it missed. */
 export type AnchorCheck = {
-  /** @param opening the place belongs to what was before the file, so another head there is no contradiction */
+  /** @param opening the place belongs to the previous file, so a different head there is no fault */
   pass(place: ChainPoint, at: { file: string; line: number }, opening?: boolean): void;
-  /** The log is the first of all, and its first record says that what was up to here stands elsewhere. */
+  /** This is the very first log, and its first record says that earlier records are elsewhere. */
   beginsAfter(place: ChainPoint): void;
-  /** A gap record of the log leaps from one sequence to another: what is between them is lost, and the log says so. */
+  /** A gap record skips from one sequence to another. The records between them are lost, and the log says so. */
   leaps(from: ChainPoint, to: number): void;
   met(): number;
   /** Anchors from before the first place of the log; known after `judge`. */
@@ -22,10 +22,9 @@ export type AnchorCheck = {
 };
 
 /**
- * Anchors come in the order they were stored, and so do the places they vouch for: those before the first that agrees are older than
- * what is kept, since rotation removes files from the old end, unless their sequence and their time are those of what is kept; each one
- * after it must be met. The log may be ahead of the last
- * anchor, never behind it: what is anchored was written and synced.
+ * Anchors come in the order of the places that they vouch for. Rotation removes old files, so anchors before the first
+ * match may be older than the log, unless their sequence and time lie inside it. Every anchor after the first match
+ * must be met. The log may be ahead of the last anchor, but never behind it, since only synced records are anchored.
  */
 export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck {
   const keyOf = (stream: string, seq: number, head: string) => `${stream} ${seq} ${head}`;
@@ -67,12 +66,12 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
         return { ...place, seq: differing.seq, what: 'anchor_differs' };
       }
       const file = path.basename(logPath);
-      // What the log itself says is lost must not hide what it does not say.
+      // A loss that the log admits must not hide one that it does not.
       const missing = first >= 0 ? (missed.find((a) => !isLeapt(a)) ?? missed[0]) : findAhead(missed, end);
       if (missing !== undefined) return missingAnchor(file, missing, end, isLeapt(missing));
       if (first >= 0 || all.length === 0 || result.lines === 0) return undefined;
       const newest = missed.at(-1);
-      // Begun since the last anchor, on an empty disk: the gap record is there to be seen.
+      // The log was begun on an empty disk after the last anchor, and its gap record shows that.
       if (newest?.stream_created === begun?.stream && (newest?.seq ?? 0) <= (begun?.seq ?? -1)) {
         older = all.length;
         return undefined;
@@ -83,13 +82,13 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
   };
 }
 
-/** Of the same stream a greater sequence is older only when it was given twice, and the log has it from the second time. */
+/** In one stream, a greater sequence is older only if that number was given twice and the log has its second use. */
 function isOlder({ stream_created, seq, time }: AuditAnchor, opened: ChainPoint | undefined): boolean {
   if (opened === undefined || stream_created !== opened.stream || seq <= opened.seq) return true;
   return BigInt(Date.parse(time)) * 1_000_000n < opened.storedAtNs;
 }
 
-/** Where nothing agrees, only the newest anchor tells: older ones may be of files that rotation removed. */
+/** If no anchor matches, only the newest counts. Older ones may belong to files that rotation removed. */
 function findAhead(anchors: readonly AuditAnchor[], end: ChainPoint | undefined): AuditAnchor | undefined {
   const newest = anchors.at(-1);
   if (end === undefined || newest === undefined) return newest;

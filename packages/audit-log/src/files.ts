@@ -93,7 +93,7 @@ export async function listReadable(logPath: string): Promise<(LogPart & { log: s
   throw new ColonnadeError('not_found', `there is no audit log ${logPath}, nor a rotated file of it`);
 }
 
-/** Whether reading failed by the file: gone between the look and the reading, or a damaged .gz. */
+/** Whether a read failed because the file is gone by now, or is a damaged .gz. */
 export function isUnreadable(thrown: unknown): boolean {
   const { code } = thrown as NodeJS.ErrnoException;
   return code === 'ENOENT' || code === 'EISDIR' || code === 'not_found' || code?.startsWith('Z_') === true;
@@ -139,8 +139,8 @@ export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawL
 }
 
 /**
- * A journal's header, undefined where the file is none, and its records in their order; undefined for a whole line that is
- * none. A torn one counts for nothing.
+ * A journal's header and its records, in order. The header is undefined if the file is no journal, and so is each whole
+ * line that is no record. A torn line is ignored.
  * @throws as readRawLines
  */
 export async function openJournal(

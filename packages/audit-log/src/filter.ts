@@ -17,8 +17,8 @@ type Read = Extract<ReadEvent, { ok: true }>;
 const MAX_DEPTH = 512;
 
 /**
- * What a policy says of an event that was recorded already, whoever recorded it. It can leave out and take off; what has a
- * floor (docs/audit.md lists what has one) is never left out.
+ * Applies a policy to an event that is already recorded. The policy can drop the event or reduce its level. An event
+ * with a floor (see docs/audit.md) is never dropped.
  */
 export function filterBy(policy: PolicyEvaluator): EventFilter {
   return (event) => {
@@ -42,7 +42,7 @@ function lower(read: Read, level: AuditLevel): Read {
   const { responseObject: _response, ...withRequest } = event;
   const { requestObject: _request, ...bare } = withRequest;
   const lowered = readEvent(canonicalBytes({ ...(level === 'Request' ? withRequest : bare), level }));
-  // Cannot be: it was an event before its bodies went.
+  // This cannot happen: it was an event before its bodies were removed.
   if (!lowered.ok)
     throw new Error(`an event is not valid after its audit level was lowered: ${lowered.detail}`);
   return lowered;

@@ -8,7 +8,7 @@ import { readVouched, type SequenceRange, type Skipped } from './vouched.ts';
 /** What to look for; a field that is not given does not matter. Times are RFC 3339, both ends included. */
 export type Query = {
   auditID?: string;
-  /** Who sent the request, or in whose name it was sent (impersonation). */
+  /** The user who sent the request, or the user that it impersonated. */
   user?: string;
   verb?: string;
   /** With or without its subresource: `pillars/reveal`. */

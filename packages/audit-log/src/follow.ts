@@ -11,15 +11,15 @@ export type FollowOptions = {
   signal: AbortSignal;
 };
 
-/** How often is looked for more, milliseconds. Not every file system tells of changes. */
+/** The time between two checks for new lines, in milliseconds. Not every file system reports changes. */
 const LOOK_MS = 200;
 const CHUNK_BYTES = 64 * 1024;
 const LINE_END = 0x0a;
 
 /**
- * The last lines of a log, then those that are written, over every rotation. A line comes when it is complete. What the
- * writer takes back, because no acknowledgement vouches for it, may have come already.
- * @returns when nothing more is wanted: at the signal, or at the end without `follow`
+ * The last lines of a log, then each new complete line, across rotations. It may yield an unacknowledged line that the
+ * writer later takes back.
+ * @returns at the signal, or at the end of the log without `follow`
  */
 export async function* followLog(logPath: string, options: FollowOptions): AsyncGenerator<string> {
   const { last, follow, matches, signal } = options;
@@ -48,7 +48,9 @@ export async function* followLog(logPath: string, options: FollowOptions): Async
   }
 }
 
-/** Of all parts, the newest first, until there are enough; of the one being written only what is before `end`. */
+/**
+ * Reads the parts, newest first, until there are enough lines. The part that is being written is read only up to `end`.
+ */
 async function lastLines(
   logPath: string,
   count: number,

@@ -3,9 +3,9 @@ import { decode, encodeText, int } from '@colonnade/contracts';
 import { z } from 'zod';
 
 /**
- * The file beside a log that says what is in it. First a header, then one line for each line of the log, written after the
- * log's line is on the disk: `kind seq storedAtNs end head`. It is what makes the log exact: whatever stands in the
- * log beyond the last record was not acknowledged, and is cut off.
+ * The journal lies beside a log and says what is in it. It has a header, then one record for each line of the log:
+ * `kind seq storedAtNs end head`. A record is written after its line is on the disk. Anything in the log beyond the
+ * last record was not acknowledged, and is cut off.
  */
 export type JournalRecord = {
   /**
@@ -21,7 +21,7 @@ export type JournalRecord = {
   head: string;
 };
 
-/** Any other one is refused: one of an older release has to be moved away with its logs. */
+/** Any other format is refused. An older release's journal must be moved away with its logs. */
 export const JOURNAL_FORMAT = 'colonnade-audit-chain/2' as const;
 
 const zJournalHeader = z.strictObject({
@@ -69,7 +69,7 @@ export function parseRecord(line: string): JournalRecord | undefined {
 /** The hash before the first line of all. */
 export const CHAIN_START = '0'.repeat(64);
 
-/** What of a record its hash covers beside the line; where the line ends follows from the lines. */
+/** The fields of a record that its hash covers, beside the line. `end` follows from the lines. */
 export type Chained = Pick<JournalRecord, 'kind' | 'seq' | 'storedAtNs'>;
 
 const BEFORE_LINE = 32 + 8 + 8 + 1;
@@ -93,8 +93,8 @@ export function nextHead(head: string, { kind, seq, storedAtNs }: Chained, line:
 }
 
 /**
- * How a gap record of the log about itself says that rotated files were removed: its request URI ends in the chain's head where what is
- * kept begins. It stands in the line of both formats, and the chain covers it.
+ * The request URI of the gap record that reports removed files. It ends in the chain's head at the beginning of what is
+ * kept. Both line formats show it, and the chain covers it.
  */
 export function removalUri(keptFrom: string): string {
   return `audit-sink:file?kept-from=${keptFrom}`;
@@ -102,7 +102,7 @@ export function removalUri(keptFrom: string): string {
 
 const IN_LINE = /"?(?:requestURI"\s*:\s*| uri=)"audit-sink:file\?kept-from=([0-9a-f]{64})"/u;
 
-/** The head that a record names which says so; undefined for any other line. */
+/** The head that the record of a removal names, or undefined for any other line. */
 export function readRemoval(line: string): string | undefined {
   return IN_LINE.exec(line)?.[1];
 }

@@ -12,7 +12,7 @@ export function judgeHeader(
   return before.stream === header.stream && header.seq > before.seq ? 'sequence_jump' : undefined;
 }
 
-/** Where stream or numbers are other ones than in the file before, the first record has to say so. */
+/** If the stream or its numbering differs from the previous file's, the first record must say so. */
 export function judgeFirst(
   before: ChainPoint | undefined,
   header: JournalHeader,
@@ -45,7 +45,7 @@ export function goesOn(
   return line === undefined || namesGap(line, seq > before ? { from: before + 1, to: seq } : undefined);
 }
 
-/** @param range what the record has to name; a record about the file itself, at the sequence where it stands, names another one */
+/** @param range what the record must name; a record about the file itself names another range */
 function namesGap(line: string, range: { from: number; to: number } | undefined): boolean {
   const read = readEvent(Buffer.from(line));
   // The legacy text does not hold the range.

@@ -29,7 +29,10 @@ type PartWalk = {
   last: JournalRecord | undefined;
 };
 
-/** What stands behind the last record of a log that is written to is waited for: twice as long as a slow disk takes. */
+/**
+ * A growing log may have lines beyond its last record. The walk waits for their records twice as long as a slow disk
+ * takes.
+ */
 const LOOK_MS = 50;
 const LOOKS = 60;
 
@@ -72,7 +75,7 @@ export async function verifyPart(
       return fail('line_added', at.number + 1, at.place.seq, 'no record vouches for it yet');
     await sleep(LOOK_MS);
   }
-  // Without a record it has said nothing of other numbers: the next file still has to.
+  // A file without records has not reported the new numbering, so the next file still must.
   return at.last === undefined ? (before ?? at.place) : at.place;
 }
 
@@ -145,7 +148,7 @@ async function takeRecord(
   return undefined;
 }
 
-/** From the old end the sink removes files, a log before its journal; whether it did is judged at the end of the walk. */
+/** The sink removes the oldest files, each log before its journal. The end of the walk checks that the sink did it. */
 function mayBeGone({ name, growing }: WalkedPart, { number, place }: PartWalk, walk: Walk): boolean {
   if (walk.opened !== undefined || growing) return false;
   walk.gone ??= { file: name, line: number, seq: place.seq };

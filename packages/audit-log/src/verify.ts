@@ -6,15 +6,15 @@ import { CHAIN_START } from './journal.ts';
 import type { ChainPoint, Fault, LogPoint, Verification } from './verification.ts';
 import { verifyPart, type Walk } from './verify-part.ts';
 
-/** A writer rotates, compresses and removes files while they are read: so often is begun again. */
+/** A writer rotates, compresses and removes files while they are read, so the walk starts over this often. */
 const TRIES = 5;
 const AGAIN_MS = 100;
 
 /**
- * Walks the hash chain over every file of a log and compares it with the anchors of the stream. Whoever changes, removes, adds or moves a
- * line and makes journal and chain anew still differs from an anchor; whoever cuts the end off is behind one; whoever cuts the
- * beginning off lacks the record of a removal, which the sink writes into the chain.
- * @param anchors as stored in `AUDIT_ANCHORS`, oldest first; read before this is called, since the log goes on
+ * Walks the hash chain over every file of a log, and compares it with the anchors of the stream. A log with a changed,
+ * removed, added or moved line differs from an anchor, even if its chain was computed again. A log without its end is
+ * behind an anchor. A log without its beginning lacks the record of a removal, which the sink writes into the chain.
+ * @param anchors as stored in `AUDIT_ANCHORS`, oldest first; read them before this call, since the log grows
  * @returns what was found up to the first fault
  * @throws ColonnadeError `not_found` when there is no such folder
  */
@@ -61,7 +61,7 @@ async function walkParts(
   return result;
 }
 
-/** What is gone from the old end the sink has removed, and has written that into what is kept. */
+/** Checks that the sink itself removed the missing oldest files, and recorded that in the files that are kept. */
 function judgeBeginning({ opened, gone, removals }: Walk): Fault | undefined {
   if (opened !== undefined && (opened.head === CHAIN_START || removals.has(opened.head))) return undefined;
   if (gone !== undefined) return { ...gone, what: 'file_missing' };

@@ -54,7 +54,9 @@ export async function* readVouched(
   if (skipped + unfit > 0) onSkipped({ file: name, lines: skipped + unfit });
 }
 
-/** How many lines are looked at for one: more than that put before it, and the rest of the file is lost to the search. */
+/**
+ * How many lines ahead a record's line is looked for. After more inserted lines, the search loses the rest of the file.
+ */
 const AHEAD = 64;
 
 /**
@@ -81,8 +83,8 @@ async function findLine(
 }
 
 /**
- * How much of a log is, from its first byte, what its journal vouches for: `all` of the journal's lines (what is behind them is not
- * looked at), their `beginning`, where the log ends within them, as in a copy that was made while it was written; or something `else`.
+ * How much of a log its journal vouches for. `all`: every line of the journal is there; later lines are ignored.
+ * `beginning`: the log ends early, like a copy made during a write. `else`: it differs.
  */
 export async function fitsJournal(log: string, journal: string): Promise<'all' | 'beginning' | 'else'> {
   const lines = readRawLines(log);
@@ -107,8 +109,8 @@ export async function fitsJournal(log: string, journal: string): Promise<'all' |
 }
 
 /**
- * Which sequences of a range no file here holds: files that are gone, gaps, and what the log has not reached yet. Of a range that is open
- * at one end only the other end counts.
+ * The sequences of a range that no file here holds: files that are gone, gaps, and what the log has not reached yet. An
+ * open end of the range is not checked.
  * @param range `from` 0 and the greatest `to` are open ends
  * @throws ColonnadeError `not_found` as findEvents
  */

@@ -1,7 +1,7 @@
 import type { ParsedEvent } from '@colonnade/audit-log';
 import { truncateEvent } from './truncate.ts';
 
-/** An event on its way to the webhook, as bytes; whoever sends it adds where it comes from. */
+/** An event on its way to the webhook, as bytes. The sender adds where it comes from. */
 export type Item = { bytes: Uint8Array };
 
 export type SizeLimits = {

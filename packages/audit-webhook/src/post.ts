@@ -48,12 +48,12 @@ export function createPoster(target: WebhookTarget): Poster {
         fail(codeOf(thrown as Error));
         return promise;
       }
-      // Over the whole exchange, as Kubernetes' client has it: a webhook that sends a byte a second is slow, not alive.
+      // The limit covers the whole exchange, as in Kubernetes' client, so that a trickling answer times out.
       const timer = setTimeout(() => outgoing.destroy(new Error('timeout')), timeoutMs);
       const breakOff = () => outgoing.destroy(new Error('given up'));
       giveUp?.addEventListener('abort', breakOff, { once: true });
       outgoing.on('response', (response) => {
-        // Read to its end, so that a cut-off one is told from a whole one, and not kept; an endless one runs out of time.
+        // The answer is read to its end and dropped, so that a cut-off one is noticed. An endless one times out.
         response.resume();
         response.on('end', () => {
           if (!response.complete) return fail('cut off');

@@ -5,7 +5,7 @@ import type { Throttle } from './pace.ts';
 import { retryPauseMs } from './pace.ts';
 import type { Answer } from './post.ts';
 
-/** What became of a list: the webhook has it, all but some events that it will never take. */
+/** The outcome of a list: the webhook has it, except for the events that it will never take. */
 export type Sent<T extends Item> = { refused: { item: T; status: number }[] };
 
 export type SendOptions = {

@@ -25,7 +25,7 @@ export const auditPolicySettings = {
   }),
 };
 
-/** Those and what concerns HTTP. */
+/** The policy's settings, and those for HTTP. */
 export const auditSettings = {
   ...auditPolicySettings,
   auditMode: optionalSetting('AUDIT_MODE', oneOf(AUDIT_MODES), {

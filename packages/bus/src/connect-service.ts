@@ -22,7 +22,7 @@ export function connectService(user: BusUser, config: BusConfig, logger: BusLogg
     name: user,
     caFile: config.natsCaFile,
     logger,
-    // Nobody catches it: `runService` logs it and leaves.
+    // This throw is not caught: `runService` logs it and exits.
     onClosed: (error) => {
       throw error;
     },

@@ -4,7 +4,7 @@ import type { BusLogger } from './logger.ts';
 import { authenticateWith } from './nkey.ts';
 
 export type BusOptions = {
-  /** One or several `nats://host:port`, separated by commas. Off this host nothing is said without TLS. */
+  /** One or several `nats://host:port`, separated by commas. Other hosts are reached only over TLS. */
   servers: string;
   user: BusUser;
   /** Seed of the user's nkey, `SU…`. */
@@ -38,14 +38,14 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       name: options.name,
       inboxPrefix: inboxPrefix(options.user),
       maxReconnectAttempts: -1,
-      // The client gives up after two refusals else, and a busy server refuses a login that takes two seconds.
+      // Otherwise the client gives up after two refusals, and a busy server refuses a login that takes two seconds.
       ignoreAuthErrorAbort: true,
       reconnectTimeWait: 250,
       reconnectJitter: 250,
       pingInterval: 10_000,
       maxPingOut: 2,
       ignoreClusterUpdates: false,
-      // Two stacks taken for each request, only to say where one that fails was asked; our errors have their own.
+      // The client would capture two stack traces for each request. Our errors have their own.
       noAsyncTraces: true,
       ...tlsOf(servers, options.caFile),
     });
@@ -54,7 +54,7 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
   }
 }
 
-/** A server that hangs, one that refuses, and none: whoever reads it does something else about each. */
+/** Tells a server that hangs from one that refuses and from none at all, because each needs another mend. */
 function whyNot(thrown: unknown, { servers, user }: BusOptions, limitMs: number): string {
   if (thrown instanceof errors.TimeoutError) return `NATS at ${servers} does not answer within ${limitMs} ms`;
   const message = thrown instanceof Error ? thrown.message : String(thrown);
@@ -65,7 +65,7 @@ function whyNot(thrown: unknown, { servers, user }: BusOptions, limitMs: number)
     : `NATS at ${servers} cannot be reached: ${message}`;
 }
 
-/** A server that offers no TLS is refused then, so nobody between can take it away. */
+/** With these options, a server without TLS is refused, so that an attacker cannot strip it. */
 function tlsOf(servers: readonly string[], caFile: string | undefined) {
   if (caFile !== undefined) return { tls: { caFile } };
   return servers.every(isOnThisHost) ? {} : { tls: {} };

@@ -84,7 +84,7 @@ export async function consume(
     const { batch } = fetched;
     batch.sort((a, b) => a.seq - b.seq);
     const { done, error } = await handleBatch(reader, consumer, options, batch, failures, signal);
-    // With nothing to handle too: nobody else hears that it did not come.
+    // This runs for an empty batch too, or a missing confirmation would go unnoticed.
     const unconfirmed = await confirmed;
     confirmed = acknowledge(reader, consumer, options.confirm, done).catch((thrown: unknown) => thrown);
     const fault = error ?? unconfirmed;

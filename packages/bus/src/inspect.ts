@@ -62,7 +62,9 @@ type DeadLetterStream = typeof AUDIT_DEAD_STREAM | typeof EVENTS_DEAD_STREAM;
 
 export type StoredDeadLetter = {
   letter: DeadLetter;
-  /** Of the audit who could not take it: `file`, `webhook` or `ingest`; of events the service they came from. */
+  /**
+   * For an audit record, the backend that could not take it: `file`, `webhook` or `ingest`. For an event, its service.
+   */
   of: string;
   /** RFC 3339. */
   storedAt: string;
@@ -85,14 +87,17 @@ export type Inspector = AsyncDisposable & {
   deadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
 };
 
-/** Services answer within this; who is slower is not seen. */
+/** A service that takes longer to answer is not seen. */
 const WAIT_MS = 1000;
 const CONNECT_MS = 5000;
 /** The servers of a stream hear from each other every second. */
 const SILENT_MS = 3000;
 const READ_AT_ONCE = 64;
 const NS_PER_MS = 1e6;
-/** Between two pulls a reader waits for nothing: whoever seems to read nothing is looked at again, within the time services have. */
+/**
+ * A reader looks absent between two pulls. So an absent reader is checked this often within the time that services
+ * have.
+ */
 const LOOKS = 10;
 const LOOK_AGAIN_MS = 80;
 
@@ -203,7 +208,7 @@ async function lookAtConsumers(connection: NatsConnection): Promise<ConsumerLag[
   return (await Promise.all(found)).flat();
 }
 
-/** "Not found" is an answer; that the bus does not carry the question is none. */
+/** "Not found" is an answer. A failure of the bus is not. */
 function whenMissing(what: string): (thrown: unknown) => undefined {
   return (thrown) => {
     if (isNotFound(thrown)) return undefined;

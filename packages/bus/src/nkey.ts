@@ -38,7 +38,7 @@ function openUserSeed(seed: string): ReturnType<typeof openSeed> {
     const keys = openSeed(seed);
     if (keys.publicKey.startsWith('U')) return keys;
   } catch {
-    // Below, with how it should look.
+    // The error below says how a seed should look.
   }
   throw new ColonnadeError(
     'misconfigured',

@@ -7,8 +7,8 @@ const CODES: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Whether the server has said that a stream, a consumer or a message is not there. Any other failure (no rights, no answer in time,
- * JetStream just starting) says nothing of the kind: whoever took it for that would make anew what is there.
+ * Whether the server said that a stream, a consumer or a message does not exist. Other failures (no rights, a timeout,
+ * JetStream still starting) must not count, or the caller would create again what exists.
  */
 export function isNotFound(thrown: unknown): boolean {
   return thrown instanceof JetStreamApiError && CODES.has(thrown.code);

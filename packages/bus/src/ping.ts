@@ -4,8 +4,8 @@ import type { NatsConnection } from '@nats-io/transport-node';
 const PING_LIMIT_MS = 1000;
 
 /**
- * A round trip to the server, since a socket to one that hangs looks open for half a minute. At most one PING is under way:
- * who asks meanwhile shares its answer, and none waits longer than a second.
+ * A round trip to the server, since the socket to a hanging server looks open for half a minute. At most one PING is
+ * under way. Callers share its answer, and none waits longer than a second.
  */
 export function createPing(connection: Pick<NatsConnection, 'rtt'>): () => Promise<void> {
   let underWay: Promise<number> | undefined;

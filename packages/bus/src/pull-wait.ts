@@ -32,7 +32,7 @@ export function createPullWait<T>(options: {
   room: number;
   waitMs: number;
   signal: AbortSignal | undefined;
-  /** For error texts. */
+  /** The consumer's name in error texts. */
   what: string;
 }): PullWait<T> {
   const messages: T[] = [];

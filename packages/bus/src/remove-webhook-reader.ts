@@ -37,7 +37,7 @@ export async function removeWebhookReader(
   await manager.consumers.delete(stream, durable);
   const { state: after } = await manager.streams.info(stream);
   if (!isSaid) return untilThereIsRoom(() => record({ ...first, to: after.last_seq }));
-  // What came between the two; the first record itself is one of them.
+  // The records between the two reads, including the first gap record.
   const count = after.last_seq - first.to - (first.count === 0 ? 0 : 1);
   if (count > 0) await record({ from: first.to + 1, to: after.last_seq, count });
 }
@@ -57,7 +57,7 @@ async function storeGap(connection: NatsConnection, created: string, gap: Waitin
   );
 }
 
-/** Whatever else keeps the record out: the consumer stays. */
+/** After any other failure, the consumer stays. */
 function falseIfFull(thrown: unknown): false {
   if (thrown instanceof ColonnadeError && thrown.cause instanceof JetStreamApiError) return false;
   throw new ColonnadeError(
@@ -67,7 +67,7 @@ function falseIfFull(thrown: unknown): false {
   );
 }
 
-/** The server deletes what nobody waits for a moment later. */
+/** The server deletes the messages without a reader a moment later. */
 async function untilThereIsRoom(store: () => Promise<void>): Promise<void> {
   const deadline = performance.now() + BUDGET_MS;
   for (;;) {

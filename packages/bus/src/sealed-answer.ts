@@ -12,9 +12,9 @@ import {
 import { ColonnadeError } from '@colonnade/contracts';
 
 /**
- * Answers that hold a secret, encrypted to the process that asked. All processes of a service share a NATS user, so
- * whoever steals its nkey may listen to `_INBOX.<user>.>`; without the asking process's private key he hears noise.
- * X25519, HKDF-SHA-256, AES-256-GCM; a pair of processes agrees on a key once.
+ * Answers that hold a secret are encrypted to the process that asked. All processes of a service share a NATS user, so
+ * a thief of its nkey can listen to `_INBOX.<user>.>`, but cannot open these answers. X25519, HKDF-SHA-256,
+ * AES-256-GCM; a pair of processes agrees on a key once.
  */
 export type AnswerKeys = {
   /** Goes with every request and answer, base64url. */

@@ -1,6 +1,6 @@
 import { run } from './run.ts';
 
-/** Of the command; it goes with the repository. */
+/** The command has the version of the repository. */
 const VERSION = '0.1.0';
 
 void run(process.argv.slice(2), process.env, VERSION).then((code) => {

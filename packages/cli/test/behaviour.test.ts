@@ -47,7 +47,7 @@ describe('what every command promises', () => {
   const owned = new AsyncDisposableStack();
   let stack: TestStack;
   let cli: Cli;
-  /** Of a server that answers nobody. */
+  /** The port of a server that resets every connection. */
   let port: number;
   before(async () => {
     const broken = owned.use(net.createServer((socket) => socket.resetAndDestroy()));

@@ -100,7 +100,7 @@ describe('the table of commands', () => {
         const secret =
           /token|password|secret|key/u.test(name) &&
           'value' in spec &&
-          // Of a file, or of names.
+          // These complete a file or names.
           spec.value !== 'FILE' &&
           spec.value !== 'GLOB' &&
           spec.choices === undefined;

@@ -48,7 +48,7 @@ const zExpected = z.strictObject({
   /** `RULE/DIRECTIVE` */
   id: z.string(),
   policy: z.string(),
-  /** Of its parameters and its technique's files. */
+  /** The digest of its parameters and of its technique's files. */
   digest: z.string().optional(),
   /** Why it does not run. */
   discarded: z.string().optional(),

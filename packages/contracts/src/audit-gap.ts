@@ -30,8 +30,8 @@ export const GAP_REASONS = {
 type GapReason = (typeof GAP_REASONS)[AuditBackend][number] | 'removed_by_rotation' | 'reader_removed';
 
 /**
- * Stream sequences that a backend does not have, both ends included, and how many records they are: where nobody could look, each counts
- * as one, though a message may hold several.
+ * Stream sequences that a backend lacks, both ends included, and the number of their records. A message that could not
+ * be read counts as one record, though it may hold several.
  */
 export type Gap = { backend: AuditBackend; reason: GapReason; from: number; to: number; count: number };
 

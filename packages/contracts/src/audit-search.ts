@@ -38,7 +38,7 @@ export const zAuditEntry = z.strictObject({
   resource: z.string(),
   namespace: z.string(),
   name: z.string(),
-  /** Of a pillar, its pid. */
+  /** For a pillar, its pid. */
   uid: z.string(),
   /** The HTTP status. 0: the record has none. */
   status: int({ min: 0 }),

@@ -25,7 +25,7 @@ export function bridgeReplyKey(master: string, entryId: string): string {
   return `colonnade:bridge:rep:${master}:${entryId}`;
 }
 
-/** Of a master: whose pillar its Salt is to refresh. It may read it, and nothing else. */
+/** The key that lists the minions whose pillar a master is to refresh. The master may only read it. */
 export function bridgeRefreshKey(master: string): string {
   return `colonnade:bridge:refresh:${master}`;
 }
@@ -93,8 +93,9 @@ export function masterRedisUser(master: string): string {
 }
 
 /**
- * The rules of a master's Redis user for `ACL SETUSER` or an aclfile: it may add to its own stream through the bridge's
- * function, pop its own replies, read whom it is to refresh, and nothing else. No EVAL: a master cannot run Lua of its own.
+ * The rules of a master's Redis user, for `ACL SETUSER` or an aclfile. It may only add to its own stream through the
+ * bridge's function, pop its own replies, and read its list of refreshes. It has no EVAL, so it cannot run Lua of its
+ * own.
  * @param password is hashed here; the rule never holds it
  */
 export function masterAclRules(master: string, password: string): readonly string[] {

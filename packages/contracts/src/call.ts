@@ -1,10 +1,10 @@
-/** What travels with every call: the moment after which nobody waits for the answer, and whom it is for. */
+/** What travels with every call: its deadline, and the user that it is made for. */
 export type Call = {
   /** Milliseconds on this process's `performance.now()` clock; two machines' clocks are never compared. */
   deadlineMs: number;
   /** Audit-ID of the HTTP request that the call is made for: what is recorded on its way bears the same. Chosen by a client. */
   auditID?: string;
-  /** Name of the user that the call is made for, as the one who asks says it: for records, never to decide anything by. */
+  /** The user that the call is made for, as the caller claims. It is for records only, and decides nothing. */
   user?: string;
 };
 

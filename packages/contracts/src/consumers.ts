@@ -17,7 +17,7 @@ export type ConsumerDefinition = {
   ackWaitMs: number;
   /** Messages delivered and not yet acknowledged, at most. */
   maxAckPending: number;
-  /** An optional consumer is only there where its reader is: it would hold the stream's messages for nobody. */
+  /** An optional consumer exists only where its reader runs. Otherwise it would hold the stream's messages for ever. */
   optional: boolean;
 };
 
@@ -57,10 +57,13 @@ export const hooksConsumer: ConsumerDefinition = {
   optional: false,
 };
 
-/** The same events, for whom they touch: a hook that hangs holds up the events after it, and no generation. */
+/**
+ * A second reader of the same events, which notes the minions they touch. So a hanging hook delays later events, but no
+ * generation.
+ */
 export const touchesConsumer: ConsumerDefinition = { ...hooksConsumer, durable: 'hook-runner-touches' };
 
-/** Events of services: beside those of the estate, so that many of them keep none of those waiting. */
+/** Services' events have a consumer of their own, so that many of them do not delay the estate's events. */
 export const serviceHooksConsumer: ConsumerDefinition = { ...hooksConsumer, stream: SERVICE_EVENTS_STREAM };
 
 /** The durable consumers that provisioning and `status` look for in every installation. */

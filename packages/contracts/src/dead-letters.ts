@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { int } from './codec.ts';
 
-/** Why a message is a dead letter: of the audit's backends, and of events that services outside handed in. */
+/** Why a message is a dead letter. The reasons cover the audit's backends and the events of outside services. */
 export const DEAD_LETTER_REASONS = [
   'not_json',
   'not_an_event',
   'too_large',
   'refused_by_webhook',
   'gap',
-  /** Of a type that its service may not publish. */
+  /** The service may not publish this type. */
   'type_refused',
   /** Its data does not fit the schema of its type. */
   'schema_refused',
@@ -17,7 +17,10 @@ export const DEAD_LETTER_REASONS = [
 ] as const;
 export type DeadLetterReason = (typeof DEAD_LETTER_REASONS)[number];
 
-/** A message that nobody could take, in `AUDIT_DEAD` or `EVENTS_DEAD`; who it is of, the last word of its subject says. */
+/**
+ * A message that could not be taken, in `AUDIT_DEAD` or `EVENTS_DEAD`. The last word of its subject names the backend
+ * or service.
+ */
 export const zDeadLetter = z.strictObject({
   reason: z.enum(DEAD_LETTER_REASONS),
   /** More for a person, such as `HTTP 422`; never the content. */
@@ -27,7 +30,7 @@ export const zDeadLetter = z.strictObject({
   /** Where it stood, or would have. */
   subject: z.string(),
   payload_b64: z.string(),
-  /** Of the request it came with. */
+  /** The audit id of the request that brought it. */
   audit_id: z.string().optional(),
 });
 export type DeadLetter = z.infer<typeof zDeadLetter>;

@@ -16,8 +16,8 @@ export const BUS_USERS = [
 export type BusUser = (typeof BUS_USERS)[number];
 
 /**
- * Bytes of an endpoint's bodies, written and read by hand where the schema is too slow. Writing gives what the schema would;
- * reading gives undefined for whatever is not plainly right, and the schema then decides.
+ * Writes and reads an endpoint's bodies by hand, where the schema is too slow. Writing gives what the schema would.
+ * Reading gives undefined for anything that is not clearly valid, and the schema then decides.
  */
 export type WireForm<Req, Res> = {
   writeRequest(request: Req): Uint8Array;
@@ -56,7 +56,7 @@ export type Endpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = 
   response: Res;
   /** The answer holds a secret: it is encrypted to the process that asked. */
   sealedAnswer?: true;
-  /** What a grant has to be for that the request carries in `grant`; without it none is asked for. */
+  /** The act that the request's `grant` must be for. Without it, no grant is needed. */
   grant?: GrantAct;
   wire?: Partial<WireForm<z.output<Req>, z.output<Res>>>;
 };
@@ -98,5 +98,8 @@ export const HEADER_AUDIT_ID = 'Audit-ID';
 /** The user a call is made for, percent-encoded. */
 export const HEADER_USER = 'Colonnade-User';
 export const HEADER_BUDGET_MS = 'Colonnade-Budget-Ms';
-/** Of an endpoint whose answers are sealed: the public key of the one who asks, and in the answer that of the server. */
+/**
+ * For an endpoint with sealed answers. A request carries the caller's public key here, and the answer carries the
+ * server's.
+ */
 export const HEADER_REPLY_KEY = 'Colonnade-Reply-Key';

@@ -89,7 +89,7 @@ export type ErrorOptions = {
   cause?: unknown;
   /** Where in the input the fault is, as a path such as `items.3.name`. */
   field?: string;
-  /** Words of somebody else that whoever asks is to read, such as a hook's: they may hold anything, and are never recorded. */
+  /** Foreign text for the caller to read, such as a hook's output. It may hold anything, so it is never recorded. */
   said?: string | undefined;
 };
 

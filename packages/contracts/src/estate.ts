@@ -23,7 +23,9 @@ export const estateRegisterMinion = defineEndpoint({
   response: z.strictObject({ collections: z.array(zCollectionId).optional() }),
 });
 
-/** Whom a change of the estate touches: everybody, the members of a collection and of those below it, or one minion. */
+/**
+ * The minions that a change touches: all of them, the members of a collection and of its descendants, or one minion.
+ */
 export const zTouched = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),

@@ -92,7 +92,7 @@ export function buildOwnEvent<Type extends AnyEventType>({
   };
 }
 
-/** `Nats-Msg-Id` of an event: the same for every try of one event, whoever publishes it. */
+/** The `Nats-Msg-Id` of an event. It is the same for every try, from every publisher. */
 export function eventMsgId(event: Pick<CloudEvent, 'source' | 'id'>): string {
   return hash('sha256', `${event.source}\n${event.id}`);
 }

@@ -1,6 +1,6 @@
 import type { Value } from '@colonnade/value';
 
-/** An object with so many fields: with each of them looked at, it has no other. */
+/** Whether an object has this many fields. A caller that checks each of them knows that there is no other. */
 export function hasKeys(
   value: Value | undefined,
   count: number,

@@ -46,15 +46,15 @@ export function deriveGrantKey(apiToken: string): Buffer {
 }
 
 /**
- * `res` of a grant: a digest of the endpoint and of everything it is asked, so that whoever sees a grant on its way can have
- * nothing else done with it: no other key registered, no more rights, no longer life, no other sealed value opened.
- * @param message a grant in it is not looked at
+ * `res` of a grant: a digest of the endpoint and of the whole request. So an intercepted grant is good for nothing
+ * else: no other key, no more rights, no longer life, no other sealed value.
+ * @param message a grant in it is ignored
  */
 export function grantResource<Req extends z.ZodType>(
   endpoint: Pick<GrantedEndpoint<Req>, 'subject' | 'request'>,
   message: Ungranted<Req>,
 ): string {
-  // The schema wants one; which, does not matter.
+  // The schema requires a grant, and any value will do.
   const asked = { ...message, grant: '-' } as z.output<Req>;
   const digest = createHash('sha256').update(`${endpoint.subject}\n`).update(encode(endpoint.request, asked));
   return `sha256:${digest.digest('hex')}`;
@@ -77,5 +77,5 @@ export function hideTokens(text: string): string {
   return text.replace(ANY_TOKEN, (_, id: string | undefined) => `${id ?? ''}*******`);
 }
 
-/** Who the API token of the bootstrap file belongs to, for pillar-api and crypto-kms alike. */
+/** The user of the bootstrap file's API token, in pillar-api and in crypto-kms. */
 export const BOOTSTRAP_SUB = 'bootstrap-admin';

@@ -79,14 +79,14 @@ export const zHookTried = z.strictObject({
   /** The folder the hooks run in. */
   folder: z.string(),
   results: z.array(zHookResult),
-  /** Of a dry run: all. */
+  /** A dry run lists all hooks here. */
   not_run: z.array(z.string()),
   fault: z.string().optional(),
 });
 
 /**
- * Runs the hooks of an event by hand; nothing happens but what they do: no minion is deleted, no generation begins. Errors: bad_request (unknown event, a
- * parameter that is missing or not the event's), unavailable.
+ * Runs the hooks of an event by hand. The event itself does not happen: no minion is deleted, and no generation begins.
+ * Errors: bad_request (an unknown event, a missing or foreign parameter), unavailable.
  */
 export const hooksTry = defineEndpoint({
   subject: subjectOf('hooks', 'try'),
@@ -187,7 +187,7 @@ export const zGenerationDetail = z.strictObject({
   updated: z.array(zMinionRef),
   /** Minions that keep their old ones, so many at most too. They are not told to refresh. */
   failed: z.array(zMinionRef.extend({ reason: secretField(z.string()), refresh: z.literal('withheld') })),
-  /** Names that neither list has, since there are too many: the counts are of all. */
+  /** How many names the two lists leave out because of their limit. The counts include them. */
   names_left_out: int({ min: 0 }),
 });
 

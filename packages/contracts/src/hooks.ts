@@ -4,7 +4,7 @@ import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { secretField } from './http/common.ts';
 import { LIMITS } from './limits.ts';
 
-/** The events whose hooks somebody else asks for, because they can stop what he is about to do. */
+/** Events whose hooks can veto an action. The service that is about to act asks for them. */
 export const VETO_EVENTS = ['node-pre-deletion'] as const;
 export type VetoEvent = (typeof VETO_EVENTS)[number];
 
@@ -33,8 +33,9 @@ export const zHookRun = z.strictObject({
 export type HookRun = z.infer<typeof zHookRun>;
 
 /**
- * Runs the hooks of an event and waits for them. Who asks again with the same `run` while they run gets the same answer;
- * afterwards they run again, since what they look at may have changed. Errors: `unavailable` (no runner leads now).
+ * Runs the hooks of an event and waits for them. A second request with the same `run` gets the same answer while they
+ * run. Afterwards it runs them again, since what they check may have changed. Errors: `unavailable` (no runner leads
+ * now).
  */
 export const hooksRun = defineEndpoint({
   subject: subjectOf('hooks', 'run'),
@@ -45,7 +46,7 @@ export const hooksRun = defineEndpoint({
     run: z.string().min(1).max(512),
     /** What it is about, for history and audit, such as `/masters/east/minions/web-1`. */
     subject: z.string().min(1).max(1024),
-    /** For whom: the user who wants it. */
+    /** The user who asked for the action. */
     by: z.string().min(1).max(256),
     parameters: z.record(
       z.string().regex(/^RUDDER_[A-Z_]{1,64}$/u, 'is not a variable of hooks'),
@@ -55,7 +56,7 @@ export const hooksRun = defineEndpoint({
   response: zHookRun,
 });
 
-/** Asks for a generation of policies: of what may have changed, or of everything without looking whether it has. */
+/** Asks for a generation of policies, either for the minions that may have changed or for all of them. */
 export const hooksGenerate = defineEndpoint({
   subject: subjectOf('hooks', 'generate'),
   server: 'hook-runner',

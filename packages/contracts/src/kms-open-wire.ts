@@ -16,9 +16,9 @@ type Response = { items: Result[] };
 const TARGETS: ReadonlySet<unknown> = new Set(TGT_TYPES);
 
 /**
- * What every merge sends and gets, written and read by hand: the schema's walk and copies cost more than the merge. What
- * is written is what the schema would write. What is read is only waved through when it is plainly right; anything else is
- * undefined, and for the schema to say.
+ * Writes and reads a merge's messages by hand, since the schema would cost more than the merge. It writes exactly what
+ * the schema would. It reads only what is clearly valid, and gives undefined for the rest, which the schema then
+ * checks.
  */
 export const openForMergerWire: WireForm<Request, Response> = {
   writeRequest: ({ items, master, minion_id, token }) =>

@@ -59,9 +59,9 @@ export const kmsVerifyForApi = defineGranted({
 });
 
 /**
- * Opens each value under one AAD and seals it under another, for a rename or a move; no plaintext leaves the KMS. The
- * grant is for exactly these places, in this order, and its user may read secrets: who can choose where a secret
- * stands can choose who reads it.
+ * Opens each value under one AAD and seals it under another, for a rename or a move. No plaintext leaves the KMS. The
+ * grant is for exactly these places, in this order. Its user must be allowed to read secrets, because choosing a
+ * secret's place chooses its readers.
  */
 export const kmsReseal = defineGranted({
   subject: subjectOf('kms', 'reseal.api'),
@@ -168,9 +168,8 @@ export const BRIDGE_AUDIENCE = 'colonnade:bridge';
 export const MASTER_TOKEN_TYP = 'colonnade-master+jwt';
 
 /**
- * What makes a token that of a master, for whoever verifies one, as the options of jose's `jwtVerify`. One set of rules:
- * with several, a token passes in one place and is refused in another. Whose it is, and whether it was revoked, is each
- * verifier's own question.
+ * The rules for a master's token, as options of jose's `jwtVerify`. All verifiers share them, so that no token passes
+ * in one place and fails in another. Each verifier checks the owner and the revocation itself.
  */
 export const masterTokenRules = {
   algorithms: ['EdDSA'],

@@ -22,7 +22,7 @@ export const zPillarenvRequest = z
 
 /** Where a value comes from. */
 export const zOrigin = z.strictObject({
-  /** Null: of a change that would make it. */
+  /** Null: a previewed change would create the pillar. */
   pid: z.string().nullable(),
   tgt_type: zTgtType,
   tgt_id: z.string(),
@@ -32,7 +32,7 @@ export const zOrigin = z.strictObject({
 });
 export type Origin = z.infer<typeof zOrigin>;
 
-/** Nobody knows yet whether what is only supposed is a secret; in the request of a preview it is taken for one too. */
+/** It is not known yet whether an unsaved value is a secret, so it counts as one, as in the request of a preview. */
 function isOfUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, unknown>>): boolean {
   const origins = [winner, merge === undefined ? [] : overrode].flat();
   return origins.some((origin) => (origin as { change?: unknown } | undefined)?.change !== undefined);
@@ -62,7 +62,7 @@ export const zExplanation = z.strictObject({
 });
 export type Explanation = z.infer<typeof zExplanation>;
 
-/** A change that is supposed, resolved, and without its value: that stays with who asks. */
+/** An unsaved change, resolved and without its value, which stays with the caller. */
 export const zUnsavedChange = z.strictObject({
   op: z.enum(['set', 'delete']),
   tgt_type: zTgtType,
@@ -73,7 +73,7 @@ export const zUnsavedChange = z.strictObject({
 });
 export type UnsavedChange = z.infer<typeof zUnsavedChange>;
 
-/** What stood in a scope, whole, and without values: those stay with who asks. */
+/** All that a scope held, without the values, which stay with the caller. */
 export const zPastScope = z.strictObject({
   pillarenv: z.string(),
   pillars: z.array(
@@ -105,7 +105,10 @@ export const mergerExplain = defineEndpoint({
     omit_values: z.boolean().optional(),
     changes: z.array(zUnsavedChange).max(LIMITS.previewChanges).optional(),
     collections: zSupposedCollections.optional(),
-    /** Supposed instead of what these scopes hold. `unavailable` when another one is to be read: ask anew. */
+    /**
+     * Used in place of what these scopes hold now. If the merge needs another scope, the answer is `unavailable`: ask
+     * again.
+     */
     past: z.array(zPastScope).optional(),
   }),
   response: zExplanation,

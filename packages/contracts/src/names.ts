@@ -29,7 +29,7 @@ export const zCollectionId = identifier('collection id').refine(
   'collection id is "." or "..", which cannot be part of a URL',
 );
 export const zTemplateId = identifier('task template id');
-/** Of a template that is made: part of URLs, as a minion's id is. What is sealed under older ones still opens. */
+/** The id of a new template. It is part of URLs, like a minion's id. Values sealed under older ids still open. */
 export const zNewTemplateId = zTemplateId
   .refine((s) => !/[/\\]/u.test(s), 'task template id holds a slash')
   .refine((s) => s !== '.' && s !== '..', 'task template id is "." or "..", which cannot be part of a URL');
@@ -83,5 +83,4 @@ export function isSaltControlName(name: string): boolean {
 
 export const TGT_TYPES = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
 export const zTgtType = z.enum(TGT_TYPES);
-/** Kinds of targets. */
 export type TgtType = z.infer<typeof zTgtType>;

@@ -12,7 +12,7 @@ export const SERVICE_EVENTS_STREAM = 'EVENTS_EXTERNAL';
 const AREA = 'events-external';
 export const SERVICE_EVENTS_SUBJECTS = subjectOf(AREA, '>');
 
-/** What was handed in and refused, or what no hook could take, with the reason; of each service the newest. */
+/** The newest events of each service that were refused, or that no hook could take, with the reason. */
 export const EVENTS_DEAD_STREAM = 'EVENTS_DEAD';
 export const EVENTS_DEAD_SUBJECTS = subjectOf('events-dead', '>');
 

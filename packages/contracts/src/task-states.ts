@@ -32,5 +32,5 @@ export const zTaskEntry = z.strictObject({
 });
 export type TaskEntry = z.infer<typeof zTaskEntry>;
 
-/** Written after everything that was known when it was: who has it has all of that. */
+/** A beat is written after all states known at that time. A reader that has the beat has all of those. */
 export const zTaskBeat = z.strictObject({ v: int({ min: 1, max: 1 }), count: int({ min: 0 }) });

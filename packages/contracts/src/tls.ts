@@ -41,7 +41,7 @@ const zCounts = z.record(z.string(), int({ min: 0 }));
 export const zTlsReport = z.strictObject({
   name: z.string(),
   paused: z.boolean(),
-  /** Of the spec, and of the spec that the status is about. */
+  /** The generation of the spec, and the generation that the status describes. */
   generation: int({ min: 0 }),
   observed_generation: int({ min: 0 }),
   source: z.strictObject({
@@ -123,7 +123,7 @@ export const TLS_STEPS = [
 ] as const;
 export const zTlsStep = z.strictObject({
   kind: z.enum(['node', 'secret', 'old-ca']),
-  /** Of a node its name, of a Secret its namespace. */
+  /** A node's name, or a Secret's namespace. */
   name: z.string(),
   does: z.enum(TLS_STEPS),
   why: z.string(),

@@ -9,9 +9,9 @@ import { minionEnv, type ParsedEnv, parseEnv, taskEnv, taskTemplateEnv } from '.
 
 /** `typ` of a workload's token: no other token of the same issuer can stand in for one (RFC 8725, 3.11). */
 export const WORKLOAD_TOKEN_TYP = 'colonnade-workload+jwt';
-/** `aud` of a token for Colonnade itself. One for anybody else opens no door here. */
+/** `aud` of a token for Colonnade itself. Colonnade accepts no other audience. */
 export const WORKLOAD_AUDIENCE = 'colonnade';
-/** The most a token may live, seconds; who needs longer renews it. */
+/** The longest life of a token, in seconds. A workload that runs longer renews its token. */
 export const WORKLOAD_LIFETIME_S = 15 * 60;
 /** EdDSA is the default. kube-apiserver needs ES256 or RS256. RS256 is only for other audiences. */
 const WORKLOAD_ALGORITHMS = ['EdDSA', 'ES256', 'RS256'] as const;
@@ -25,11 +25,14 @@ export const WORKLOAD_SKEW_S = 5;
 /** How old public keys may be that a service verifies with or publishes, milliseconds. */
 export const JWKS_MAX_AGE_MS = 15_000;
 /**
- * How long services verify identities with keys they cannot read anew, milliseconds. Beyond it none is let in: which key was barred meanwhile,
- * nobody told them.
+ * How long services verify identities with keys that they cannot read again, in milliseconds. After that they accept
+ * none, since a key may have been barred meanwhile.
  */
 export const JWKS_TRUST_MS = 5 * 60_000;
-/** How long whoever reads published keys over HTTP may keep them, seconds. A next key is published for longer than both before it signs. */
+/**
+ * How long a client may cache the keys that it read over HTTP, in seconds. A new key is published for longer than both
+ * times before it signs.
+ */
 export const JWKS_KEEP_S = 30;
 
 export const zServiceName = z
@@ -37,8 +40,8 @@ export const zServiceName = z
   .regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a service name is 1–48 of a–z 0–9 - and begins with a letter');
 
 /**
- * What an identity is about. `owner`: the user who made the task; of the template's pillars the task has
- * those that this user saved. A token that is delivered to minions has no owner.
+ * What an identity is about. `owner` is the user who created the task. The task gets only those pillars of its template
+ * that this user saved. A token that is delivered to minions has no owner.
  */
 export const zWorkload = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -66,7 +69,7 @@ export const zWorkloadClaims = z.object({
   iat: z.number().int().nonnegative(),
   jti: z.string().min(16).max(64),
   sid: zSid.optional(),
-  /** Version of the key that signed the first token of those this one was renewed from; absent in older ones. */
+  /** The key version that signed the first token of this line of renewals. Older tokens lack it. */
   gen: z.number().int().min(1).optional(),
   colonnade: zWorkload,
 });
@@ -87,8 +90,8 @@ export function workloadSubject(workload: Workload): string {
 }
 
 /**
- * The scopes whose pillars a workload may have, secrets included: a task its own and what its owner saved of
- * its template, a minion its own. Nothing else; a master names the minion.
+ * The scopes whose pillars a workload may have, secrets included. A task has its own, and what its owner saved for its
+ * template. A minion has its own. A master must name the minion.
  */
 export function ownScopes(
   workload: Workload,
@@ -138,7 +141,7 @@ const zIssued = z.strictObject({
   expires_at_ms: int({ min: 0 }),
 });
 
-/** Makes the identity of a task, with a grant of whoever makes the task; it is the owner. */
+/** Issues the identity of a task. The user of the grant becomes its owner. */
 export const kmsIssueTask = defineGranted({
   subject: subjectOf('kms', 'identity-task.api'),
   sealedAnswer: true,
@@ -155,8 +158,8 @@ export const zAudience = z
   .regex(/^[A-Za-z0-9][A-Za-z0-9._:/-]{0,255}$/u, 'audience must be 1–256 of A–Z a–z 0–9 . _ : / -');
 
 /**
- * A next token for the same workload, for the one it has. With an audience, one for somebody else, which renews nothing.
- * With a minion, a master's identity gives that of one of its minions.
+ * Renews a workload's token. With an audience, it gives a token for that audience, which cannot be renewed. With a
+ * minion, a master's identity gets the identity of one of its minions.
  */
 export const kmsRenewWorkload = defineEndpoint({
   subject: subjectOf('kms', 'identity-renew.api'),

@@ -51,7 +51,6 @@ export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pil
 
 const COPIES: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 1 };
 
-/** Where a part runs. */
 export function hostsOf({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
   if (part === 'exchange' && !description.exchange) return [];
   if (!isCluster) return part === 'mongodb' || part === 'sentinel' ? [] : hosts;
@@ -70,7 +69,6 @@ export const addressesOf = (site: Installation, part: Part): string[] =>
 export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
   parts.flatMap((part) => hostsOf(site, part).map((host) => ({ part, host })));
 
-/** The parts of one host. */
 export const partsOn = (site: Installation, host: string): Part[] =>
   PARTS.filter((part) => hostsOf(site, part).includes(host));
 

@@ -107,7 +107,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
   };
 }
 
-/** A connection to itself for each reply that is waited for, as Salt's workers have it: BLPOP holds it. */
+/** One connection for each awaited reply, as Salt's workers have, since BLPOP blocks its connection. */
 function createReaders(open: () => Redis): ReplyReader {
   const idle: Redis[] = [];
   const all = new Set<Redis>();

@@ -7,8 +7,8 @@ type Asked = Pick<Stack, 'dir' | 'api' | 'nats' | 'auditLog'> & {
 };
 
 /**
- * Writes what the command `colonnade` asks this installation with, for a shell to read: `. cli.env`. Addresses are others
- * after each start; of secrets only their files are named.
+ * Writes the settings of the command `colonnade` for a shell to read: `. cli.env`. The addresses change with each
+ * start. The file names the files of secrets, and holds no secret.
  * @returns the file
  */
 export async function writeCliEnv({ dir, api, nats, auditLog, secrets }: Asked): Promise<string> {

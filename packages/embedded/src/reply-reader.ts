@@ -11,18 +11,16 @@ type Waiter = { resolve: (reply: string | undefined) => void; reject: (thrown: u
 
 /** How long one pop may hold up those behind it, milliseconds. */
 const TURN_MS = 100;
-/** As long waits a new key at most while its neighbours are slow, milliseconds. */
+/** The longest that a new key waits behind slow ones, in milliseconds. */
 const SLOW_TURN_MS = 20;
 /** Keys of one command. */
 const MAX_KEYS = 256;
 
 /**
- * All replies over one connection, for a client that lives long. Each is popped by a command of its own, one behind the
- * other in the order of asking, which is about the order of answers: so a reply costs one command and no wake-up of its
- * own, where a connection for each costs one on both sides.
- *
- * A reply that does not come holds up those behind it, but only for its turn: then all that are outstanding are waited for
- * by one command on a second connection as well, until the first has run dry. Whichever pops a reply hands it over.
+ * Reads all replies over one connection, for a client that lives long. Each reply is popped by its own command, in the
+ * order of the requests, which is about the order of the answers. So a reply costs one command and no wake-up. A
+ * missing reply holds up those behind it only for its turn. Then one command on a second connection also waits for all
+ * outstanding replies, until the first connection has caught up. Whichever pops a reply hands it over.
  */
 export function createReplyReader(open: () => Redis): ReplyReader {
   const waiting = new Map<string, Waiter>();
@@ -104,7 +102,7 @@ function createAside(open: () => Redis, settle: (key: string, end: (waiter: Wait
   };
 }
 
-/** As many keys as one command takes; they go to the end, so that of more each has its turn. */
+/** Takes as many keys as one command holds, and moves them to the end, so that every key gets its turn. */
 function takeTurns(keys: Set<string>): readonly string[] {
   const taken = [...keys].slice(0, MAX_KEYS);
   if (taken.length < keys.size) {

@@ -45,7 +45,7 @@ type ServiceEnv = Readonly<Record<string, string>>;
 /** A service that is about to start, and the servers it would talk to. */
 export type LaunchedService = {
   name: ServiceProcess['name'];
-  /** Of several mergers, from 1; 0 for the others. */
+  /** A merger's number, from 1. Other services have 0. */
   index: number;
   nats: NatsServer;
   redis: RedisServer;
@@ -130,7 +130,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   for (let i = 0; i < (options.mergers ?? 1); i++) await startMerger();
   for (const service of [kms, api, ...mergers]) await untilReady(service, report);
   const owned = started.move();
-  // A merger that is started later must be stopped too, so it is kept apart from what has moved.
+  // A merger that is started later must be stopped too, so it has a stack of its own.
   const later = new AsyncDisposableStack();
   return {
     dir,
@@ -159,7 +159,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
 }
 
 /**
- * A service says that it runs before its neighbours have been reached; what comes next needs them.
+ * A service announces itself before it has reached the others, which the next steps need.
  * @throws ColonnadeError `unavailable`: the service has ended
  */
 async function untilReady(service: ServiceProcess, report: Report): Promise<void> {
@@ -215,7 +215,7 @@ async function launchRedis(options: StackOptions, secrets: InstallationSecrets):
   });
 }
 
-/** On a busy host the server takes its time to answer: it gets that for as long as it lives. */
+/** A busy host's server may answer slowly, so this retries for as long as the server lives. */
 async function provisionPatiently(
   nats: NatsServer,
   secrets: InstallationSecrets,

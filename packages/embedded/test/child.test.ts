@@ -18,7 +18,7 @@ async function stateOf(pid: number): Promise<string> {
   return (await stdout.setEncoding('utf8').toArray()).join('').trim().slice(0, 1);
 }
 
-/** A zombie is dead: it only waits for whoever collects it. */
+/** A zombie is dead: it only waits for its parent to collect it. */
 async function isAlive(pid: number): Promise<boolean> {
   return !['', 'Z'].includes(await stateOf(pid));
 }

@@ -19,7 +19,7 @@ function connectAdmin(redis: RedisServer): Redis & AsyncDisposable {
   return Object.assign(client, { [Symbol.asyncDispose]: async () => client.disconnect() });
 }
 
-/** What a server says to whoever connects. */
+/** The first words that a server sends to a new connection. */
 async function greeting(port: number): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   const [text] = await once(socket, 'data');

@@ -2,7 +2,7 @@ import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars
 import type { Clock } from './records/traces.ts';
 import type { Page, PageAsk } from './rules/page.ts';
 
-/** What was: the part of the port that is about versions. */
+/** The part of the port that is about versions. */
 
 /** Every version of every pillar that ever stood in a scope, of one moment. */
 export type ScopeHistory = {
@@ -16,7 +16,7 @@ export type ScopeHistory = {
 export type ScopePage = {
   clock: Clock;
   historyFloor: HistoryFloor;
-  /** By pid and tick; of each pillar its first version, the last one up to the clock asked for, and the newest. */
+  /** Sorted by pid and tick. Each pillar has its first version, its last one up to the given clock, and its newest. */
   marks: readonly VersionMark[];
   /** The last pid looked at, when there may be more. */
   next: string | undefined;

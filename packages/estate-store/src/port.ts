@@ -74,8 +74,8 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
   /** Root first, the collection itself last (Salt.Box: get_ancestors_ids with include_self); empty when unknown. */
   getBranch(id: string): Promise<readonly CollectionRecord[]>;
   /**
-   * Notes when a token was used last, never an earlier time than is noted. No change of the estate: the clock and the
-   * token's tick stay. Of a token that is gone nothing is noted.
+   * Notes when a token was last used. An earlier time than the noted one is ignored, and so is a deleted token. This is
+   * no change of the estate: the clock and the token's tick stay.
    */
   noteTokenUse(id: string, atMs: number): Promise<void>;
   findIdempotent(scope: string): Promise<{ fingerprint: string; response: Value; tick: number } | undefined>;
@@ -84,8 +84,8 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
   /** Drops rows up to and with this position, only while the fence is the lease's newest. */
   dropOutbox(upTo: { tick: number; index: number }, lease: { name: string; fence: number }): Promise<void>;
   /**
-   * Takes or renews a lease for ttlMs; undefined while another holder has it, which is never for longer than ttlMs from
-   * the first try on, whatever the clock says. A new holder gets a higher fence.
+   * Takes or renews a lease for ttlMs. It gives undefined while another holder has it, which lasts at most ttlMs from
+   * the first try, whatever the clock says. A new holder gets a higher fence.
    */
   acquireLease(name: string, holder: string, ttlMs: number): Promise<Lease | undefined>;
   releaseLease(name: string, holder: string): Promise<void>;

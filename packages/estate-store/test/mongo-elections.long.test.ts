@@ -106,7 +106,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
       await create(store, `p${count}`);
       assert.equal(await read(), count);
     }
-    // Of the two that are left only one has everything.
+    // Only one of the two remaining members has everything.
     await lagging?.kill('SIGCONT');
     await primary.kill('SIGKILL');
     assert.equal(await waitFor('a snapshot', read, WAIT), 20);

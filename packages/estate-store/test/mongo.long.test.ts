@@ -37,7 +37,7 @@ async function createHarness(): Promise<EstateHarness> {
   };
   return {
     openStore: (more) => {
-      // Whoever begins with a reader wants to see that there is no estate yet.
+      // A test that opens a reader first expects that there is no estate yet.
       database ??= used.pop();
       const options = { ...place(), ...more, writeTimeoutMs: PATIENCE_MS };
       return openMongoStore({ ...options, onCommand: queries.record });

@@ -10,7 +10,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 const mark = (i: number) => `<<exposed-${String(i).padStart(4, '0')}>>`;
 /** Looks random and is fixed. */
 const scatter = (i: number) => Math.imul((i ^ (i >>> 16)) + 1, 0x45d9f3b) >>> 8;
-/** Of sizes that make SQLite move cells between pages, which leaves copies that no deletion clears. */
+/** These sizes make SQLite move cells between pages, which leaves copies that no deletion clears. */
 const textOf = (i: number, round: number) =>
   mark(i) + 'x'.repeat(scatter(i * 2 + round) % (900 + round * 1600));
 const PILLARS = 600;

@@ -13,7 +13,10 @@ import {
 /** A public key, and the one algorithm it is for. */
 export type VerifyKey = { alg: PublicJwk['alg']; publicKey: KeyObject };
 
-/** Keys are kept as long as they are the same: who compares them does not check every signature anew after each read. */
+/**
+ * Unchanged keys stay the same objects, so that a caller who compares them need not check every signature again after
+ * each read.
+ */
 export type KeySet = {
   /** `iss` of workloads' tokens. @throws ColonnadeError `kms_unavailable` when it was never read */
   issuer(): Promise<string>;
@@ -22,7 +25,9 @@ export type KeySet = {
    * @throws ColonnadeError `kms_unavailable` when the keys were never read or not for too long, or an unknown one cannot be looked for
    */
   find(kid: string | undefined): Promise<VerifyKey | undefined>;
-  /** The same of masters' tokens. No age is too much: that key is never barred, and a token is taken back in the estate. */
+  /**
+   * Like find, for masters' tokens. This key may be of any age: it is never barred, and the estate revokes its tokens.
+   */
   findOfMasters(kid: string | undefined): Promise<VerifyKey | undefined>;
   /** Those of identities, as they are published. @throws ColonnadeError `kms_unavailable` as find */
   published(): Promise<{ issuer: string; keys: readonly PublicJwk[] }>;
@@ -32,11 +37,14 @@ export type KeySetOptions = {
   fetchKeys: (call: Call) => Promise<Jwks>;
   /** An unknown kid makes the keys be read again, but not more often than this; so does a read that failed. */
   cooldownMs?: number;
-  /** Older keys are read again before the next use, and those half as old beside it. When that fails the old ones serve on, for `trustMs` in all. */
+  /**
+   * Keys of this age are read again before their next use, and keys half as old in the background. If that fails, the
+   * old keys stay in use for `trustMs` in all.
+   */
   maxAgeMs?: number;
   trustMs?: number;
   fetchTimeoutMs?: number;
-  /** A clock that nobody sets. */
+  /** A monotonic clock. */
   nowMs?: () => number;
 };
 
@@ -71,12 +79,12 @@ export function createKeySet(options: KeySetOptions): KeySet {
   const refresh = async (isUnknown: boolean): Promise<void> => {
     const ageMs = nowMs() - readAtMs;
     const mayTry = reading !== undefined || nowMs() - triedAtMs > cooldownMs;
-    // What could not be looked for a moment ago is not unknown.
+    // A key that could not be looked up a moment ago does not count as unknown.
     if (!mayTry && isUnknown && triedAtMs > readAtMs) unavailable(undefined);
     if (!mayTry) return;
     if (isUnknown) await readShared().catch(unavailable);
     else if (ageMs > maxAgeMs) await readShared().catch(() => {});
-    // Under load nobody ever waits for it.
+    // Under load, no request ever waits for this read.
     else if (ageMs > maxAgeMs / 2) readShared().catch(() => {});
   };
   const get = async (): Promise<Known> => {

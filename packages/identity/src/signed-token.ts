@@ -8,17 +8,18 @@ const PART = '(?=[\\w-])(?:[\\w-]{4})*(?:[\\w-][AQgw]|[\\w-]{2}[AEIMQUYcgkosw048
 const COMPACT = new RegExp(`^${PART}\\.${PART}\\.${PART}$`, 'u');
 
 /**
- * Whether a text is a signed token in its one spelling (RFC 7515, 7.1). The library also decodes signatures with padding, blanks or
- * stray bits in them; then one token would have many texts, and whoever remembers or revokes tokens by their text would miss some.
+ * Whether a text is a signed token in its canonical spelling (RFC 7515, 7.1). The library also decodes signatures with
+ * padding, blanks or stray bits. One token would then have many texts, and a cache or revocation by text would miss
+ * some.
  */
 export function isCompactToken(text: string): boolean {
   return COMPACT.test(text);
 }
 
 /**
- * Says which rule a JWT broke, so that an operator can help himself; nothing of the token is repeated.
+ * Says which rule a JWT broke, without repeating any of the token.
  * @param subject what it is called, such as `the grant`
- * @param not what it is not, when it is no JWT or not signed as it should be: `is not a grant`
+ * @param not the words for a text that is no JWT or is wrongly signed: `is not a grant`
  */
 export function explainRefusal(thrown: unknown, subject: string, not: string): ColonnadeError {
   const refuse = (why: string) => new ColonnadeError('unauthorized', `${subject} ${why}`);
@@ -64,7 +65,7 @@ export function createTokenCheck<K extends VerifyKey, T extends { kid: string; e
     const known = checked.get(digest);
     if (known !== undefined && rules.nowMs() < known.content.expiresAtMs) {
       const key = await rules.find(known.content.kid);
-      // When it was let in, its time had begun, and clocks go forward.
+      // Its `nbf` was checked when it was accepted, and clocks go forward.
       if (key?.publicKey === known.key.publicKey) return { content: known.content, key };
     }
     checked.delete(digest);

@@ -14,7 +14,7 @@ import type { JWTPayload } from 'jose';
 import type { VerifyKey } from './key-set.ts';
 import { type Checked, createTokenCheck } from './signed-token.ts';
 
-/** Whose a token is, by its signature. Whether that workload still is one, its state says. */
+/** The owner of a token, by its signature. Its state says whether that workload is still alive. */
 export type WorkloadIdentity = {
   workload: Workload;
   sub: string;
@@ -23,7 +23,7 @@ export type WorkloadIdentity = {
   sid: string | undefined;
   /** The key it is signed with. */
   kid: string;
-  /** Version of the key the first of its line was signed with, as it says itself. */
+  /** The key version that signed the first token of its line of renewals, as the token claims. */
   gen: number | undefined;
   expiresAtMs: number;
 };
@@ -34,7 +34,6 @@ export type VerifyKeys<K extends VerifyKey = VerifyKey> = {
   find(kid: string | undefined): Promise<K | undefined>;
 };
 
-/** What a verifier goes by. */
 type VerifyOptions<K extends VerifyKey = VerifyKey> = {
   keys: VerifyKeys<K>;
   audience: string;
@@ -50,7 +49,7 @@ export function createWorkloadVerifier(options: VerifyOptions): (token: string) 
   return async (token) => (await check(token)).content;
 }
 
-/** As createWorkloadVerifier, for who asks more of the key: it is given as it was found for this check. */
+/** Like createWorkloadVerifier, but also returns the key that verified the token. */
 export function createWorkloadCheck<K extends VerifyKey>({
   keys,
   audience,
@@ -77,7 +76,7 @@ export function createWorkloadCheck<K extends VerifyKey>({
   };
 }
 
-/** Of a master's credential: whose it is (`master:NAME`), and the id that stands among the master's tokens. */
+/** A master's credential: its subject (`master:NAME`), and its id among the master's tokens. */
 export type MasterCredential = { sub: string; tokenId: string };
 
 /**

@@ -5,8 +5,8 @@ import type { State } from './state/state.ts';
 import { type KeyState, zKeyName } from './versions.ts';
 
 /**
- * What was decided about the versions of a key, one file for each decision, numbered without gaps and never changed. Whoever
- * makes the next number first has decided, so that no two replicas ever undo each other. Times are milliseconds since the epoch.
+ * A decision about the versions of a key. Each is one file, numbered without gaps and never changed. The replica that
+ * creates the next number first has decided, so replicas never undo each other. Times are milliseconds since the epoch.
  */
 const zKeyChange = z.strictObject({
   format: z.literal('colonnade-key-change/1'),
@@ -14,8 +14,8 @@ const zKeyChange = z.strictObject({
   number: int({ min: 1 }),
   at_ms: int({ min: 0 }),
   /**
-   * `min-version`: older versions open nothing. `destroy`: this one is given up, and gone for good after `erase_after_ms`.
-   * `undestroy`: it is kept after all. `erase`: it is gone.
+   * `min-version`: older versions open nothing. `destroy`: the version is erased after `erase_after_ms`. `undestroy`:
+   * it is kept after all. `erase`: it is gone.
    */
   op: z.enum(['min-version', 'destroy', 'undestroy', 'erase']),
   version: int({ min: 1 }),
@@ -47,8 +47,8 @@ function rulesOf(changes: readonly KeyChange[]): KeyRules {
 type Known = { state: KeyState | undefined; activeVersion: number; nowMs: number };
 
 /**
- * Lets through only what takes nothing from anyone: no version that seals or will seal is ever barred, and none is given up
- * that may still be asked to open.
+ * Refuses a decision that would break something. A version that seals or will seal is never barred, and one that may
+ * still open is never destroyed.
  * @throws ColonnadeError `not_found`, `conflict`, `bad_request`
  */
 export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, known: Known): void {

@@ -10,13 +10,13 @@ export const TAG_BYTES = 16;
 /** The key that wraps every DEK, with its name. */
 export type Kek = { kid: string; key: KeyObject };
 
-/** The keys there are: one seals, all open. */
+/** The available keys. One seals, and all of them open. */
 export type Keys = {
   /** @throws ColonnadeError `key_not_configured` */
   active(): Kek;
   find(kid: string): Kek | undefined;
   /**
-   * Before so many values are sealed: sees to it that the active key is the one that is active now, and counts.
+   * Call it before sealing this many values. It makes sure that the active key is current, and counts the uses.
    * @throws ColonnadeError `unavailable`
    */
   prepare(encryptions: number): Promise<void>;
@@ -88,8 +88,8 @@ export function resealValue(keys: Keys, aad: { from: string; to: string }, seale
 export type Wrapping = Pick<Enc['$enc'], 'kid' | 'dek_wrap_nonce_b64' | 'dek_wrapped_b64'>;
 
 /**
- * Wraps the DEK of a value anew, under the key that seals now. The value itself is not looked at, and neither it nor its place
- * changes: the wrapping opens under exactly this AAD, and the new one is good for no other.
+ * Wraps the DEK of a value again, under the key that seals now. The value and its place do not change: the old and the
+ * new wrapping open only under this AAD.
  * @throws ColonnadeError as openValue
  */
 export function rewrapDek(keys: Keys, aad: string, wrapping: Wrapping): Wrapping {
@@ -113,7 +113,7 @@ function readWith(keys: Keys, sealed: Value): SealedParts {
   try {
     return readSealed(sealed, keys.find);
   } catch (thrown) {
-    // Without any key that is the answer, whatever the value looks like.
+    // Without a key, the error is `key_not_configured`, whatever the value looks like.
     keys.active();
     throw thrown;
   }

@@ -30,7 +30,10 @@ export type Keyring = Keys & {
   versions(): readonly KeyVersion[];
   /** Older versions open nothing. */
   minVersion(): number;
-  /** Of the active version, since it became so, milliseconds; undefined while a next one waits, or is another root key's to make. */
+  /**
+   * How long the active version has been active, in milliseconds. Undefined while a next version waits, or when another
+   * root key must make it.
+   */
   ageMs(): number | undefined;
   /**
    * Makes the next version, which seals after the time it takes every replica to know it.
@@ -42,11 +45,14 @@ export type Keyring = Keys & {
    * @throws ColonnadeError `bad_request`, `not_found`, `conflict`, `unavailable`
    */
   setMinVersion(version: number): Promise<void>;
-  /** Gives a retired version up that may not open any more. It is gone after `undoMs`. @throws as setMinVersion */
+  /** Destroys a retired version that is barred from opening. It is erased after `undoMs`. @throws as setMinVersion */
   destroy(version: number, undoMs: number): Promise<KeyVersion>;
-  /** Takes that back, as long as it is there. @throws as setMinVersion */
+  /** Undoes `destroy`, until the version is erased. @throws as setMinVersion */
   undestroy(version: number): Promise<KeyVersion>;
-  /** Erases what is due, also what a replica that was killed has only decided. Gives the versions. @param record around each */
+  /**
+   * Erases the versions that are due, and those that a killed replica had decided to erase. Returns them.
+   * @param record wraps each erasure
+   */
   eraseDue(record?: RecordErasure): Promise<readonly KeyVersion[]>;
   /** Reads what other replicas have made and decided. Returns whether there is something new. */
   refresh(): Promise<boolean>;
@@ -68,13 +74,14 @@ export type KeyringOptions = {
 };
 
 /**
- * A version that waits for longer than this, or twice the time to its first use, was made by a wrong clock. Not less: to a clock that is
- * late every next version lies far ahead, and one made beside it would be used at once.
+ * A version that waits longer than this, or than twice the delay before its first use, was made by a wrong clock. The
+ * limit cannot be lower: to a late clock every next version lies far ahead, and its replacement would be used at once.
  */
 const WAIT_MOST_MS = 3_600_000;
 
 /**
- * Opens a key of the keyring, and makes its first version where there is none. Of replicas that start at once on one folder exactly one makes it.
+ * Opens a key of the keyring, and makes its first version if there is none. When replicas start at once on one folder,
+ * exactly one makes it.
  * @throws ColonnadeError `misconfigured`: a root key that cannot open it, a broken file, another first key
  */
 export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
@@ -136,8 +143,8 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       return key && { kid, key };
     },
     async prepare(encryptions) {
-      // A version seals so long after it was made; who has read the folder since knows of it.
-      // A clock that went back says nothing of how long ago that was.
+      // A new version seals only after a delay, so a replica that read the folder within that delay knows it. After the
+      // clock went back, the time since the read is unknown.
       const sinceMs = nowMs() - readAtMs;
       if (sinceMs < 0 || sinceMs >= prepublishMs / 2) await refresh();
       const active = activeOf(files(), nowMs());
@@ -235,7 +242,7 @@ function openUses(state: State, dir: string): Uses {
   const fileOf = (version: number) => path.join(dir, `v${String(version).padStart(6, '0')}`);
   return {
     async claim(version, count) {
-      // Taken before the wait: of two batches at once neither uses what the other has claimed.
+      // Claimed before the wait, so that two batches at once never use the same count.
       const after = (left.get(version) ?? 0) - count;
       left.set(version, after);
       if (after >= 0) return;

@@ -70,7 +70,7 @@ export function activeOf(versions: readonly VersionFile[], nowMs: number): Versi
 }
 
 /**
- * When the next version is due: the active one's age. Undefined: a next one is there already.
+ * The age of the active version, which says when the next is due. Undefined: a next version exists already.
  * @param farMs as isNextWaiting
  */
 export function ageOfActiveMs(
@@ -97,13 +97,16 @@ export type VersionFiles = {
   files(): readonly VersionFile[];
   /** Its key, unless that was erased. */
   find(kid: string): { file: VersionFile; key: KeyObject | undefined } | undefined;
-  /** Whether one is sealed by a root key that is not here: what is made here would be sealed by one that is given up. */
+  /**
+   * Whether a version is sealed by a root key that this process lacks. A version made here would then be sealed by a
+   * retired root key.
+   */
   isMoved(): boolean;
   /** Reads what other replicas have made, and seals anew what is the old root key's. Returns whether there is something new. */
   refresh(): Promise<boolean>;
-  /** Returns false when there is one of this number, whoever made it. */
+  /** Returns false when a version of this number exists. */
   make(version: number, times: { nowMs: number; activeFromMs: number }, given?: Kek): Promise<boolean>;
-  /** What is left says that there was one. */
+  /** Leaves a file without the key, which shows that the version existed. */
   erase(version: number, destroyedAtMs: number): Promise<void>;
 };
 
@@ -131,7 +134,7 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
         known.file.sealed?.root === file.sealed?.root
       )
         continue;
-      // Sealed anew by a root key that is not here, it still is the key that was read before.
+      // A version that another root key has sealed again is still the key that was read before.
       const kept = isForeign(file, options) ? known?.key : undefined;
       loaded.set(file.version, { file, key: kept ?? (await openVersion(file, options)) });
       isNew = true;

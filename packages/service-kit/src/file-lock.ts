@@ -82,7 +82,7 @@ function tryLock(file: string): FileLock | undefined {
   const database = lock(file);
   if (database === undefined) return undefined;
   const mark = fileMark(file);
-  // What was replaced between opening and this is not what the others lock.
+  // A file that was replaced since it was opened is not the one that others lock.
   const other = mark === undefined ? undefined : lock(file);
   if (mark === undefined || other !== undefined) {
     other?.close();

@@ -12,8 +12,8 @@ export type Readiness = { ok: boolean; checks: readonly CheckResult[] };
  */
 export type Health = {
   /**
-   * A check throws, or rejects, with a reason that is safe to show. It asks the thing itself, not what was believed of it last.
-   * One that still runs is not begun again: whoever asks meanwhile shares its result.
+   * A check throws, or rejects, with a reason that is safe to show. It asks the thing itself, not a remembered state. A
+   * running check is not started again: callers share its result.
    * @param options `isOptional`: a failure is shown, but the service stays ready
    */
   addCheck(name: string, check: () => Promise<void> | void, options?: { isOptional: boolean }): void;
@@ -67,7 +67,7 @@ export type OpsAnswer = {
 export type OpsRoute = { path: string; answer: () => Promise<OpsAnswer> | OpsAnswer };
 export type OpsServer = AsyncDisposable & { url: string };
 
-/** The answers of the three doors every service has. */
+/** The three routes of every service: liveness, readiness and metrics. */
 export function opsRoutes(health: Health, metrics: Metrics): readonly OpsRoute[] {
   const json = (status: number, body: object): OpsAnswer => ({
     status,

@@ -80,7 +80,7 @@ export function oneOf<const T extends string>(choices: readonly T[]): Parse<T> {
   };
 }
 
-/** An IP address, or a network such as `10.0.0.0/8`. Names are not taken: whoever runs the DNS decides what they mean. */
+/** An IP address, or a network such as `10.0.0.0/8`. Names are refused, because DNS could change what they mean. */
 export const networkAddress: Parse<string> = (text) => {
   const [address = '', bits = '0', ...rest] = text.split('/');
   const longest = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;

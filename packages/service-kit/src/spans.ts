@@ -10,7 +10,6 @@ export type SpanOptions = {
 /** `traceparent` names the parent in another process. Without a well-formed one, the span begins a trace. */
 export type EntryOptions = SpanOptions & { traceparent: string | undefined };
 
-/** A span that has begun. */
 export type Span = {
   /** Spans, log lines and audit records of the work belong to this span. */
   run<T>(work: () => T): T;

@@ -9,7 +9,6 @@ export type ValueErrorCode =
   | 'number_range'
   | 'not_a_value';
 
-/** A place in a text. */
 export interface Position {
   /** UTF-16 units from the start of the text: an index into the JavaScript string. */
   readonly offset: number;

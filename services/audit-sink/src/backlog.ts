@@ -12,7 +12,7 @@ type BacklogLimits = {
 
 const ALERT_AT = 0.7;
 const CALM_AT = 0.6;
-/** So much of what may wait has to come anew before it is skipped again. */
+/** This share of the limit must arrive again before the next skip. */
 const SKIP_STEP = 0.1;
 const SKIP_STEP_MIN = 10;
 /** The stream is refused new records when it is full; before that this replica says that it is not ready. */
@@ -78,7 +78,7 @@ function fillOf({ stream }: ConsumerState): number {
  */
 export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits: BacklogLimits): number {
   const byEvents = webhook.waiting / limits.maxEvents;
-  // What one replica holds stays, while others have skipped what is behind it: numbers tell nothing of how much is there.
+  // One replica may hold old messages while others have skipped later ones, so sequences do not give the count.
   const held = Math.max(1, webhook.stream.messages);
   const alone = Math.max(0, webhook.waiting - fileWaiting);
   const byBytes = (fillOf(webhook) * Math.min(1, alone / held)) / limits.maxShare;
@@ -86,14 +86,15 @@ export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits
 }
 
 /**
- * Up to where the webhook is given up now; undefined while what was given up last is not far behind. Each skip puts a gap record into
- * the stream, and another replica may hold what is skipped: without a step between them each record would call for the next one.
- * @param skipped up to where it was given up last; 0: never
+ * The sequence up to which the webhook skips now, or undefined if the last skip is too recent. Each skip puts a gap
+ * record into the stream, and another replica may hold the skipped messages. Without a step between skips, each gap
+ * record would cause the next.
+ * @param skipped the sequence of the last skip; 0: never
  */
 export function nextSkip(skipped: number, webhook: ConsumerState, limits: BacklogLimits): number | undefined {
   const target = skipTarget(webhook, limits);
   const step = Math.max(SKIP_STEP_MIN, Math.ceil(Math.min(webhook.waiting, limits.maxEvents) * SKIP_STEP));
-  // Below it the stream was made anew, and numbers anew.
+  // A lower number means that the stream was created again.
   const near = target < skipped + step && webhook.stream.lastSeq >= skipped;
   return skipped > 0 && near ? undefined : target;
 }

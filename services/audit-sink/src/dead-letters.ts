@@ -33,9 +33,9 @@ export type PublishDeadLetter = (
 const BUDGET_MS = 5000;
 
 /**
- * Stores a dead letter with as much of its payload as one may hold. The message id is the same for every try: whoever dies
- * before the acknowledgement does it again.
- * @param of who could not take it
+ * Stores a dead letter with as much of its payload as fits. Every try has the same message id, because a process that
+ * dies before the acknowledgement stores it again.
+ * @param of the backend that could not take it
  * @throws ColonnadeError `bus_unavailable`: it is not stored
  */
 export async function storeDeadLetter(

@@ -6,10 +6,10 @@ export type Telemetry = ReturnType<typeof createTelemetry>;
 
 const OUTCOMES = ['taken', 'again', 'filtered', 'dead'] as const;
 
-/** What became of events at a backend. */
+/** The outcomes of events at a backend. */
 type Outcome = (typeof OUTCOMES)[number];
 
-/** Codes that a failed batch is sure to have; others appear when they come. */
+/** Codes whose counters start at zero. Other codes appear when they first occur. */
 const CODES = ['unavailable', 'bus_unavailable', 'internal'] as const;
 
 /** Seconds from the stream's acknowledgement to the backend's: a webhook may be hours behind. */
@@ -51,7 +51,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'code',
   ]);
   return {
-    /** What an alert looks at is there before it happens: a series that begins at 1 has not risen. */
+    /** Counters for alerts start at zero, because a series that begins at 1 shows no increase. */
     beginsAtZero(backends: readonly string[]) {
       for (const backend of AUDIT_BACKENDS.filter((name) => backends.includes(name))) {
         for (const outcome of OUTCOMES) counted.inc({ backend, outcome }, 0);

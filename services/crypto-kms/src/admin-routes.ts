@@ -9,7 +9,6 @@ import type { Revocations } from './spent-tokens.ts';
 /** The longest life of an identity, seconds: how long a revoked jti has to be remembered at most. */
 const LONGEST_LIFE_S = 366 * 86_400 + 60;
 
-/** Identities of masters. */
 export function identityRoutes(
   tokens: MasterTokens,
   revocations: Revocations,

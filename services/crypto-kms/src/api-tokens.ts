@@ -16,7 +16,7 @@ import { z } from 'zod';
 
 const zTokenId = z.string().regex(/^[A-Za-z0-9]{8,32}$/u);
 
-/** One API token as this service knows it: who it belongs to, what it may ask here, and the key its grants are signed with. */
+/** An API token as this service knows it: its user, its rights here, and the key that signs its grants. */
 const zReader = z.strictObject({
   format: z.literal('colonnade-reader/1'),
   token_id: zTokenId,
@@ -92,11 +92,11 @@ export async function openReaders(state: State): Promise<Readers> {
 }
 
 /**
- * Registers the API token of BOOTSTRAP_TOKEN_FILE, whose owner may reveal and administer: the first one there is. One
- * that was deleted since stays deleted as long as there is another admin, as in pillar-api.
+ * Registers the API token of BOOTSTRAP_TOKEN_FILE, the first token that may reveal and administer. If it was deleted,
+ * it stays deleted as long as there is another admin, as in pillar-api.
  * @returns the token's public id, and whether it is registered now
- * @throws ColonnadeError `misconfigured` for a file that others may read, that holds no API token, or one whose id is
- * another's
+ * @throws ColonnadeError `misconfigured` for a file that others may read, that holds no API token, or whose id belongs
+ * to another token
  */
 export async function registerBootstrapToken(
   readers: Readers,

@@ -13,7 +13,7 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 
-/** Who asks this service for what; the caller is in the subject, the user is whoever it asks for. */
+/** One request to this service. The subject names the calling service, and `user` is the user that it acts for. */
 type Act = {
   verb: string;
   call: Call;
@@ -23,7 +23,7 @@ type Act = {
   objectRef?: ObjectRef;
 };
 
-/** Begins the record of one request for whoever turns out to ask. */
+/** Begins the record of a request once its user is known. */
 export type BeginAs = (user: Act['user']) => AuditSpan;
 
 export type Trail = {
@@ -42,7 +42,7 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
         requestURI: `nats:${endpoint.subject}`,
         user,
         userAgent: caller,
-        // One id finds the request over HTTP and what was done for it here.
+        // One id finds the HTTP request and the work that was done for it here.
         ...(call.auditID === undefined ? {} : { auditID: call.auditID }),
         ...(objectRef === undefined ? {} : { objectRef }),
         ...(call.user === undefined || call.user === user.username
@@ -51,7 +51,7 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
       }),
     later(span, outcome, call) {
       const store = async () => {
-        // Whoever asked need not wait while the record is made.
+        // Lets the answer leave before the record is made.
         await nextTurn();
         await span.completeUntilStored(outcome);
       };
@@ -61,8 +61,8 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
 }
 
 /**
- * Runs something that must not have an answer without a record: the record of its success or failure is acknowledged
- * before the caller learns of either.
+ * Runs work whose answer needs a record. The record of its success or failure is acknowledged before the caller learns
+ * of either.
  * @throws ColonnadeError what the work threw, or `bus_unavailable` when there is no record
  */
 export async function onRecord<T>(
@@ -82,7 +82,7 @@ export async function onRecord<T>(
 }
 
 /**
- * Finds out who asks. A refusal is on record too, as nobody's, before the caller learns of it.
+ * Authenticates the caller. A refusal is recorded without a user, before the caller learns of it.
  * @throws what `verify` threw, or ColonnadeError `bus_unavailable` when there is no record
  */
 export async function verifyOnRecord<T>(begin: BeginAs, verify: () => Promise<T>): Promise<T> {
@@ -94,7 +94,7 @@ export async function verifyOnRecord<T>(begin: BeginAs, verify: () => Promise<T>
   }
 }
 
-/** As onRecord, for a change: it is not even begun before it is on record. */
+/** Like onRecord, for a change: the change begins only after it is recorded. */
 export async function changeOnRecord<T>(span: AuditSpan, work: () => Promise<T>): Promise<T> {
   await span.received();
   return onRecord(span, work);
@@ -113,7 +113,7 @@ export function pillarRef(context: OpenContext): ObjectRef {
   return pillarRefOf({ tgtType: context.tgt_type, tgtId: context.tgt_id, name: context.name });
 }
 
-/** HTTP statuses for the records of what a caller did wrong; everything else is 500. */
+/** The HTTP statuses in the records of a caller's mistakes. Every other error is 500. */
 const STATUS: Partial<Record<ErrorCode, number>> = {
   bad_request: 400,
   unauthorized: 401,
@@ -153,12 +153,12 @@ export type QueueWatcher = {
 };
 
 const PUBLISHERS = 32;
-/** What is left of the ten seconds a stopping process has is for others. */
+/** A stopping process has ten seconds, and its other parts need the rest. */
 const FLUSH_MS = 4000;
 
 /**
- * A bounded buffer with a few publishers, each of which waits until the stream has acknowledged its record: a bus that is away
- * fills the buffer, and then requests fail instead of going unrecorded. Trying again is packages/audit's own business.
+ * A bounded buffer with a few publishers, each of which waits until the stream has acknowledged its record. While the
+ * bus is away the buffer fills, and then requests fail instead of going unrecorded. packages/audit does the retries.
  * @param limit records held at once
  * @param flushMs how long disposing waits for what is left
  */
@@ -200,7 +200,7 @@ async function waitForRoom(waiting: (() => void)[], call: Call): Promise<void> {
   waiting.push(room.resolve);
   const timer = setTimeout(() => {
     const at = waiting.indexOf(room.resolve);
-    // Already woken: the room found is this caller's, and nobody else's to lose.
+    // This caller was already woken, so the free room is its own.
     if (at < 0) return;
     waiting.splice(at, 1);
     room.reject(

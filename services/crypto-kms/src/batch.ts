@@ -18,7 +18,7 @@ const SLICE_MS = 5;
 
 /**
  * Answers each item on its own: a faulty one gets its error, the others their result. Other requests get their turn in
- * between, and nobody works for a caller who has stopped waiting.
+ * between, and the work ends when the caller stops waiting.
  * @throws ColonnadeError `expired`, `internal` for a fault of ours
  */
 export async function answerEach<I, R>(
@@ -69,7 +69,7 @@ export function outcomeAnnotations(results: readonly ItemResult<unknown>[]): Rec
   return Object.fromEntries(entries);
 }
 
-/** @throws ColonnadeError `too_large` for a batch of sealed values that no message could take back */
+/** @throws ColonnadeError `too_large` for a batch whose answer would not fit a message */
 export function checkBatchBytes(items: readonly { enc: Value }[]): void {
   const bytes = items.reduce((sum, { enc }) => sum + sealedSize(enc), 0);
   if (bytes <= LIMITS.kmsBatchBytes) return;

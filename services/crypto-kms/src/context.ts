@@ -44,8 +44,8 @@ export function checkSealContext(context: OpenContext): void {
 }
 
 /**
- * Lets through what a record may have been sealed under. One from before our rules may carry another form of tgt_id,
- * but the kind of its pillarenv agrees with its tgt_type.
+ * Accepts the contexts that a record may have been sealed under. An older record may have another form of tgt_id, but
+ * the kind of its pillarenv agrees with its tgt_type.
  * @throws ColonnadeError `bad_request`
  */
 export function checkOpenContext(context: OpenContext): void {

@@ -22,7 +22,10 @@ import type { Reader, Readers } from './api-tokens.ts';
 import { ANONYMOUS, type Trail } from './audit-trail.ts';
 import type { UsedGrants } from './spent-tokens.ts';
 
-/** What came of a grant: without a refusal it was good, and is used up. The holder is known once the signature fits. */
+/**
+ * The outcome of a grant. Without a refusal, it was valid and is now used up. The holder is known once the signature is
+ * verified.
+ */
 type GrantUse = {
   holder?: { sub: string; tokenId: string };
   /** `unauthorized`, `forbidden` (the token lacks the right), or a fault of ours. */
@@ -40,8 +43,8 @@ export type Grants = {
 type Right = (typeof READER_RIGHTS)[number];
 
 /**
- * Any of these is enough, and where secrets are opened by the act, `reveal` beside it. An admin's token from before there were
- * tasks' identities has no right of that name.
+ * Any one of these rights is enough. An act that opens secrets needs `reveal` too. An admin's token that is older than
+ * tasks' identities lacks the right of that name.
  */
 const RIGHTS_FOR: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
   reveal: ['reveal'],
@@ -91,7 +94,9 @@ function checkPurpose(reader: Reader, claims: GrantClaims, act: GrantAct, resour
   throw new ColonnadeError('forbidden', `the API token does not have the right "${rights[0]}"`);
 }
 
-/** What pillar-api checks as well: with its credential alone nobody gets round the roles of a token. */
+/**
+ * pillar-api checks this too. It is repeated here so that pillar-api's credential alone cannot bypass a token's roles.
+ */
 function checkReveals(reader: Reader, reveals: readonly RevealPlace[]): void {
   if (reveals.length === 0) return;
   if (!reader.rights.includes('reveal'))
@@ -135,12 +140,12 @@ function refuse(why: string): ColonnadeError {
   return new ColonnadeError('unauthorized', `the grant ${why}`);
 }
 
-/** Where a secret stands that is to be revealed; without a name: all that stand there. */
+/** The place of a secret that is to be revealed. Without a name: all secrets there. */
 export type RevealPlace = { tgt_type: TgtType; name?: string };
 
 /**
- * Whether a token with these scopes may reveal there (pure). Which collections lie below which only the estate knows, so a scope
- * of collections holds here for all of them, and pillar-api draws it closer.
+ * Whether a token with these scopes may reveal at a place. Only the estate knows the tree of collections, so here a
+ * scope of collections covers all of them, and pillar-api narrows it.
  * @param scopes undefined: everywhere
  */
 function mayReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: RevealPlace): boolean {
@@ -152,14 +157,14 @@ function mayReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: Rev
   });
 }
 
-/** A request that needs a grant for exactly it, and how that reads on record. */
+/** A request that needs a grant of its own, and how it appears in the audit. */
 type Guarded<Req extends z.ZodType> = {
   endpoint: GrantedEndpoint<Req>;
   message: Ungranted<Req> & { grant: string };
   call: Call;
-  /** On record; the act itself unless said. */
+  /** The verb in the record. Default: the act. */
   verb?: string;
-  /** Where secrets are opened by it; none unless given. */
+  /** The places whose secrets it opens. Default: none. */
   reveals?: readonly RevealPlace[];
   objectRef: ObjectRef;
 };

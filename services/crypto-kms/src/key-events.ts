@@ -59,7 +59,7 @@ export async function openKeyEvents(
   };
 }
 
-/** It may have been told by another replica, or before its acknowledgement was lost. */
+/** Another replica may have published it, or an earlier acknowledgement was lost. */
 async function publish(bus: Options['bus'], event: CloudEvent): Promise<void> {
   const payload = encode(zCloudEvent, event);
   const message = { subject: subjectOfEvent(event), msgId: eventMsgId(event), payload };
@@ -79,11 +79,11 @@ const REACHED = {
   erased: 'key.erased',
 } as const satisfies Record<Phase, KeyEventType>;
 
-/** What of a key the bus has been told: one file, shared by all replicas. */
+/** The state of a key as last published. It is one file, shared by all replicas. */
 const zToldKey = z.strictObject({
   format: z.literal('colonnade-key-told/1'),
   name: zKeyName,
-  /** How often there was something to tell: in the ids of what can happen twice. */
+  /** Counts the publications. It is part of the ids of events that can happen twice. */
   number: int({ min: 0 }),
   min_version: int({ min: 1 }),
   versions: z.array(
@@ -100,8 +100,8 @@ type ToldVersion = ToldKey['versions'][number];
 type Seen = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
 
 /**
- * What has become of a key since the bus was told last, and what it has been told with that. The same news have the same ids,
- * whichever replica tells them and however often. Of a key of which nothing was told yet there are none: that is where telling begins.
+ * The events about a key since the last published state, and the new state. Every replica gives the same event the same
+ * id, however often it publishes it. A key without a published state has no events: publishing starts from there.
  */
 export function newsOf(
   told: ToldKey | undefined,
@@ -140,7 +140,7 @@ function stepsOf(was: ToldVersion | undefined, is: ToldVersion): VersionEventTyp
   return isTakenBack ? ['key.undestroyed', ...reached] : reached;
 }
 
-/** A replica whose clock is behind does not unsay what another has told. */
+/** A replica whose clock is behind must not take back what another has published. */
 function isBehind(was: ToldVersion | undefined, is: ToldVersion): was is ToldVersion {
   const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
   return was !== undefined && !isTakenBack && placeOf(is.phase) < placeOf(was.phase);
@@ -164,7 +164,7 @@ function versionEvent(
     'key.activated': active_from_ms,
     'key.retired': Math.min(nowMs, ...later.map((one) => one.active_from_ms)),
     'key.destroyed': destroyed_at_ms,
-    // When, only the keyring's own record says: before it was given up anew.
+    // Only the keyring's own record has the time. It was before the version was destroyed again.
     'key.undestroyed': destroyed_at_ms,
     'key.erased': erase_after_ms,
   };

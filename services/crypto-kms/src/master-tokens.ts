@@ -105,7 +105,8 @@ export type MasterTokens = {
 };
 
 /**
- * Tokens of masters: EdDSA JWTs for the bridge. Taken is also the identity a master enrolled for: both reach the same.
+ * Masters' tokens: EdDSA JWTs for the bridge. The identity that a master enrolled for is accepted too, with the same
+ * rights.
  * @param verifyWorkload checks such an identity
  */
 export function createMasterTokens(

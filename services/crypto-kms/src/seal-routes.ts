@@ -25,7 +25,7 @@ import type { Telemetry } from './telemetry.ts';
 /** Bytes of a sealed item in an answer beside its ciphertext: field names, nonces, the wrapped DEK, the longest kid. */
 const ITEM_OVERHEAD = 512;
 
-/** What pillar-api has done with the values it keeps, on its own behalf. */
+/** The routes with which pillar-api maintains its stored values, without a user. */
 export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Route[] {
   /** One record of the whole batch; an item that fails has its own error. */
   const answer = async <R>(
@@ -49,7 +49,7 @@ export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Ro
   };
   return [
     route(kmsSeal, ({ items }, call) => answer('seal', kmsSeal, call, () => sealBatch(keys, items, call))),
-    // Says of kept values whether they still open where they stand; what is in them stays here.
+    // Says whether stored values still open at their places. Their plaintext stays here.
     route(kmsCheck, ({ items }, call) =>
       answer('check', kmsCheck, call, async () => {
         checkBatchBytes(items);
@@ -60,7 +60,7 @@ export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Ro
         });
       }),
     ),
-    // Brings kept values under the key that seals now: what wraps them changes, not they and not their place.
+    // Brings stored values under the key that seals now. Only their wrapping changes.
     route(kmsRewrap, ({ items }, call) =>
       answer('rewrap', kmsRewrap, call, async () => {
         await keys.prepare(items.length);
@@ -116,8 +116,8 @@ function checkPlain(value: Value): void {
 const RECORDED_PLACES = 5;
 
 /**
- * Moves sealed values to other places. It would let whoever may ask choose who reads a secret, so it needs what a
- * reveal needs: a grant of a user who may read secrets, good once, for exactly these places.
+ * Moves sealed values to other places. That chooses who reads a secret, so it needs what a reveal needs: a single-use
+ * grant for exactly these places, from a user who may read secrets.
  */
 export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry): Route {
   return route(kmsReseal, async (message, call) => {

@@ -32,7 +32,7 @@ before(async () => {
 });
 after(() => kms[Symbol.asyncDispose]());
 
-/** Answers that hold a secret are sealed to whoever asks; here nobody opens them. */
+/** Answers that hold a secret are sealed to the caller. This test never opens them. */
 const replyKey = generateKeyPairSync('x25519').publicKey.export({ format: 'jwk' }).x ?? '';
 
 /** The code in the micro error header; `ok` when there is none. */

@@ -29,7 +29,7 @@ const SECRET = 'correct horse battery staple';
 const BATCH = 100;
 const target = minionTarget('web1', 'm1');
 const context = { tgt_type: target.tgtType, tgt_id: target.tgtId, pillarenv: target.pillarenv, name: 'x' };
-/** Answers that hold a secret are sealed to whoever asks; here nobody opens them. */
+/** Answers that hold a secret are sealed to the caller. This test never opens them. */
 const replyKey = generateKeyPairSync('x25519').publicKey.export({ format: 'jwk' }).x ?? '';
 
 /** A smaller sample of what the other tests of this kind do, through a nats-server and everything that stands before the functions. */

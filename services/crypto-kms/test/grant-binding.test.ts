@@ -40,7 +40,7 @@ const reader = {
 const version = { name: 'pillars', version: 1 };
 const versionChanges = [{ name: 'identity' }, { version: 2 }];
 
-/** Of each endpoint a request, and what else somebody could want of the grant for it: every field is among them. */
+/** A request for each endpoint, and other values that an attacker might try with its grant. Every field is covered. */
 const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, readonly object[]])[] = [
   [kmsOpenForApi, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
   [kmsVerifyForApi, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
@@ -86,7 +86,7 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
   ],
 ];
 
-/** Whoever sees a grant on its way to crypto-kms has nothing else done with it, even with the nkey of pillar-api. */
+/** An intercepted grant is good for nothing else, even with the nkey of pillar-api. */
 describe('a grant', () => {
   let kms: PreparedKms;
   let thief: Bus;

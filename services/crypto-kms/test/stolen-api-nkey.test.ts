@@ -46,7 +46,7 @@ import {
   withGrant,
 } from './support.ts';
 
-/** What whoever stole the NATS nkey of pillar-api reaches here, beside honest services; see docs/security.md. */
+/** What a thief of pillar-api's NATS nkey can reach here, beside honest services. See docs/security.md. */
 describe('a stolen nkey of pillar-api', () => {
   let kms: PreparedKms;
   let thief: Bus;
@@ -163,7 +163,7 @@ describe('a stolen nkey of pillar-api', () => {
     assert.equal(await revealWith(token, 'sam', await seal(rootTarget, 'db-a')), 'of db-a');
     await rejects(revealWith(token, 'sam', await seal(rootTarget, 'other')), 'forbidden');
     await rejects(revealWith(token, 'sam', await seal(taskTarget('t1'), 'db-a')), 'forbidden');
-    // Which collections lie below c1 only the estate knows: of collections it is all of them.
+    // Only the estate knows which collections lie below c1, so a scope of collections covers all of them here.
     for (const id of ['c1', 'c2'])
       assert.equal(await revealWith(token, 'sam', await seal(collectionTarget(id, 'ann'))), 'of s');
   });

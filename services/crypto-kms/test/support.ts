@@ -51,7 +51,7 @@ export type GrantClaims = {
   aud?: string;
 };
 
-/** A request with a grant for exactly it, of whoever has this API token. */
+/** A request with a grant for exactly that request, from the user of this API token. */
 export async function withGrant<Req extends z.ZodType>(
   holder: { token: string; sub: string },
   endpoint: GrantedEndpoint<Req>,

@@ -5,12 +5,12 @@ import type { Runner } from './runner.ts';
 
 type Request = z.output<typeof hooksRun.request>;
 
-/** Characters of what a hook wrote that are told to the one who asked. */
+/** How many characters of a hook's output the caller gets. */
 const MESSAGE_CHARACTERS = 1024;
 
 /**
- * The endpoint for hooks that may veto. Who asks again while the run goes on gets its answer too: a client that has lost
- * patience must not make hooks run twice at once.
+ * The endpoint for hooks that may veto. A repeated request shares the answer of the run under way, so an impatient
+ * client cannot make hooks run twice at once.
  */
 export function createRunAnswerer(
   runner: Runner,

@@ -19,7 +19,7 @@ import {
 import { isVariableName } from './run/environment.ts';
 import { DEFAULT_IGNORED_SUFFIXES } from './run/list-hooks.ts';
 
-/** EVENTS delivers an event again for as long as it keeps it; until then what ran must be known. */
+/** EVENTS may deliver an event again for as long as it keeps it, so runs must be remembered that long. */
 const EVENTS_KEEP_DAYS = 7;
 
 const variableName = withRule(

@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { HookRunnerConfig } from './config.ts';
 import type { PlannedRun } from './plan-run.ts';
 
-/** Whoever may send inventories decides how many fail: beyond this many files the oldest go, so many at a time. */
+/** Senders of inventories decide how many fail. Beyond this many files, the oldest are removed in batches. */
 const MOST_FILES = 1000;
 const DROPPED_AT_ONCE = 100;
 

@@ -6,7 +6,7 @@ import { endGroup, processBirth } from './run/process.ts';
 import { openRunStore, type RunStore } from './store/run-store.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** A busy kernel takes a moment to end what was sent KILL; what waits for a dead disk it cannot end. */
+/** A busy kernel takes a moment to end a killed process, and cannot end one that waits for a dead disk. */
 const DYING_MS = 5000;
 const DYING_LOOK_MS = 5;
 
@@ -54,7 +54,10 @@ function openLead(file: string, lock: FileLock): Disposable & { store: RunStore;
   };
 }
 
-/** Hooks of a runner that was killed may still run. Nobody knows how far they came, and nothing may run beside them. */
+/**
+ * Ends the hooks that a killed runner has left running. Their progress is unknown, and no other hook may run beside
+ * them.
+ */
 async function endOrphans(store: RunStore, graceMs: number, telemetry: Telemetry): Promise<void> {
   for (const { pid, birth } of store.underWay()) {
     if (processBirth(pid) !== birth) continue;

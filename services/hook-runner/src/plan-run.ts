@@ -50,8 +50,9 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
 }
 
 /**
- * Rights on the bus are rights on subjects: who may tell of keys alone must not delete a minion with it.
- * @throws ColonnadeError `bad_request` for an event that says it is another than its subject says
+ * Rights on the bus are rights on subjects. A user that may publish only key events must not be able to delete a
+ * minion.
+ * @throws ColonnadeError `bad_request` for an event whose type does not match its subject
  */
 export function checkSubject(event: CloudEvent, subject: string): void {
   if (subjectOfEvent(event) === subject) return;
@@ -67,7 +68,7 @@ export function planExternalRun(event: CloudEvent & { data_base64?: Value }): Pl
   return {
     id: `event:${eventMsgId(event)}`,
     event: 'external-event',
-    // Of two events about the same thing of a service the order is kept; of what it does not say, all of its own.
+    // A service's events with the same subject keep their order. So do all its events without a subject.
     subject: `${event.source}/${event.subject}`,
     parameters: { ...parameters, COLONNADE_EVENT_SOURCE: event.source },
   };
@@ -76,7 +77,7 @@ export function planExternalRun(event: CloudEvent & { data_base64?: Value }): Pl
 /** Colonnade's own events, by the first word of their type. */
 const OWN_HOOKS: Readonly<Record<string, HookEventName>> = {
   pillar: 'pillar-changed',
-  // Of an import: its pillars have no events of their own.
+  // An import's pillars have no events of their own.
   estate: 'pillar-changed',
   key: 'key-changed',
   tls: 'tls-rotated',

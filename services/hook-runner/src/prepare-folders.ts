@@ -25,7 +25,8 @@ export async function prepareFolders(hooksDir: string): Promise<string[]> {
 }
 
 /**
- * Beside its place first: a copy that is cut short would stay so, as a folder that is there, and may lack the hook that is shipped with it.
+ * Copies to a temporary place first. An interrupted copy would otherwise count as an existing folder, and could lack
+ * the shipped hook.
  * @returns false: another runner has made it meanwhile
  */
 async function copyWhole(name: HookEventName, to: string): Promise<boolean> {

@@ -6,7 +6,7 @@ import type { RunStore } from './store/run-store.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Forgets runs, and inventories that could not be used, when they are older than the history goes. */
+/** Removes runs and unusable inventories that are older than the history is kept. */
 export async function pruneHistory(config: HookRunnerConfig, store: RunStore): Promise<void> {
   const beforeMs = Date.now() - config.historyDays * DAY_MS;
   try {

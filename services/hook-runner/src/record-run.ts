@@ -5,8 +5,9 @@ import type { HookResult, RunResult } from './run/run-hooks.ts';
 const RUNNER = 'system:hook-runner';
 
 /**
- * Puts on record every run in which a hook ran, every hook that warned, failed, was killed or slow, and a run that could not be done at
- * all. A policy may leave out runs that nothing is to be said of, no other record. What a hook wrote is not in it: that may be anything.
+ * Records every run in which a hook ran, every hook that warned, failed, was killed or was slow, and every run that
+ * could not start. The audit policy can leave out only the runs that plainly succeeded. A hook's output is never
+ * recorded, since it may hold anything.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function recordRun(
@@ -26,7 +27,7 @@ export async function recordRun(
   await Promise.all(records);
 }
 
-/** Of a run without hooks there is nothing to tell. */
+/** A run without hooks has no outcome. */
 function outcomeOfRun(
   planned: Pick<PlannedRun, 'id' | 'subject'>,
   { status, results, fault }: RunResult,

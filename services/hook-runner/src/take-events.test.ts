@@ -66,7 +66,7 @@ const broken = () => {
   throw new Error('disk I/O error');
 };
 
-/** Whom a batch touches, and what became of it. */
+/** The minions that a batch touches, and the batch's verdicts. */
 async function touchesOf(sent: readonly Sent[], check?: () => void) {
   const noted: (readonly Touched[])[] = [];
   const { bus, kinds } = busWith(sent);

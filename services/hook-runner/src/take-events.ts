@@ -14,29 +14,29 @@ import type { Runner } from './runner.ts';
 import type { MinionName, Touch } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** A stream of events, and what its events are for. */
+/** A stream of events, and how its events become runs of hooks. */
 export type EventSource = {
   consumer: ConsumerDefinition;
   /** As `planRun`. */
   plan: (event: CloudEvent) => PlannedRun | undefined;
-  /** @throws ColonnadeError when whoever published it on this subject may not have told such an event */
+  /** @throws ColonnadeError when a publisher on this subject may not publish such an event */
   check?: (event: CloudEvent, subject: string) => void;
-  /** While it says no, events are acknowledged unread, in large batches. */
+  /** While this is false, events are acknowledged unread, in large batches. */
   hasHooks?: () => Promise<boolean>;
-  /** Told of a minion that is gone, when the hooks of that have ended. */
+  /** Called for a deleted minion when the hooks of its deletion have ended. */
   noteGone?: (minion: MinionName) => void;
-  /** Told of an event whose hooks failed, each time it is delivered; then it is acknowledged. */
+  /** Called at each delivery of an event whose hooks failed. The event is then acknowledged. */
   noteFailed?: (planned: PlannedRun, delivery: Delivery) => void;
 };
 
 type Task = { index: number; planned: PlannedRun; delivery: Delivery };
 
-/** A message as it was read, once. */
+/** A message, parsed once. */
 type Taken = {
   delivery: Delivery;
   /** Undefined: it cannot be read. */
   event: CloudEvent | undefined;
-  /** Why it is not taken: it cannot be read, or its publisher may not tell it. */
+  /** Why it is refused: it cannot be read, or its publisher may not publish it. */
   fault: unknown;
 };
 
@@ -45,8 +45,8 @@ const WAIT_MS = 5000;
 const IDLE_FILL_MS = 50;
 
 /**
- * Takes events from the stream and runs their hooks, until the signal. What is about one subject keeps its order; of the
- * rest, `concurrency` run at once. An event is acknowledged when its run is written down as ended.
+ * Takes events from the stream and runs their hooks, until the signal. Events about one subject keep their order, and
+ * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored.
  */
 export function takeEvents(
   bus: Pick<Bus, 'consume'>,
@@ -127,7 +127,7 @@ async function handleBatch(
 }
 
 /**
- * The hooks of a deletion are told of the minion's folder, which goes with the next generation: they come first.
+ * The hooks of a deletion need the minion's folder, which the next generation removes. So they run before this note.
  * @returns undefined: it is noted, or there is nothing to note
  */
 function noteGone({ event }: Taken, { noteGone: note }: EventSource): Verdict | undefined {
@@ -141,7 +141,7 @@ function noteGone({ event }: Taken, { noteGone: note }: EventSource): Verdict | 
   }
 }
 
-/** An event that cannot be read can never be: it is left out, with an error in the log. */
+/** An unreadable event never becomes readable, so it is skipped, with an error in the log. */
 function plan(
   { delivery, event, fault }: Taken,
   from: EventSource,
@@ -157,7 +157,7 @@ function plan(
   }
 }
 
-/** An event that has to come again holds up those about the same subject that came with it. */
+/** An event that must come again holds up the events of its batch with the same subject. */
 async function runQueue(
   queue: readonly Task[],
   verdicts: Verdict[],
@@ -192,8 +192,9 @@ async function runQueue(
 const AT_ONCE = 64;
 
 /**
- * Notes whom events touch, until the signal: beside their hooks, which may take their time. What is noted twice does no harm, so it is
- * acknowledged when it is noted. A batch is noted at once: those of an import touch thousands.
+ * Notes the minions that events touch, until the signal. It does not wait for the events' hooks, which may be slow.
+ * Noting twice does no harm, so an event is acknowledged once it is noted. A batch is noted at once, because an import
+ * touches thousands.
  */
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
@@ -229,7 +230,7 @@ export function takeTouches(
   );
 }
 
-/** An event that its publisher may not have told touches nobody; one that cannot be read may have been about anybody. */
+/** An event that its publisher may not publish touches no minion. An unreadable one may concern any minion. */
 function touchedOf({ event, fault }: Taken): readonly Touch[] {
   if (event === undefined) return EVERYBODY;
   return fault === undefined ? touchedBy(event).map((one) => ({ ...one, cause: causeOf(event) })) : [];

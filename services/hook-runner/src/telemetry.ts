@@ -9,7 +9,7 @@ import type { Again, GenerationRecord } from './store/generation-store.ts';
 /** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
-/** Of a long list this many stand in one line of the log, beside their number; all of them are in the history. */
+/** A line of the log names this many items of a list, and their number. The history has all of them. */
 const NAMED_MOST = 20;
 const HOOK_SECONDS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
 

@@ -55,7 +55,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /tasks/:task_id/token': ['secret-reader', 'admin'],
   'GET /services/:id/dead-letters': ['admin'],
   'GET /events': ['admin'],
-  // Of workloads alone, with identities of their own.
+  // Only workloads may call these, with their own identities.
   'POST /events': [],
   'POST /events/next': [],
   'POST /events/ack': [],

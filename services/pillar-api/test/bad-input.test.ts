@@ -198,7 +198,7 @@ describe('bad input is refused whole, with the reason', () => {
     return answer;
   }
 
-  /** Of a process of its own, whose limit is low; another token is not concerned. */
+  /** Uses a process of its own with a low limit. Another token is not affected. */
   async function tooMany(): Promise<ApiAnswer> {
     const { url } = await world.startApi({ REQUESTS_PER_MINUTE: '1', REQUESTS_BURST: '2' });
     const [busy, other] = [createApiClient(url, world.adminToken), createApiClient(url, spareToken)];

@@ -140,7 +140,7 @@ test('values of every kind are counted under their key, and rewrapped without a 
   const headers = { 'if-match': made.get('twice')?.etag ?? '' };
   await sendPlain(admin, 'POST', `/pillars/${twice.pid}/restore`, { tick: ticks[0] }, headers);
   assert.equal(await reveal(twice.pid), 'before');
-  // Events come in the order of the writes: of the rewrap there would be some before that of the restore.
+  // Events come in the order of the writes, so any events of the rewrap would come before that of the restore.
   const events = async () =>
     (await readStream(world.bus, EVENTS_STREAM)).filter(({ subject }) => subject.includes('.pillar.'));
   // They come in the order of the writes, so any of the rewrap would be there before this one's.

@@ -116,7 +116,7 @@ describe('a key service that answers wrongly', () => {
       await refuses(rewrapRows(before, deps));
       const left = await stored('core-kek-v1');
       const isSame = (row: SealedRow) => before.some((one) => valuesEqual(one.value, row.value));
-      // Of “one for all” it is one that opens, and it may go on.
+      // In the case “one for all”, the value does open, so the rewrap may go on.
       assert.ok(left.every(isSame), what);
       for (const row of [...left, ...(await stored(kid))])
         assert.equal((await sound.check({ items: [asked(row)] }, call())).items[0]?.ok, true, what);

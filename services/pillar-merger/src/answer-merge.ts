@@ -43,7 +43,7 @@ export type MergeDeps = {
   openFromBundles: OpenFromBundles;
   askKms: AskKms;
   askAccepted: AskAccepted;
-  /** Asks the owner of the estate to take in a minion that is not there yet, or what that would make it. */
+  /** Asks pillar-api to register an unknown minion, or only which memberships it would get. */
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
   policy: PillarenvPolicy;
   beginRecord: (request: MergeRequest) => MergeRecord;
@@ -54,11 +54,11 @@ type Registered = z.output<typeof estateRegisterMinion.response>;
 type MergedPlan = Extract<Plan, { kind: 'merged' }> & { fromGeneration: boolean };
 
 /**
- * The merged pillar of a minion, secrets opened. Whole or not at all, and on record before it is
- * returned. crypto-kms records a merge that is opened from bundles. Any other is recorded here while crypto-kms opens: one whose
- * secrets are not opened after all has a record of that refusal beside it.
+ * A minion's merged pillar with its secrets opened. It is whole or fails, and is recorded before it is returned.
+ * crypto-kms records a merge that is opened from bundles. Any other merge is recorded here while crypto-kms opens its
+ * secrets; if that fails, a record of the refusal follows.
  * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` |
- *   `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not on record)
+ * `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not recorded)
  */
 export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: Call): Promise<MergeAnswer> {
   const { tokenId } = await deps.verifyToken(request.token, request.master);
@@ -73,7 +73,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   if (opened === undefined) {
     const opening = openSecrets(secrets, request, deps.askKms, call);
     const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
-    // Whichever fails first must not leave the other's failure to nobody.
+    // If the other promise fails first, this one's failure must not go unhandled.
     recorded.catch(() => {});
     opened = await opening;
     await recorded;
@@ -132,7 +132,7 @@ function buildPillar(
   const pillar: { [name: string]: Value } = Object.create(null);
   const plainOf = (record: PillarRecord) => {
     const value = record.isSecret ? opened.get(record) : record.value;
-    // Cannot be: every secret was opened. A pillar without it would be a partial one.
+    // This cannot happen, since every secret was opened. A pillar without it would be partial.
     if (value === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
     return value;
   };
@@ -141,8 +141,8 @@ function buildPillar(
 }
 
 /**
- * As answerMerge. Bringing stored values under another key is no change of the estate, so what is cached goes on standing
- * under the key before. When that opens nothing any more, the merge is made once again from what the store holds now.
+ * Like answerMerge. A rewrap is no change of the estate, so cached values stay under the older key. When that key no
+ * longer opens, the merge is repeated once from the store.
  */
 export async function answerRewrapped(
   request: MergeRequest,
@@ -168,7 +168,7 @@ function isKeyUnknown(thrown: unknown): boolean {
 
 type Request = z.output<typeof estateRegisterMinion.request>;
 
-/** What the owner of the estate may answer that the master should hear as it is. */
+/** The errors of pillar-api that the master gets unchanged. */
 const SAID: ReadonlySet<ErrorCode> = new Set([
   'unauthorized',
   'forbidden',

@@ -59,7 +59,7 @@ test('a merge whose cached secrets stand under a key that is gone is made again 
   };
   assert.deepEqual(await merge(), fromPlain({ db: 'under k1', own: 'under k1' }));
   for (const pid of ['p1', 'p2']) await store.swapSealed([{ pid, from: sealed('k1'), to: sealed('k2') }]);
-  // Nothing has changed for whoever reads: the cache keeps what it has, and it still opens.
+  // Readers see no change: the cache keeps its values, and they still open.
   assert.deepEqual(await merge(), fromPlain({ db: 'under k1', own: 'under k1' }));
   known = ['k2'];
   assert.deepEqual(await merge(), fromPlain({ db: 'under k2', own: 'under k2' }));

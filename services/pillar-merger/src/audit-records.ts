@@ -13,12 +13,12 @@ export type Refusal = {
   receivedAtMs?: number;
 };
 
-/** What somebody may not have asked for: on record before it is answered. */
+/** Whether a request was denied. A denial is recorded before it is answered. */
 export function isDenial(code: BridgeErrorCode): boolean {
   return code === 'unauthorized' || code === 'forbidden' || code === 'overloaded';
 }
 
-/** Puts refusals on record, so many per master that nothing is missed and the stream cannot be flooded. */
+/** Records refusals at a limited rate for each master, and counts the rest, so that the stream cannot be flooded. */
 export type Refusals = AsyncDisposable & {
   /** Resolves when the record is stored, or counted for a later one. @throws ColonnadeError `bus_unavailable` */
   record(refusal: Refusal): Promise<void>;
@@ -44,7 +44,7 @@ const NONE: Missed = { count: 0, what: new Set() };
 const MAX_TOLD = 32;
 const MAX_TOLD_CHARS = 256;
 
-/** Masters come from the estate, so this is a bound for what cannot happen. */
+/** Masters come from the estate, so this limit should never be reached. */
 const MAX_BUDGETS = 20_000;
 
 export function createRefusals(options: RefusalsOptions): Refusals {
@@ -91,7 +91,7 @@ export function createRefusals(options: RefusalsOptions): Refusals {
   };
 }
 
-/** An outage that fails every merge of a master takes no room from what the master did wrong. */
+/** Outages have a budget of their own, so that they cannot crowd out the records of a master's mistakes. */
 function budgetKey({ master, code }: Refusal): string {
   return isDenial(code) ? `denied ${master}` : `failed ${master}`;
 }
@@ -100,7 +100,7 @@ function sum(a: Missed, b: Missed): Missed {
   return { count: a.count + b.count, what: new Set([...a.what, ...b.what].slice(0, MAX_TOLD)) };
 }
 
-/** Who asked for what, without the code: one line. A minion id and a pillarenv hold no control characters. */
+/** One line that says what was asked for, without the code. A minion id and a pillarenv hold no control characters. */
 function tellOf({ minionId, pillarenv }: Refusal): string {
   return `${minionId ?? '-'} ${pillarenv ?? '-'}`.slice(0, MAX_TOLD_CHARS).toWellFormed();
 }

@@ -72,7 +72,7 @@ function compileOne(
 /** A guess for an error in the answer. */
 const ERROR_BYTES = 256;
 
-/** One that fits no message is an error that lasts: until its pillars are fewer or smaller. */
+/** A pillar that fits no message fails until the minion has fewer or smaller pillars. */
 function weigh(merged: Merged, isServed: boolean): Weighed {
   let bytes = ERROR_BYTES;
   const result = isServed ? { ...resultOf(merged), sources: secretSources(merged) } : resultOf(merged);
@@ -114,7 +114,10 @@ export function valueBytes(record: PillarRecord): number {
   return bytes;
 }
 
-/** Of a pillar in a compiled one: its name, its value, and what stands between. A secret's name is also in a list. */
+/**
+ * The bytes of one pillar in a compiled pillar: its name, its value and the punctuation. A secret's name is also in a
+ * list.
+ */
 function recordBytes(record: PillarRecord): number {
   const name = Buffer.byteLength(canonicalText(record.name)) + 2;
   return (record.isSecret ? 2 : 1) * name + valueBytes(record);

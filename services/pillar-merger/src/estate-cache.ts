@@ -34,7 +34,7 @@ export type EstateCache = {
   readonly bytes: number;
 };
 
-/** Attempts on what the cache holds; after these everything is fetched anew, from one moment. */
+/** Attempts with the cached pieces. After these, everything is fetched again from one moment. */
 const PATIENT_ROUNDS = 3;
 const MAX_ROUNDS = 10;
 
@@ -126,7 +126,7 @@ function storeTimeout(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the store does not answer in time');
 }
 
-/** Lets everyone who comes while a read is under way share the next one, and never the one that began before. */
+/** Callers that come during a read share the next one. None gets a read that began before its call. */
 type ReadQueue<K> = {
   /** Waits for a read that begins from now on and covers these keys; `force`: they are read even if cached. */
   join(keys: Iterable<K>, force: boolean): Promise<void>;

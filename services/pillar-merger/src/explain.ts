@@ -20,11 +20,11 @@ import type { EstateCache } from './estate-cache.ts';
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 
 /**
- * Where each key of a minion's pillar comes from, and what it overrode. Decided exactly as the merge decides; secrets
- * are never opened, nor is a minion registered. Changes, memberships and what scopes held once may be supposed; what the
- * merge then reads and what the minion may have is decided with them, exactly as if they were saved.
- * @throws ColonnadeError `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` | `unavailable` | `too_large`: told
- *   before the answer is made, which takes seconds of everybody's time
+ * Explains where each key of a minion's pillar comes from, and what it overrode. It decides exactly as the merge does,
+ * but opens no secret and registers no minion. Unsaved changes, other memberships and past scopes can be supposed, and
+ * then count as if they were saved.
+ * @throws ColonnadeError `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` | `unavailable` |
+ * `too_large`, thrown before the answer is built, which would block the merger for seconds
  */
 export async function explainMerge(
   request: ExplainRequest,
@@ -120,7 +120,7 @@ export type Supposed = {
   past?: readonly PastScope[] | undefined;
 };
 
-/** A record as a change would leave it, by the position of the change. Its value stays with who asked. */
+/** A record as a change would leave it, with the position of the change. Its value stays with the caller. */
 type UnsavedRecord = PillarRecord & { change: number };
 
 /**
@@ -141,7 +141,7 @@ function isUnsaved(record: PillarRecord): record is UnsavedRecord {
   return 'change' in record;
 }
 
-/** Who it was that wrote them, and when, decides nothing. */
+/** The user and time of a write do not affect a merge. */
 const NOBODY = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
 function pastScopes(past: readonly PastScope[]): EstateView['scope'] {

@@ -2,9 +2,9 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { type Call, ColonnadeError, remainingMs } from '@colonnade/contracts';
 
 /**
- * Work that can wait, one piece after the other, so that masters' merges come in between: after each piece the event loop
- * turns, and after a long one as much time is left to others as it took, its answer included.
- * @throws ColonnadeError `unavailable` when the caller's time is up before its turn comes, or what the work throws
+ * Runs low-priority work one piece at a time, so that masters' merges come in between. The event loop turns after each
+ * piece. After a long piece, others get as much time as it took, including its answer.
+ * @throws ColonnadeError `unavailable` when the caller's time is up before its turn, or what the work throws
  */
 type LowPriorityQueue = <T>(call: Call, work: () => Promise<T>) => Promise<T>;
 

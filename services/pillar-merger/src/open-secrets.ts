@@ -22,7 +22,7 @@ export type AskKms = (
   call: Call,
 ) => Promise<z.output<typeof kmsOpenForMerger.response>>;
 
-/** Who a merge is for; the KMS checks the token itself. */
+/** The master and minion of a merge. The KMS checks the token itself. */
 export type OpenFor = { token: string; master: string; minionId: string };
 
 /** Room for the token and the frame of a request. */
@@ -92,7 +92,10 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
   'expired',
 ]);
 
-/** Total: what may pass by itself is `kms_unavailable`, everything else `kms_refused`. The code of the KMS stays in the message. */
+/**
+ * Maps every error: a passing one to `kms_unavailable`, any other to `kms_refused`. The message keeps the code of the
+ * KMS.
+ */
 export function kmsError(error: ColonnadeError): ColonnadeError {
   const code = UNAVAILABLE.has(error.code) ? 'kms_unavailable' : 'kms_refused';
   return new ColonnadeError(code, `crypto-kms does not open the secrets: ${error.code}`, { cause: error });

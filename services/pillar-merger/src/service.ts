@@ -37,7 +37,7 @@ export type Merger = Running & { url: string };
 
 /** A read of the store that takes longer counts as no answer. */
 const STORE_TIMEOUT_MS = 1500;
-/** Of `CACHE_BYTES`; the estate has the rest. */
+/** The bundles' share of `CACHE_BYTES`. The estate has the rest. */
 const BUNDLES_SHARE = 1 / 4;
 
 /**

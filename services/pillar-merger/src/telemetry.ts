@@ -6,7 +6,7 @@ import type { Entry } from './bridge/messages.ts';
 /** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
-/** Our faults or our neighbours', as opposed to those of the one who asks. */
+/** Faults of Colonnade, as opposed to those of the caller. */
 const TROUBLE: ReadonlySet<string> = new Set([
   'unavailable',
   'kms_unavailable',

@@ -47,7 +47,7 @@ export type World = AsyncDisposable &
       id: string,
       more?: Partial<Pick<MasterRecord, 'envs' | 'onUnknownMinion'>>,
     ): Promise<TestMaster>;
-    /** Of every master's Redis user. */
+    /** The password of every master's Redis user. */
     masterPassword: string;
     /** The Redis user of a master is gone after a restart. */
     admit(master: string): Promise<void>;

@@ -10,8 +10,8 @@ import type { Status } from './status.ts';
 const AGAIN_MS = 5000;
 
 /**
- * An IngressTLS goes: a node that was begun is finished first, then what we made goes too if the spec says so. What
- * others made is not touched.
+ * Cleans up a deleted IngressTLS. A node that was begun is finished first. Then our Secrets are deleted, if the spec
+ * says so. Others' Secrets are not touched.
  * @returns when to look again, milliseconds
  */
 export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<number> {
@@ -36,7 +36,7 @@ export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<numb
   return deps.resyncMs;
 }
 
-/** What is not allowed any more may have been, and has left its Secrets. What cannot be read has done nothing. */
+/** A spec that is no longer allowed may have left Secrets behind. An unreadable spec has done nothing. */
 function readable(ingress: IngressTls): Spec | undefined {
   try {
     return parseSpec(ingress);

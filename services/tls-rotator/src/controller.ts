@@ -11,13 +11,13 @@ import { startWatches, type Watches } from './watches.ts';
 export type ControllerDeps = Omit<PassDeps, 'watches' | 'prover' | 'stop'> & { silenceMs: number };
 
 export type Controller = AsyncDisposable & {
-  /** Everything is looked at: we have become the leader. */
+  /** Checks every IngressTLS, because we have become the leader. */
   kick(): void;
   isSynced(): boolean;
   watches: Watches;
 };
 
-/** Passes at the same time; those of one IngressTLS never. */
+/** The most passes at once. Two passes over one IngressTLS never overlap. */
 const WORKERS = 4;
 
 /** Watches what an IngressTLS depends on, and runs one pass after the other over each. */

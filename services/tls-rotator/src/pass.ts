@@ -25,15 +25,15 @@ export type PassDeps = {
   telemetry: Telemetry;
   recorder: Recorder;
   resyncMs: number;
-  /** Of the rotator. */
+  /** The rotator's own namespace. */
   namespace: string;
   /** The rotator is being ended. */
   stop: AbortSignal;
 };
 
 /**
- * Whether a node was begun before `apiServerOIDC` was switched off, and can still be reached: it is finished all the
- * same, for a node left half done is none that anybody asked for.
+ * Whether a node was begun before `apiServerOIDC` was switched off, and can still be reached. It is finished all the
+ * same, so that no node stays half done.
  */
 export function isLeftBegun(
   { apiServerOIDC: oidc }: Spec,
@@ -44,8 +44,8 @@ export function isLeftBegun(
 }
 
 /**
- * Tells, whenever it is asked, whether the watches know of another source or spec by now than at this moment. While the
- * API server is away they know of none; and a spec by which the nodes cannot be gone on with counts for none.
+ * Returns a function that says whether the watches have seen another source or spec since this call. They see none
+ * while the API server is away. A spec with which the nodes cannot go on does not count.
  */
 export function watchChanges(
   { metadata: { name } }: IngressTls,
@@ -79,7 +79,7 @@ export function dropCountsFrom(status: Status, source: Source | undefined): numb
   return keepsOldCa(status) ? undefined : servedSince(status, source);
 }
 
-/** What is served, whole: a leaf whose issuer was exchanged under it needs other CAs. */
+/** Covers the whole served chain, because a leaf with another issuer needs other CAs. */
 export function trustSign({ facts }: Source): string {
   return facts.chainFingerprint;
 }

@@ -133,8 +133,8 @@ async function syncSecrets(
 }
 
 /**
- * Before the first Secret changes: what is served from now on is a mixture. Went the source back meanwhile, what it was
- * before would count as served all the while, and the CA of what was written would be dropped at once.
+ * Runs before the first Secret changes, since old and new certificates are served from then on. Otherwise a source that
+ * went back would count as served all along, and the CA of the written certificate would be dropped at once.
  */
 async function forgetTrust({ metadata }: IngressTls, { client, watches }: PassDeps): Promise<void> {
   const path = ingressTlsPath(metadata.name, 'status');

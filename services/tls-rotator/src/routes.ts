@@ -136,7 +136,7 @@ function findIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): Ingr
   return found;
 }
 
-/** The status of an IngressTLS for whoever asks over the bus. What the API server let through is taken as it is. */
+/** The status of an IngressTLS for callers on the bus. What the API server accepted is taken as it is. */
 function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
   const { sourceSecretRef, paused = false } = spec as {
     sourceSecretRef: { namespace: string; name: string };

@@ -37,7 +37,7 @@ const SERVICE = {
 } as const;
 
 /**
- * Starts the rotator. NATS may be away, and the API server too: it waits for the one and keeps what is for the other.
+ * Starts the rotator. It waits for an API server that is away, and keeps its messages while NATS is away.
  * @throws ColonnadeError `misconfigured`
  */
 export async function createTlsRotator(

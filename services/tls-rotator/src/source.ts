@@ -8,7 +8,7 @@ export type Source = {
   facts: SourceFacts;
   /** Base64 of what was checked: targets get exactly these bytes. */
   data: TargetData;
-  /** Of writeKey, where that is wanted. */
+  /** The key for writeKey, if that is enabled. */
   caKey: string | undefined;
 };
 

@@ -9,7 +9,7 @@ import type { KubeObject } from './kube/client.ts';
 const zName = z.string().regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/u);
 const zNamespace = z.string().regex(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/u);
 const zDataKey = z.string().regex(/^[-._a-zA-Z0-9]{1,253}$/u);
-/** Absolute, plain characters, no `..`: such a path means itself wherever it is written. */
+/** Absolute, with plain characters and no `..`, so that it needs no quoting or resolving. */
 const zNodePath = z
   .string()
   .max(512)
@@ -208,7 +208,7 @@ export function mayWorkOnNodes(oidc: OidcSpec, allowed: Allowed): boolean {
   }
 }
 
-/** What the kubelet reads it runs as root, and what we keep on a node is ours alone. */
+/** The kubelet runs every file in the manifest's folder as root, and our own folder on a node must stay ours. */
 function requireApart(path: string, manifestPath: string): void {
   const manifests = posix.dirname(manifestPath);
   const ours = posix.join(posix.dirname(manifests), 'colonnade-tls');
@@ -241,8 +241,8 @@ export function requireAddress(address: string, { nodeAddresses }: Allowed): voi
 }
 
 /**
- * Addresses of nodes that may be connected to, from a list such as `10.0.0.0/24,fd00::/64,10.1.0.7`. Names are not
- * taken: what a name means is decided by whoever runs its DNS.
+ * The addresses of nodes that may be connected to, from a list such as `10.0.0.0/24,fd00::/64,10.1.0.7`. Names are
+ * refused, because DNS could change what they mean.
  * @throws Error that says what is not an address
  */
 export function readAddresses(text: string): { check(address: string): boolean } {

@@ -155,7 +155,7 @@ function passEvents(logger: Logger, metrics: Metrics) {
       passes.inc({ outcome: error.code });
       logger.warn({ ingresstls: name, code: error.code, err: error }, 'pass failed');
     },
-    /** Whoever leads now knows better: nobody is to be alarmed by what was true here once. */
+    /** Clears what this process knew as the leader, so that old values raise no alert. */
     notLeading() {
       for (const gauge of [targets, expiry, condition]) gauge.reset();
     },

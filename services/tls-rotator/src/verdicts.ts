@@ -26,7 +26,7 @@ type Verdicts = Record<ConditionType, Verdict>;
 /** Long enough for a person to order a new certificate. */
 export const EXPIRY_WARNING_MS = 21 * 24 * 60 * 60_000;
 
-/** The status of a pass, of which what it did not come to stays as it was, and what the conditions say. */
+/** The status after a pass, with its conditions. What the pass did not reach stays as it was. */
 export function judge(before: Status, draft: Draft): { fields: Status; verdicts: Verdicts } {
   const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
   const facts = source?.ok ? source.source.facts : undefined;
@@ -106,7 +106,7 @@ function readyVerdict({ paused }: Draft, synced: Verdict, rotated: Verdict): Ver
   return { ...wrong, status: 'False' };
 }
 
-/** Something a person has to look at, as against something that takes its time. */
+/** A state that needs a person, as opposed to one that only needs time. */
 function degradedVerdict(
   { refused, source, nodes, secrets, denied }: Draft,
   unserved: Verdict | undefined,
@@ -134,7 +134,7 @@ function degradedVerdict(
   return warningOf(source, secrets) ?? { status: 'False', reason: 'AsExpected' };
 }
 
-/** What is served all the same, but not to everybody. */
+/** A fault that does not stop the rotation, but fails some clients. */
 function warningOf(source: Draft['source'], secrets: Draft['secrets']): Verdict | undefined {
   const [warning] = source?.ok ? source.source.facts.warnings : [];
   if (warning !== undefined) {

@@ -78,7 +78,7 @@ describe('a node whose rotator dies', {
       gate: async () => ({ gate: undefined }),
       onPhase: async () => {},
       onStep: async () => {},
-      // Whoever is dead tries nothing again.
+      // A dead rotator retries nothing.
       onStepFailed: async (_, { message }) => {
         faults.push(message);
         stop.abort();

@@ -114,7 +114,7 @@ async function measureOne(bench: BenchStack, bridge: BridgeClient, options: Benc
   ];
 }
 
-/** Of the hooks at the end of a generation, as the history has them. */
+/** The time of the hooks at the end of a generation, from the history. */
 async function hookTime({ api }: BenchStack, generation: string): Promise<number> {
   const { value } = await api.call('GET', '/hooks/runs?limit=5&event=policy-generation-finished');
   type Run = { run: string; begun_at: string; ended_at: string };

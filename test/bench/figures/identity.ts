@@ -25,7 +25,7 @@ const TASKS = 10_000;
 /** More than a verifier remembers, so that each comes as a new one. */
 const TOKENS = 4000;
 
-/** Whose a token is, and whether it still is: of tokens that come for the first time, and of one that comes again. */
+/** The time to verify a token and its state, for new tokens and for a repeated one. */
 export const identity: Figure = {
   name: 'identity',
   about: 'identities of tasks checked a second, signature and state, beside bare jose in the same process',

@@ -16,7 +16,7 @@ const SMALL = 5;
 const LARGE = 100;
 const LOOP_IS = 'a bare `node:crypto` loop on one core, which parses nothing';
 const BAO_IS = 'OpenBao transit, decrypt';
-/** Of a batch of a hundred, on one core. */
+/** For a batch of a hundred, on one core. */
 const BAO_REASON =
   'OpenBao needs one AES-GCM operation for an item, and uses every core. Colonnade needs two, because each value has its own key, and `node:crypto` takes 6 µs to set up each. More processes of crypto-kms use more cores';
 const BUNDLED_REASON = 'each batch waits for its synced audit record, and OpenBao writes none';

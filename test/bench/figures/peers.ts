@@ -83,7 +83,7 @@ export const peers: Figure = {
   },
 };
 
-/** Milliseconds, one a round: of each module in a row, and of ours after a pause. */
+/** Milliseconds for each round: every module in a row, and ours after a pause. */
 type Found = { inRow: Map<string, number[]>; first: number[] };
 
 async function warm(bench: BenchStack, credentials: MasterCredentials): Promise<void> {

@@ -95,7 +95,7 @@ async function mergeOnce(bridge: BridgeClient): Promise<void> {
   if (!reply.ok) throw new Error(`a merge was refused: ${reply.error.code}`);
 }
 
-/** Of a target nobody merges, so that merges stay what they are. */
+/** The secrets belong to a target that is never merged, so they do not change the merges. */
 async function fillSecrets(api: ApiClient, values: number): Promise<void> {
   await api.call('POST', '/collections', fromPlain({ id: 'vault', name: 'vault' }));
   const lines: string[] = [];

@@ -239,8 +239,8 @@ function addAnchors(text: string, random: Random): string {
 }
 
 /**
- * A text that something happened to: cut off, a line gone, a character too many. The last only in JSON: of YAML that is
- * hardly YAML every parser makes something else.
+ * Damages a text: cuts it off, removes a line, or adds a character. Only JSON gets the added character, because parsers
+ * disagree about badly broken YAML.
  */
 function spoil(text: string, yaml: boolean, random: Random): string {
   const at = random.below(text.length);

@@ -9,7 +9,7 @@ export const CHECKOUT = path.resolve(import.meta.dirname, '../../..');
 
 /** In the order of docs/upgrade.md. */
 const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
-/** Of these, one process works. The other one waits, and is not ready. */
+/** These services have one process that works, and one that waits and is not ready. */
 const WITH_STANDBY: ReadonlySet<string> = new Set(['audit-sink', 'hook-runner']);
 
 type Env = Record<string, string>;

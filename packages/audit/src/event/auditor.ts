@@ -32,28 +32,28 @@ export type AuditSpan = {
    */
   completeBatched(outcome: AuditOutcome): Promise<void>;
   /**
-   * As completeBatched, but tried until the stream has it: each try of a batch under the same message id, so that a lost
-   * acknowledgement makes no second record. Whoever tries completeBatched again makes one.
+   * Like completeBatched, but retries until the stream has the record. All tries of a batch use one message id, so a
+   * lost acknowledgement makes no second record. Calling completeBatched again would make one.
    * @throws ColonnadeError for a record that no try will store
    */
   completeUntilStored(outcome: AuditOutcome): Promise<void>;
 };
 
-/** What somebody needs who only puts acts on record. */
+/** The part of an auditor that only records actions. */
 export type Auditor = { begin(request: AuditRequest): AuditSpan };
 
 /** A span with all the stages a request over HTTP can have. */
 export type RequestSpan = AuditSpan & {
   level: AuditLevel;
-  /** Of a long-running request: its answer begins. @throws ColonnadeError `bus_unavailable` */
+  /** Records that the answer of a long-running request begins. @throws ColonnadeError `bus_unavailable` */
   started(outcome: AuditOutcome): Promise<void>;
-  /** Instead of complete, when whoever handles errors has failed too. @throws ColonnadeError `bus_unavailable` */
+  /** Takes the place of complete when the error handler has failed too. @throws ColonnadeError `bus_unavailable` */
   panicked(outcome: AuditOutcome): Promise<void>;
   /** The bytes of one stage's record, to be sent by other means; undefined when the policy wants none. */
   encode(stage: AuditStage, outcome?: AuditOutcome): Uint8Array | undefined;
   /**
-   * The message id under which a stage's record was sent without an acknowledgement: it may be stored all the same, so
-   * whoever sends it again uses this id. Undefined when it was never sent.
+   * The message id under which a stage's record was sent without an acknowledgement. The record may be stored all the
+   * same, so a retry must use this id. Undefined when it was never sent.
    */
   triedAs(stage: AuditStage): string | undefined;
 };
@@ -75,7 +75,7 @@ export type AuditorOptions = {
 
 const PUBLISH_BUDGET_MS = 2000;
 const UNTIL_STORED_LINGER_MS = 25;
-/** As many as a service has on their way at once (crypto-kms' record queue), so that none waits for its own. */
+/** As many as crypto-kms' record queue has in flight, so that no record waits for the timer. */
 const UNTIL_STORED_ENOUGH = 32;
 const EVERYTHING: PolicyEvaluator = {
   evaluate: () => ({ level: 'Metadata', omitStages: [], omitManagedFields: false }),

@@ -18,11 +18,11 @@ export type BatcherOptions = {
   maxBytes?: number;
   /** Batches on their way at once. */
   maxInFlight?: number;
-  /** A record that finds the line free waits for those that the same synchronous code adds. */
+  /** When nothing is in flight, a record still waits for those that the same synchronous code adds. */
   gathers?: boolean;
   /**
-   * Where nobody waits: how long the first of a batch waits for others, milliseconds, and how many are enough to leave
-   * sooner. 0: a record never waits for a timer.
+   * For records that no caller waits for: how long the first waits for others, in milliseconds, and how many are enough
+   * to leave sooner. 0: no record waits for a timer.
    */
   lingerMs?: number;
   enough?: number;
@@ -35,9 +35,9 @@ const TAIL = Buffer.from('],"kind":"EventList","metadata":{}}');
 const COMMA = Buffer.from(',');
 
 /**
- * Commits in groups: a record that finds the line free leaves at once; those that come while others are on
- * their way leave together as one EventList, with one acknowledgement. So nobody waits for a timer, and under load
- * the stream writes once for hundreds of records.
+ * Commits in groups. When nothing is in flight, a record leaves at once. Records that come meanwhile leave together as
+ * one EventList, with one acknowledgement. So none waits for a timer, and under load the stream writes once for
+ * hundreds of records.
  */
 export function createBatcher(options: BatcherOptions): Batcher {
   const { send, maxRecords = 500, maxBytes = LIMITS.natsPayloadBytes, maxInFlight = 2 } = options;

@@ -82,9 +82,8 @@ export function encodeEvent(event: AuditEvent, maxBytes = MAX_EVENT_BYTES): Uint
 }
 
 /**
- * The canonical text of an event without bodies, as the schema's encoder writes it, for a fraction of the time: a merge
- * makes two. Its texts are well formed (clipText) and its one number is an integer; of those JSON.stringify and the
- * canonical form agree.
+ * Writes an event without bodies as the schema's encoder does, but much faster: each merge makes two events.
+ * JSON.stringify is canonical here, because all texts are well formed (clipText) and the only number is an integer.
  */
 function canonicalOf({ annotations, objectRef, responseStatus, user, ...event }: AuditEvent): string {
   const rest = JSON.stringify({
@@ -131,7 +130,7 @@ function completeRef(ref: ObjectRef): ObjectRef {
   return complete;
 }
 
-/** What a client puts into a URL or a name may be a token of his, which lives on when the request is refused. */
+/** A client may put its token into a URL or a name, and the token stays valid when the request is refused. */
 function clip(text: string, max = MAX_TEXT): string {
   return clipText(hideTokens(text), max);
 }

@@ -2,7 +2,7 @@
 import type { Auditor } from './auditor.ts';
 import { type AuditRequest, mergeRef } from './request.ts';
 
-/** Of the pillarenv in a record, characters. */
+/** The longest pillarenv in a record, in characters. */
 export const MAX_PILLARENV_CHARS = 1024;
 
 type Merge = Pick<AuditRequest, 'receivedAtMs'> & { master: string; minionId: string | undefined };

@@ -4,7 +4,7 @@ import type { AuditAttributes } from '../policy/types.ts';
 
 export type AuditUser = { username: string; groups: readonly string[] };
 
-/** Who does what to which object: the facts known when a request arrives. */
+/** The facts known when a request arrives: its user, verb and object. */
 export type AuditRequest = {
   verb: string;
   /** As the client sent it; on the bus `nats:` and the subject. Without an objectRef its path is what policies see. */

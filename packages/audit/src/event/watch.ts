@@ -49,7 +49,7 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     [],
   );
   const reloads = metrics.counter('audit_policy_loads_total', 'Audit policies read', ['outcome']);
-  // What an alert looks at is there before it happens: a series that begins at 1 has not risen.
+  // Counters for alerts start at zero, because a series that begins at 1 shows no increase.
   for (const stage of [...AUDIT_STAGES, 'batch']) failures.inc({ stage }, 0);
   for (const outcome of ['loaded', 'refused']) reloads.inc({ outcome }, 0);
   return {

@@ -70,9 +70,9 @@ function omitted(which: keyof typeof OMITTED, schema: z.ZodType | undefined): Pa
 type Parent = Readonly<Record<string, unknown>>;
 
 /**
- * A body without its secrets, by the schema of the route: which field is one stands there, however it is called.
- * @param accepted whether the request had success
- * @returns undefined for a body that is not of its schema: nobody knows then where in it a secret stands
+ * A body without its secrets. The route's schema marks the secret fields, whatever their names.
+ * @param accepted whether the request succeeded
+ * @returns undefined for a body that does not fit its schema, since its secrets cannot be found
  */
 export function maskBody(schema: z.ZodType, body: Value, accepted: boolean): Value | undefined {
   if (!z.safeDecode(schema, body as never).success) return undefined;
@@ -91,7 +91,7 @@ function mask(schema: z.ZodType, node: Value, parent: Parent, accepted: boolean)
     return node.map((item) => mask(schema.element as z.ZodType, item, {}, accepted));
   }
   const fieldOf = fieldsOf(schema);
-  // Of a kind that nobody has thought of here, nobody knows where a secret stands in it.
+  // An unknown kind may hold a secret anywhere, so all of it is masked.
   if (fieldOf === undefined) return SECRET_MASK;
   const entries = Object.entries(node).map(([key, value]) => {
     const field = fieldOf(key);
@@ -100,7 +100,7 @@ function mask(schema: z.ZodType, node: Value, parent: Parent, accepted: boolean)
   return Object.assign(Object.create(null), Object.fromEntries(entries)) as Value;
 }
 
-/** What is within one that adds only what may be missing, or what is made of it. What is masked is as on the wire. */
+/** The schema inside a wrapper that only makes it optional or transforms it. Masking works on the wire form. */
 function unwrap(schema: z.ZodType): z.ZodType | undefined {
   if (schema instanceof z.ZodArray) return undefined;
   if (schema instanceof z.ZodPipe) {
@@ -121,7 +121,7 @@ function fieldsOf(schema: z.ZodType): ((key: string) => z.ZodType | undefined) |
   return undefined;
 }
 
-/** By the first alternative the body is of. */
+/** Masks by the first alternative that the body fits. */
 function maskUnion(schema: z.ZodUnion, node: Value, parent: Parent, accepted: boolean): Value {
   const options = schema.options as readonly z.ZodType[];
   const found = options.find((option) => z.safeDecode(option, node as never).success);

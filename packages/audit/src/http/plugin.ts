@@ -21,7 +21,7 @@ import {
 
 /** What a route tells of itself, in its `config.audit`. */
 export type RouteAudit = {
-  /** Of the bodies; a body without one is not recorded, since nobody says where in it a secret stands. */
+  /** The schemas of the bodies. A body without a schema is not recorded, since its secrets cannot be found. */
   request?: z.ZodType;
   response?: z.ZodType;
   /** A change, a reveal, a whole estate: at least Metadata, every stage, and no answer without the record of its end. */
@@ -62,7 +62,7 @@ export type AuditPluginOptions = {
   locate?: (request: FastifyRequest, described: Described) => Promise<ObjectRef | undefined>;
   /** What the service adds to the record of an end. */
   outcomeOf?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'annotations'>;
-  /** Requests that leave no record at all, such as a stranger's after his share of denials. */
+  /** Requests that leave no record at all, such as those of an anonymous caller over its limit of denials. */
   isUnrecorded?: (request: FastifyRequest, reply: FastifyReply) => boolean;
   /** Turns a reply into an error answer and returns its body. */
   writeError: (reply: FastifyReply, error: ColonnadeError, request: FastifyRequest) => string;
@@ -72,8 +72,8 @@ export type AuditPluginOptions = {
 export type AuditPlugin = AsyncDisposable & {
   register(app: FastifyInstance): void;
   /**
-   * Begins the record of a request that was refused before its handler, for who does something about it first.
-   * @throws ColonnadeError when it has a floor and cannot be put on record
+   * Begins the record of a request that was refused before its handler, for a route that reacts to the refusal.
+   * @throws ColonnadeError when it has a floor and cannot be recorded
    */
   begin(request: FastifyRequest, reply: FastifyReply): Promise<void>;
   /** Wraps an error handler: when it throws itself, the request ends as a Panic. */
@@ -95,7 +95,7 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
     const { verb } = described;
     const mode = modeOf({ asked: options.mode, verb, floor, denied });
     const span = options.auditor.begin(auditRequest(options, request, described, floor));
-    // Nobody may find out without a trace that he may not.
+    // A caller must not learn of a denial without leaving a record.
     const hold = floor || (denied && mode === 'blocking-strict');
     return createRequestRecord({ span, backlog, watch: options.watch, mode, hold });
   };
@@ -185,7 +185,7 @@ function isDenied(reply: FastifyReply): boolean {
   return reply.statusCode === 401 || reply.statusCode === 403;
 }
 
-/** Before the answer leaves; of one that goes on, when it ends. */
+/** Ends the record before the answer leaves. For a streamed answer, it ends the record when the stream ends. */
 async function end(
   options: AuditPluginOptions,
   record: RequestRecord,
@@ -208,15 +208,15 @@ async function end(
     await record.finish({ ...outcome, ...bodies, annotations }, { panicked: state.panicked });
     return payload;
   } catch (thrown) {
-    // Nobody will read it now, and whoever made it waits for its end.
+    // The stream will not be read now, and its producer waits for it to end.
     if (isStream(payload)) (payload as { destroy?: () => void }).destroy?.();
     return options.writeError(reply, thrown as ColonnadeError, request);
   }
 }
 
 /**
- * Ends that no hook sees: of a stream, and of a reply that was taken over (`hijack`). While a handler is still at work
- * for a client that has gone, its end is yet to come.
+ * Ends the record where no hook runs: after a stream, and after a reply that was taken over (`hijack`). If the client
+ * has gone while the handler still works, the record ends later.
  */
 function finishOnClose(state: RequestState, record: RequestRecord, reply: FastifyReply): void {
   reply.raw.once('close', () => {
@@ -227,7 +227,7 @@ function finishOnClose(state: RequestState, record: RequestRecord, reply: Fastif
 function finishClosed(state: RequestState, record: RequestRecord, reply: FastifyReply): void {
   const outcome = state.pending ?? { code: reply.raw.statusCode };
   const message = reply.raw.writableFinished ? {} : { message: 'the connection was closed early' };
-  // What is missing was told to the watch; there is no answer left to withhold.
+  // The watch has been told of the missing record, and there is no answer left to withhold.
   record.finish({ ...outcome, ...message }, { panicked: state.panicked }).catch(() => {});
 }
 

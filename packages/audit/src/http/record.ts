@@ -47,8 +47,8 @@ export function userAgentOf({ headers }: FastifyRequest): string | undefined {
 }
 
 /**
- * Where a request came from: the client first, then the proxies it came through, the one that connected to us last.
- * X-Forwarded-For counts only as far as Fastify's `trustProxy` trusts whoever wrote it.
+ * Where a request came from: first the client, then each proxy, and last the one that connected to us. X-Forwarded-For
+ * counts only as far as Fastify's `trustProxy` trusts its writer.
  */
 export function sourceIPsOf(request: FastifyRequest): string[] {
   const hops = (request.ips ?? [request.ip]).filter((hop) => isIP(hop) !== 0);

@@ -48,7 +48,7 @@ export function optional<T>(of: Decoder<T>): Decoder<T | undefined> {
   };
 }
 
-/** What the array behind a list holds beyond its end: Go decodes into that again. */
+/** The items of a list's backing array beyond its end. Go decodes into them again. */
 const arrays = new WeakMap<object, unknown[]>();
 
 export function list<T>(of: Decoder<T>): Decoder<readonly T[]> {

@@ -64,8 +64,8 @@ type Reading = {
 };
 
 /**
- * Reads the first YAML document as Kubernetes does: go-yaml 2, then JSON. Of two equal keys the last counts, keys come
- * out sorted, `yes` is true, merge keys are merged where they stand.
+ * Reads the first YAML document as Kubernetes does: go-yaml 2, then JSON. A repeated key keeps its last value, keys
+ * come out sorted, `yes` is true, and merge keys are merged where they stand.
  * @throws ColonnadeError `misconfigured` with line and column
  */
 export function readYaml(text: string): YamlReading {
@@ -147,7 +147,7 @@ function placeOfFault(text: string): string | undefined {
   return undefined;
 }
 
-/** There is no JSON for infinity, and Kubernetes goes by way of JSON. Of two equal keys only the last is looked at. */
+/** Kubernetes converts to JSON, which has no infinity. A repeated key is checked only in its last value. */
 function checkFinite(node: Node): void {
   if (node.kind === 'number' && node.text === 'NaN') throw policyError('a number that is not finite');
   if (node.kind === 'list') for (const item of node.items) checkFinite(item);
@@ -171,7 +171,7 @@ function readNode(reading: Reading, node: unknown, depth: number): Node {
   return isScalar(node) ? readScalar(reading, node) : { kind: 'null' };
 }
 
-/** go-yaml's bound on aliases: of a thousand nodes and more, no more than 99 in 100 may come from them. */
+/** go-yaml's limit on aliases: from a thousand nodes on, at most 99 in 100 may come from aliases. */
 function countNode(reading: Reading): void {
   reading.nodes += 1;
   if (reading.aliasDepth > 0) reading.aliased += 1;

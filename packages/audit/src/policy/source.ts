@@ -36,8 +36,8 @@ const ANY_REQUEST: PolicyRule = {
 };
 
 /**
- * Everything at Metadata: who did what, when, with what result; no bodies. Only the probes of liveness and readiness,
- * which come every few seconds from nobody, are left out.
+ * Records every request at Metadata, without bodies. It leaves out only the liveness and readiness probes, which come
+ * every few seconds.
  */
 export const DEFAULT_POLICY: AuditPolicy = {
   rules: [{ ...ANY_REQUEST, level: 'None', nonResourceURLs: ['/healthz', '/readyz'] }, ANY_REQUEST],
@@ -97,7 +97,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
 
 function fixedSource(): PolicySource {
   const evaluator = compilePolicy(DEFAULT_POLICY);
-  // A service without a policy file is not ended by the signal that means "read it again" either.
+  // SIGHUP means "read it again", and must not end a service without a policy file either.
   const onSignal = () => {};
   process.on('SIGHUP', onSignal);
   return {

@@ -27,7 +27,7 @@ export function inboxLetters({ connection, manager, client, stream, service, sub
         const [event] = await read(subjects.event, seq - 1, 1);
         if (event?.seq === seq) exhausted.set(seq, event);
       }
-      // A server that is killed may lose a notice. The event is then still here, though nobody works on it.
+      // A killed server may lose a notice. The event then stays here, although no subscriber works on it.
       const [oldest] = await read(subjects.event, 0, 1);
       if (oldest !== undefined && oldest.seq <= settledSeq) exhausted.set(oldest.seq, oldest);
       for (const event of exhausted.values()) await move(event, subjects.dead);

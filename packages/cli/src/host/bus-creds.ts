@@ -67,7 +67,7 @@ async function credsOf(user: BusUser, dir: string, anew: boolean): Promise<Creds
   return { user, file, publicKey, made: true };
 }
 
-/** Of every user whose seed lies in the folder. */
+/** The public keys of all users whose seed is in the folder. */
 async function knownKeys(dir: string): Promise<Partial<Record<BusUser, string>>> {
   const { readUserNkey } = await import('@colonnade/bus');
   const files = new Set(await readdir(dir));

@@ -154,7 +154,7 @@ function targetOf(text: string): ValueObject {
   throw invalid('target: write root, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
 }
 
-/** Cells that a spreadsheet may have made of a number or a boolean, and slips of the hand. */
+/** Cells that look like a number or a boolean that a spreadsheet has changed, or like a typing error. */
 const DOUBTS: readonly (readonly [RegExp, string])[] = [
   [/^(?:TRUE|FALSE|True|False)$/u, 'is a boolean only in lower case'],
   [

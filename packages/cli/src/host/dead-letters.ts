@@ -76,15 +76,15 @@ function typeAndIdIn(payload: string): string {
   }
 }
 
-/** Of what may be no JSON, or no event, or cut. */
+/** The payload may be cut off, or be no event, or no JSON at all. */
 function auditIdIn(payload: string): string {
   const read = readEvent(Buffer.from(payload, 'base64'));
   return read.ok ? read.event.auditID : '-';
 }
 
 /**
- * Shows dead letters, oldest first: a line each for a person, and with --json all of them, the message in base64.
- * @param what how JSON calls whose a letter is, only whose to show, and what a line ends in
+ * Shows dead letters, oldest first: a line each, or with --json all fields and the message in base64.
+ * @param what the JSON name of a letter's owner, the only owner to show, and the end of each line
  */
 async function showDeadLetters(
   session: Session,

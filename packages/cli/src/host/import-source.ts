@@ -33,8 +33,8 @@ export type ImportOptions = {
 const PIECE = 200;
 
 /**
- * A file of records, or files of people turned into them.
- * @returns undefined when something in those cannot be taken, which is told then
+ * Opens a file of records, or converts other files into records.
+ * @returns undefined after reporting problems in those files
  * @throws ColonnadeError `misconfigured`
  */
 export async function openSource(
@@ -101,7 +101,7 @@ async function openCsv(
   return { format: 'json', open: async () => Readable.from([Buffer.from(`${lines.join('\n')}\n`)]) };
 }
 
-/** In a master's tree `'*'` means its own minions; the root is of all masters. */
+/** In a master's tree, `'*'` means that master's minions. Our root is for all masters. */
 async function rootNotes(
   session: Session,
   master: string,
@@ -131,7 +131,7 @@ function* piecesOf(records: readonly BulkRecord[]): Generator<Buffer> {
   }
 }
 
-/** Of files that people name: a folder named by mistake may hold anything. */
+/** A folder that is named by mistake may hold any number of files. */
 const MAX_FILES = 20_000;
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
 const MAX_BYTES = 256 * 1024 * 1024;
@@ -214,7 +214,7 @@ function describeRecord(record: BulkRecord | undefined): string {
   }
 }
 
-/** A glob that fits nothing was meant for something, which would stay readable. */
+/** A glob that matches nothing is a mistake, and would leave a secret readable. */
 function checkSecrets(converted: Converted, secrets: readonly string[]): Converted {
   const unused = secrets.filter((glob) => !converted.sealed.has(glob));
   if (unused.length === 0 || converted.problems.length > 0) return converted;

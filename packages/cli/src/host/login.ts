@@ -168,7 +168,7 @@ async function tokenFrom(file: string | undefined): Promise<string> {
   return trimmed;
 }
 
-/** A token that is wrong is better known now. One that may not list collections is still a token. */
+/** Finds a wrong token at once. A token that may not list collections is still valid. */
 async function tryToken({ signal }: Session, url: string, token: string): Promise<void> {
   const api = createApi(url, token, { signal, timeoutMs: 30_000 });
   await api.call('GET /collections', { query: { limit: '1' } }).catch((thrown: unknown) => {

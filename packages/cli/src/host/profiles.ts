@@ -120,7 +120,7 @@ export function variable(env: NodeJS.ProcessEnv, name: string): string | undefin
 export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings {
   const ownToken = tokenOf(env);
   const given = chosen.url ?? variable(env, 'COLONNADE_URL');
-  // Whoever gives both needs no profile, not even a readable one.
+  // With both given, the profile is not read, so it may be missing or unreadable.
   const { name, profile } =
     given !== undefined && ownToken !== undefined && chosen.profile === undefined
       ? { name: '', profile: undefined }

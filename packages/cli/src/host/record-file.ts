@@ -7,7 +7,7 @@ import { refuseFile, usageError } from '../errors.ts';
 export type ImportSource = {
   format: 'yaml' | 'json';
   open(): Promise<AsyncIterable<Uint8Array>>;
-  /** What stands in a line of it, where people do not know the lines. */
+  /** Describes a line, for a source whose lines the user has never seen. */
   describe?: (line: number) => string;
 };
 
@@ -33,7 +33,7 @@ export async function openRecords(file: string, format: ImportSource['format']):
   const source: ImportSource = {
     format,
     async open() {
-      // What was looked at comes first, since a pipe gives it only once.
+      // The bytes that were already read come first, since a pipe gives them only once.
       if (!isBegun) return await openFile(file);
       isBegun = false;
       return joined(begun, chunks);

@@ -173,7 +173,7 @@ async function readPlace(
 }
 
 async function tryParse(option: string, url: string): Promise<EstatePlace> {
-  // With it come the drivers of both stores, which no other command needs.
+  // Loaded late: it brings the drivers of both stores, which no other command needs.
   const { parsePlace } = await import('@colonnade/estate-store');
   try {
     return parsePlace(url);

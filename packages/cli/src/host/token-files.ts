@@ -29,7 +29,7 @@ export async function checkFolder(dir: string, names: readonly string[]): Promis
   }
 }
 
-/** Says where what is shown only once goes: into a file of mode 0600, or before the operator's eyes. */
+/** Where a secret that is shown only once goes: into a file of mode 0600, or onto the screen. */
 export const SAVE_OPTION = {
   save: {
     value: 'DIR',
@@ -55,7 +55,7 @@ export async function makeToken(
   await show(session, rest, allFields);
 }
 
-/** Of the one-time token with which a host gets an identity. */
+/** Options for the one-time token with which a host gets an identity. */
 export const ENROL_OPTIONS = {
   ...SAVE_OPTION,
   'expires-in': {

@@ -6,7 +6,6 @@ import { waitForGeneration } from './generation-wait.ts';
 
 const WAIT_S = 3600;
 
-/** Policies compiled anew. */
 export const GENERATIONS = [
   apiCommand('generation get', {
     group: 'runs that compile the policies of minions',

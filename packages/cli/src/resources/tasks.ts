@@ -71,7 +71,7 @@ export const TASKS = [
       };
       const api = session.api();
       if (save !== undefined) await checkFolder(save, ['token']);
-      // Its identity is for whatever runs the task, and is not to be seen on a screen that shows a task.
+      // The identity is for the task's runner, and must not appear on the screen.
       const { identity, identity_refused: refused, ...task } = await api.call('POST /tasks', { body });
       if (identity === null) session.out.note(`the task has no identity: ${textOf(refused?.detail)}`);
       else if (save !== undefined) {

@@ -6,7 +6,6 @@ import { listIfGiven } from '../terminal/option-values.ts';
 
 const args = { id: { help: 'template' } } as const;
 
-/** Templates of tasks. */
 export const TEMPLATES = [
   apiCommand('template create', {
     group: 'task templates',

@@ -4,7 +4,7 @@ import { usageError } from '../errors.ts';
 import { allFields } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 
-/** Who may do what, and how much of it. */
+/** The commands for API tokens, their roles and their rates. */
 export const TOKENS = [
   apiCommand('limits', {
     summary: 'show every limit of the API and the rates it allows',

@@ -15,7 +15,6 @@ const HELP_OUTPUT = {
   writeErr: () => {},
 };
 
-/** Options of every command. */
 export const GLOBAL_OPTIONS = {
   json: { help: "print the API's JSON, numbers exact" },
   csv: { help: 'print tables and fields as CSV' },

@@ -95,7 +95,10 @@ function tryJson(text: string): Value | undefined {
   }
 }
 
-/** Text that nobody can have meant as JSON. What begins as an object, a list or a text of JSON is a slip in that, and empty input is no value. */
+/**
+ * Whether input is plainly not meant as JSON. Input that begins like a JSON object, list or string is broken JSON, and
+ * empty input is no value.
+ */
 export function isPlainText(input: string | Buffer): boolean {
   const start = input.toString('utf8', 0, 256).trimStart();
   if (start === '' || /^[{["]/u.test(start)) return false;

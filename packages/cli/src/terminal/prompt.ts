@@ -9,7 +9,7 @@ export class Interrupted extends Error {
   override readonly name = 'Interrupted';
 }
 
-/** What does not end by itself after Ctrl-C is left this long, milliseconds. */
+/** How long work may go on after Ctrl-C, in milliseconds. */
 const GRACE_MS = 2000;
 
 /** Ctrl-C and SIGTERM abort the signal; a second one, or work that goes on, ends the process at once. */

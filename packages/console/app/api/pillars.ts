@@ -4,7 +4,7 @@ import { ApiError, call, type Item, seesEstate } from './client.ts';
 import { useLoad } from './load.ts';
 
 export type Version = Item<'GET /pillars/:pid/versions'>;
-/** What a pillar is: the version of a clock, or deleted. */
+/** The state of a pillar: the clock of its version, or deleted. */
 export type Standing = number | 'deleted';
 
 export function standingOf(version: Version | undefined): Standing {

@@ -52,7 +52,10 @@ export function contrast(shown: Holder, verb: string, other: Holder): string {
   return `${verb} ${showBriefly(other)}`;
 }
 
-/** A line for one of some versions, the newest first. Of a mapping it shows the keys that differ from the version beside it. */
+/**
+ * One line for one of the versions, which are given newest first. For a mapping, it shows the keys that differ from the
+ * neighbouring version.
+ */
 export function showVersion(versions: readonly Holder[], index: number): string {
   const version = versions[index] ?? {};
   const [ours, theirs] = [version.value, (versions[index + 1] ?? versions[index - 1])?.value];

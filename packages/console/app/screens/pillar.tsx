@@ -156,7 +156,7 @@ function Reach({ pid, name }: { pid: string; name: string }) {
   const linkOf = (one: { master: string; minion_id: string }) =>
     linkTo(['minions', one.master, one.minion_id], { key: name });
   const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
-  /** Of very many overridden minions only the first are named, so the others get no mark. */
+  /** Only the first overridden minions are named. When there are more, the unnamed ones get no mark. */
   const otherMark = impact?.overridden === winners.size ? 'won' : 'unknown';
   return (
     <section class="reach">

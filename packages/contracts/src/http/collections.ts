@@ -19,7 +19,10 @@ export const zCollectionName = z
     'collection name holds a control character',
   );
 
-/** `POST /collections`. The owner of a child is its parent's; of a root the caller, unless an admin names another. */
+/**
+ * `POST /collections`. A child has its parent's owner. A root belongs to the caller, unless an admin names another
+ * owner.
+ */
 export const zCollectionCreate = z.strictObject({
   id: zCollectionId.optional(),
   name: zCollectionName,

@@ -28,7 +28,7 @@ export function secretField<S extends z.ZodType>(
   return own;
 }
 
-/** A value that is sent: a refused one may have been meant for a secret that is there. */
+/** A refused request's value counts as a secret, since it may have been meant for an existing secret. */
 export function secretIfRefused(parent: Readonly<Record<string, unknown>>, accepted: boolean): boolean {
   return !accepted || secretIfMarked(parent);
 }

@@ -74,7 +74,7 @@ const zPreviewChange = z.strictObject({
     env: true,
     name: true,
   }).shape,
-  /** Of a plain pillar that is set. Without is_secret the pillar that is there decides, so none is ever recorded. */
+  /** The new value of a plain pillar. Without is_secret the stored pillar decides, so the value is never recorded. */
   value: secretField(zValue.optional()),
   /** Left out: what the pillar is, else false. */
   is_secret: z.boolean('must be true or false').optional(),

@@ -1,6 +1,6 @@
 import type { Operation } from './operation.ts';
 
-/** What fields mean that several operations have; the others are told in `fields` of their operation. */
+/** The meaning of fields that several operations share. Each operation explains its other fields in `fields`. */
 const FIELD_TEXTS: Readonly<Record<string, string>> = {
   tgt_type: 'Kind of the target.',
   name: 'Name of the pillar: the top-level key in the pillar of a minion.',

@@ -55,7 +55,7 @@ export const zPillarDiff = z.strictObject({
   pid: z.string(),
   from: zVersionMeta,
   to: zVersionMeta,
-  /** Whether the value is another. Of a secret: whether it was sealed anew. Null: a value was purged, nobody knows. */
+  /** Whether the value changed. For a secret: whether it was sealed anew. Null: unknown, because a value was purged. */
   value_changed: z.boolean().nullable(),
   /** Never of a secret. */
   changes: z.array(zChange),
@@ -73,8 +73,8 @@ export const zPillarReplace = z.strictObject({ value: secretField(zValue) });
 export const zPillarRename = z.strictObject({ name: zPillarName });
 
 /**
- * `POST /pillars/{pid}/move`: the target as in `POST /pillars`, without those whose pillars a template's schema decides
- * over, which are made with the task and as a whole.
+ * `POST /pillars/{pid}/move`. The target is as in `POST /pillars`, except for tasks and templates, whose pillars a
+ * schema checks as a whole.
  */
 export const zPillarMove = zPillarCreate
   .pick({ tgt_id: true, minion_id: true, master: true, collection_id: true, env: true })
@@ -110,10 +110,10 @@ export const zScopeRestored = z.strictObject({
   pillarenv: z.string(),
   /** The clock whose state is restored. */
   at: int(),
-  /** Of the preview, or of the restore itself. */
+  /** The clock of the preview, or of the restore itself. */
   clock: int(),
   dry_run: z.boolean(),
-  /** Of the preview, the same in all its parts; of a part that was restored, for the next one. */
+  /** All parts of a preview have the same ETag. A restored part gives the ETag for the next part. */
   etag: z.string(),
   create: z.array(z.strictObject({ pid: z.string(), name: z.string(), version: int() })),
   update: z.array(z.strictObject({ pid: z.string(), name: z.string(), version: int(), now: int() })),

@@ -47,7 +47,7 @@ const zOwnPillar = z.strictObject({
   is_secret: z.boolean(),
 });
 
-/** `GET /identity/pillars`: of a task its template's, then its own; all of one moment. */
+/** `GET /identity/pillars`. A task gets its template's pillars, then its own, all read at one moment. */
 export const zOwnPillars = z.strictObject({ items: z.array(zOwnPillar), clock: int() });
 
 /** `GET /identity/minions` */

@@ -30,7 +30,7 @@ export type BulkFormat = keyof typeof BULK_MEDIA_TYPES;
 export const zEstateRecord = z.strictObject({
   kind: z.literal('estate'),
   version: int({ min: 1, max: 2 }),
-  /** Of the moment that was exported; for people. */
+  /** The clock at the export. It is only for people to read. */
   clock: int().optional(),
   incarnation: z.string().max(64).optional(),
   /** At the end of an export: how many records stand between its first and this one. */
@@ -49,7 +49,7 @@ export const zCollectionRecord = z.strictObject({
   rule: zCollectionRule.nullable().optional(),
 });
 
-/** Without its tokens, which are nowhere to be had. */
+/** A master without its tokens, which are not stored. */
 export const zMasterRecord = z.strictObject({
   kind: z.literal('master'),
   id: zMasterId,
@@ -85,7 +85,7 @@ export const zTaskRecord = z.strictObject({
   delivery: zTaskDelivery.optional(),
 });
 
-/** What it may publish; hosts of it enrol anew, since nothing they prove themselves with is exported. */
+/** A service and its event types. Its hosts must enrol again, since their credentials are not exported. */
 export const zServiceRecord = zServiceCreate.extend({ kind: z.literal('service') });
 
 /** As in `POST /pillars`. A secret is plain and is sealed on its way in, or comes as it was exported, `$enc`. */
@@ -97,7 +97,7 @@ export const zPillarRecord = zPillarCreate.omit({ created_by: true }).extend({
   key_order: z.string().regex(KEY_ORDER, 'is not from an export').optional(),
 });
 
-/** One record of an import or an export. What it names is in the estate, or stands before it. */
+/** One record of an import or an export. The records that it names must be in the estate, or come before it. */
 export const zBulkRecord = z.discriminatedUnion(
   'kind',
   [
@@ -113,7 +113,7 @@ const zFlag = z.enum(['true', 'false'], 'must be true or false');
 /** `POST /import` */
 export const zImportQuery = z.strictObject({
   dry_run: zFlag.optional(),
-  /** Of a dry run: refused (412) unless exactly those changes are to be made. */
+  /** The value that a dry run gave. The import is refused (412) unless it makes exactly those changes. */
   confirm: z
     .string()
     .regex(/^[0-9a-f]{64}$/u, 'is not from a dry run')
@@ -133,7 +133,7 @@ export const zImportReport = z.strictObject({
   acceptable: z.boolean(),
   /** Names exactly these changes on exactly this state of what they touch. */
   confirm: z.string(),
-  /** Of the estate: compared with; of a real import: made by it. */
+  /** For a dry run, the clock of the estate that was compared. For a real import, the clock after it. */
   clock: int(),
   counts: z.strictObject({
     collections: zCounts,
@@ -145,7 +145,7 @@ export const zImportReport = z.strictObject({
     services: zCounts,
     pillars: zCounts,
   }),
-  /** The first changes, in the order of the file. Of secrets no value is shown. */
+  /** The first changes, in the order of the file. The value of a secret is not shown. */
   diff: z.array(
     z.strictObject({
       line: int(),
@@ -159,7 +159,7 @@ export const zImportReport = z.strictObject({
     }),
   ),
   diff_more: z.boolean(),
-  /** Of a dry run: what is refused, the first hundred. */
+  /** The first hundred records that a dry run refuses. */
   problems: z.array(
     z.strictObject({ line: int(), code: z.string(), field: z.string().optional(), detail: z.string() }),
   ),

@@ -41,7 +41,7 @@ export const zInventoryFacts = z.strictObject({
 });
 export type InventoryFacts = z.infer<typeof zInventoryFacts>;
 
-/** `POST /inventories`: of a minion, and of its master, which is its policy server. */
+/** `POST /inventories`: a minion's facts, with its master, which is its policy server. */
 export const zInventory = zInventoryFacts.extend({ master: zMasterId, minion_id: zMinionId });
 
 export const INVENTORY_STATES = ['pending', 'accepted'] as const;

@@ -41,7 +41,7 @@ export const zRewrapView = z.strictObject({
   kid: z.string(),
   /** Values under older versions now. */
   left: int({ min: 0 }),
-  /** Of the run under way, or of the last one; null: there was none. */
+  /** The run under way, or the last one. Null: there was none. */
   run: z
     .strictObject({
       by: z.string(),

@@ -4,7 +4,7 @@ import type { Permission } from './roles.ts';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-/** The names of the parameters in a path: of `/masters/:master/minions/:id` they are `master` and `id`. */
+/** The names of the parameters in a path: `/masters/:master/minions/:id` has `master` and `id`. */
 export type PathParams<Path extends string> = Path extends `${string}:${infer Param}/${infer Rest}`
   ? Param | PathParams<Rest>
   : Path extends `${string}:${infer Param}`
@@ -19,8 +19,8 @@ export type PathParams<Path extends string> = Path extends `${string}:${infer Pa
 export type OperationScope = 'target' | 'estate' | 'none';
 
 /**
- * One request that works. All examples are run as a test, in the order of OPERATIONS but for deletions, which come last,
- * the latest first; so each may use what others made before it. One that names what was kept waits until it is.
+ * One request that works. A test runs all examples in the order of OPERATIONS, so each may use what earlier ones made.
+ * Deletions come last, in reverse order. An example that uses a kept value waits until it is there.
  */
 export type Example = {
   /** `$name` stands for what an earlier answer gave; see `keep`. */
@@ -28,7 +28,7 @@ export type Example = {
   query?: Readonly<Record<string, string>>;
   /** A text that is `$name` and nothing else stands for what was kept, a number where that is one. */
   body?: Readonly<Record<string, unknown>>;
-  /** Of a body that is no JSON. */
+  /** A body that is not JSON. */
   text?: { type: string; body: string };
   /** Sends `If-None-Match: *`. Other examples send the present ETag if their operation has `ifMatch`. */
   ifNoneMatch?: true;
@@ -38,21 +38,22 @@ export type Example = {
   keep?: Readonly<Record<string, string>>;
   /** Waits for the examples of these operations, though they stand further down. */
   after?: readonly string[];
-  /** What it shows comes about by itself a moment after what earlier examples did. */
+  /** Its result appears by itself, a moment after the earlier examples. */
   later?: true;
   /** What the test's estate answers instead: there it cannot be done. */
   refused?: number;
 };
 
-/** What is told of an operation; the schemas are those that requests and answers are checked with. */
+/** The description of an operation. Its schemas check the requests and the answers. */
 type Description<P, Q, B, A> = {
   /** What it does, in a line. */
   summary: string;
   permission: Permission;
   scope: OperationScope;
   /**
-   * On record whatever the audit policy says, and no answer without its record. Unless it says otherwise, whatever is no GET
-   * has a floor: it changes something. A GET that shows credentials says that it has one, a question with a body that it has none.
+   * The operation is recorded whatever the audit policy says, and gives no answer without its record. By default every
+   * method but GET has a floor, since it changes something. A GET that shows credentials sets it, and a query with a
+   * body clears it.
    */
   floor?: boolean;
   /** What audit policies call it, where that does not follow from its method and its path; null: nothing. */
@@ -65,9 +66,9 @@ type Description<P, Q, B, A> = {
   body?: B;
   /** Left out: nothing. */
   answer?: A;
-  /** Of an answer that is no problem. Left out: 200, or 204 where there is nothing to answer. */
+  /** The status of a success. Default: 200, or 204 when the answer has no body. */
   status?: number;
-  /** Of such an answer when what the operation makes is there already. */
+  /** The status of a success when the record already exists. */
   otherStatus?: number;
   /** Media types of a body that is read as it arrives, of any size. */
   accepts?: readonly string[];

@@ -15,7 +15,7 @@ const zHealthProblem = z.strictObject({
   title: z.string(),
   /** It may hold what a hook wrote. */
   detail: secretField(z.string()),
-  /** Of a hook: its event, and what the failed run was about. */
+  /** For a hook: its event, and the subject of the failed run. */
   run: z.strictObject({ event: z.string(), subject: z.string() }).optional(),
 });
 export type HealthProblem = z.infer<typeof zHealthProblem>;

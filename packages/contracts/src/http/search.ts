@@ -22,8 +22,8 @@ export const zPillarSearch = z.strictObject({
   name: zPillarName.optional(),
   name_prefix: zPart.optional(),
   /**
-   * A part of the canonical text of a plain value: no blanks, sorted keys, text in double quotes. It may be a secret somebody looks for
-   * where none should be.
+   * A part of the canonical text of a plain value: no blanks, sorted keys, text in double quotes. It may be a leaked
+   * secret that a user searches for.
    */
   value: secretField(zPart).optional(),
   created_by: zUserSub.optional(),
@@ -58,7 +58,7 @@ export const zReachPage = pageOf(
   z.strictObject({
     master: z.string(),
     minion_id: z.string(),
-    /** The collection the minion is a member of and has the pillar through; null: it has it of itself. */
+    /** The collection through which the minion gets the pillar. Null: it gets it directly. */
     collection: z.string().nullable(),
   }),
 );

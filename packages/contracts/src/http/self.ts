@@ -30,7 +30,7 @@ export const zWhoami = z.strictObject({
   /** For the whole estate. */
   roles: z.array(zRole),
   scoped_roles: z.array(zScopedRole),
-  /** Of all of them; those of scoped roles hold in their scopes only. */
+  /** The permissions of all roles together. Those of a scoped role hold only in its scopes. */
   permissions: z.array(z.string()),
 });
 

@@ -36,7 +36,7 @@ export const zServiceView = z.strictObject({
   id: z.string(),
   types: z.array(z.strictObject({ type: z.string(), schema: zValue.optional() })),
   subscription: zSubscription.optional(),
-  /** Of hosts that have an identity of this service, or may come for one. */
+  /** The enrolments of hosts that have an identity of this service, or may ask for one. */
   enrolment_ids: z.array(z.string()),
   clock: int(),
   etag: z.string(),

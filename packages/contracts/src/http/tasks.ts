@@ -12,7 +12,7 @@ import { zNamedValues, zPillarNames } from './templates.ts';
 export const TASK_STATE_NAMES = ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const;
 export const zTaskState = z.enum(TASK_STATE_NAMES, `must be one of ${TASK_STATE_NAMES.join(', ')}`);
 
-/** For whom a task is. */
+/** The minions and collections that a task is for. */
 export const taskTargets = {
   minions: z
     .array(z.strictObject({ master: zMasterId, minion_id: zMinionId }))
@@ -48,7 +48,7 @@ export const zTaskView = z.strictObject({
   live: z.boolean(),
   minions: z.array(z.strictObject({ master: z.string(), minion_id: z.string() })),
   collections: z.array(z.string()),
-  /** The environment of its pillars, for whoever runs it. */
+  /** The environment from which the task's runner reads its pillars. */
   pillarenv: z.string(),
   /** Absent if its minions get no token. */
   identity_block: zIdentityBlock.optional(),
@@ -64,7 +64,10 @@ export const zTaskView = z.strictObject({
 export const zTaskDetail = zTaskView.extend({
   pillars: z.array(z.strictObject({ pid: z.string(), name: z.string(), is_secret: z.boolean() })),
 });
-/** As it was made. `identity`: its token; null where whoever makes the task has none for it (see docs/identities.md). */
+/**
+ * A task that was just created. `identity` is its token, or null if its creator cannot have one made (see
+ * docs/identities.md).
+ */
 export const zTaskCreated = zTaskDetail.extend({
   identity: zIdentityToken.nullable(),
   /** Why there is none; null where there is one. */

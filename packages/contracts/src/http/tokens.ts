@@ -29,7 +29,7 @@ const SCOPE_FIELDS = {
   collections: scopeList(zCollectionId, 'collections'),
   name_prefixes: scopeList(zPillarName, 'name_prefixes'),
 };
-/** A scope without its role, as crypto-kms keeps it of who may reveal. */
+/** A scope without its role, as crypto-kms keeps it for a token that may reveal. */
 export const zScope = z.strictObject(SCOPE_FIELDS);
 export type Scope = z.infer<typeof zScope>;
 
@@ -89,7 +89,7 @@ export const zTokenPage = pageOf(zTokenView);
 
 const zJti = z.string().min(1, 'jti is empty').max(512, 'jti is too long');
 
-/** `POST /revocations`: all that a user of the issuer's was given up to now, or one token. */
+/** `POST /revocations`: all tokens that the issuer has given a user so far, or one token. */
 export const zRevocationCreate = z
   .strictObject({ sub: zUserSub.optional(), jti: zJti.optional() })
   .refine(

@@ -92,7 +92,7 @@ export async function registerMaster(
   };
 }
 
-/** A start that was cut off after the registration lost what is shown only once: then it is made anew. */
+/** A start that was interrupted after the registration has lost the credentials, so the master is registered again. */
 async function registerOrRenew(
   api: ApiClient,
   id: string,

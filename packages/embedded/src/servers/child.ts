@@ -6,9 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 
 /**
- * Starts the program with a watcher beside it. The watcher reads a pipe whose other end only we hold: when it
- * ends without a word, we are gone, however that came about, and the program is ended too. The program replaces the
- * shell, so its process id, exit code and signals are what we see. No core dumps: they would hold plaintext.
+ * Starts the program with a watcher beside it. The watcher reads a pipe whose other end only we hold. If the pipe
+ * closes without a word, we have died, and the watcher ends the program. The program replaces the shell, so we see its
+ * own process id, exit code and signals. Core dumps are off, since they would hold plaintext.
  */
 const launchScript = `
 ulimit -c 0

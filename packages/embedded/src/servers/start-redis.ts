@@ -77,10 +77,7 @@ async function launch(options: RedisOptions, port: number) {
   return child;
 }
 
-/**
- * Redis says so itself. To ask over the network could be to ask, and to tell a password to, another process that
- * took the port just before ours.
- */
+/** Reads Redis' own log. Asking over the network could send the password to another process on that port. */
 async function saysReady(logFile: string, from: number): Promise<true | undefined> {
   const text = (await readFile(logFile)).subarray(from).toString();
   return text.includes('Ready to accept connections') ? true : undefined;

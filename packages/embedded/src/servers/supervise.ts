@@ -6,7 +6,7 @@ import type { Report } from './tools.ts';
 
 /** A server process that can be taken away and brought back at the same address. */
 export type RunningServer = AsyncDisposable & {
-  /** Of the process that runs now; changes with a restart. */
+  /** The pid of the process that runs now. A restart changes it. */
   readonly pid: number;
   readonly logFile: string;
   /** Sends a signal; for one that ends the process, returns once it has ended. */

@@ -39,7 +39,7 @@ function isWritable(dir: string): boolean {
   }
 }
 
-/** One folder after the other: Node.js's own recursive way never ends where none can be made, as below /proc. */
+/** Creates one folder after the other. Node.js' recursive mkdir never ends where none can be made, as below /proc. */
 function makeDir(dir: string): void {
   if (existsSync(dir)) return;
   makeDir(path.dirname(dir));

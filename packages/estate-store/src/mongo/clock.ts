@@ -16,9 +16,9 @@ export async function readClock(connection: Connection, session: ClientSession):
 }
 
 /**
- * The clock as no write acknowledged before this call can be missing from it: the server asks the majority whether
- * it is still their primary.
- * @throws ColonnadeError `unavailable` also where no estate is yet
+ * Reads a clock that includes every write acknowledged before this call. The server asks the majority whether it is
+ * still their primary.
+ * @throws ColonnadeError `unavailable`, also when there is no estate yet
  */
 export async function readNewestClock({ tables, limit }: Connection): Promise<ReadClock> {
   const options = { readConcern: { level: 'linearizable' }, ...limit } as const;

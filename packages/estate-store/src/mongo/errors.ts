@@ -42,7 +42,7 @@ const UNAVAILABLE: ReadonlySet<number> = new Set([
 const FAULT_OF_FILES = /^(?:ENOENT|EACCES|EPERM|EISDIR|ENOTDIR|ERR_OSSL_\w+)$/u;
 const FAULT_OF_NETWORK = /^(?:E[A-Z]+|ERR_STREAM_\w+|ERR_SOCKET_\w+)$/u;
 
-/** Errors of the driver that are a mistake of ours; every other of its errors is about the way to the server. */
+/** The driver's errors that mean a mistake of ours. All its other errors concern the connection. */
 const FAULTS_OF_OURS: ReadonlySet<string> = new Set([
   ...['MongoInvalidArgumentError', 'MongoParseError', 'MongoMissingDependencyError', 'MongoTransactionError'],
   ...['MongoCompatibilityError', 'MongoBatchReExecutionError', 'MongoTailableCursorError'],
@@ -141,7 +141,7 @@ export function outdated(): ColonnadeError {
   });
 }
 
-/** The answer to whoever cannot be told whether his write took place. */
+/** The error for a write that may or may not have taken place. */
 export function undecided(cause?: unknown): ColonnadeError {
   const why = 'the database did not confirm the write, but may have applied it: check before you repeat it';
   return new ColonnadeError('unavailable', why, { cause });

@@ -159,7 +159,7 @@ async function updatePillars(
   }
 }
 
-/** What was read is not written as it is: the driver takes some keys of an object for its own. */
+/** A value is packed again before it is written, because the driver gives some keys of an object a meaning. */
 function restored(stored: StoredValue): StoredValue {
   return packStoredValue(readStoredValue(stored as Document));
 }

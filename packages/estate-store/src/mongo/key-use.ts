@@ -71,7 +71,7 @@ export async function listSealed(
 ): Promise<{ rows: SealedRow[]; next: string | undefined }> {
   const { table, pid, tick } = openSealedCursor(after);
   const collection = tables[table] as unknown as Collection<Document>;
-  // By the range the index finds the place, by the rest it is exact.
+  // The range lets the index find the place, and the rest makes it exact.
   const which = {
     is_secret: true,
     kid,
@@ -123,7 +123,9 @@ export async function swapSealed(
   return found.size;
 }
 
-/** In a transaction that writes the clock, as every other that writes: of two at once one sees what the other did. */
+/**
+ * Runs in a transaction that writes the clock, like every write. So when two run at once, one sees what the other did.
+ */
 export async function closeKids(group: Group, kids: readonly string[]): Promise<void> {
   await flush(group);
   const { tables, within, clock } = group;

@@ -7,8 +7,8 @@ import { INDEX } from './schema.ts';
 import { flush, type Group } from './transaction.ts';
 
 /**
- * Takes or renews a lease, by the clock of the server. A holder that renews in time keeps its fence; whoever takes a
- * lease that ran out, be it the same holder, gets a higher one. One operation, atomic also outside a transaction.
+ * Takes or renews a lease, by the server's clock. A holder that renews in time keeps its fence. Taking an expired lease
+ * gives a higher fence, even to the same holder. It is one operation, and atomic outside a transaction too.
  * @throws ColonnadeError bad_request
  */
 export async function acquireLease(
@@ -26,7 +26,7 @@ export async function acquireLease(
   const change = {
     holder: { $cond: [isRefused, '$holder', { $literal: holder }] },
     fence: { $cond: [isAlive, '$fence', next] },
-    // The clock was set: nobody waits for longer than a lease lives.
+    // After the clock was set, the wait is still no longer than a lease lives.
     expires_at: { $cond: [{ $and: [isRefused, endsSooner] }, '$expires_at', end] },
   };
   const options = { ...within, upsert: true, returnDocument: 'after' } as const;

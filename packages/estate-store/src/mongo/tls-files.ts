@@ -36,7 +36,7 @@ export function readTlsFiles(files: TlsFiles): {
       ...(files.certificateKeyFile === undefined ? {} : { cert: lists.cert, key: lists.key }),
     },
     follow(client) {
-      // Those that look how a server does tell of it by a heartbeat, all others by themselves.
+      // Monitoring connections announce themselves by a heartbeat, and all others by their own event.
       client.on('serverHeartbeatStarted', refresh);
       client.on('connectionCreated', refresh);
     },
@@ -67,7 +67,7 @@ function fill(lists: Material, now: Material): void {
   for (const name of ['ca', 'cert', 'key'] as const) lists[name].splice(0, lists[name].length, ...now[name]);
 }
 
-/** Another one when a file was written or replaced. */
+/** Changes when a file is written or replaced. */
 function stampOf({ caFile, certificateKeyFile }: TlsFiles): string {
   const stamps = [caFile, certificateKeyFile].map((file) => {
     if (file === undefined) return '';

@@ -3,10 +3,10 @@ import { type ClientSession, UUID } from 'mongodb';
 import type { Connection } from './connection.ts';
 
 /**
- * A process that is killed within a transaction leaves it open: the server ends it after a minute
- * (`transactionLifetimeLimitSeconds`), and until then nobody can write what it wrote, the clock among it. So every
- * writer says in which session it writes, and whoever is kept from writing for too long ends the others' sessions. A
- * writer that is alive just begins its transaction again; one whose transaction is long says so, for as long as it lives.
+ * A process that is killed inside a transaction leaves it open. The server ends it after a minute
+ * (`transactionLifetimeLimitSeconds`), and until then its documents are locked, the clock among them. So every writer
+ * registers its session, and a writer that is blocked for too long ends the others' sessions. A living writer just
+ * begins its transaction again. A writer with a long transaction marks it for as long as it lives.
  */
 
 const RENEW_AFTER_MS = 60 * 60 * 1000;

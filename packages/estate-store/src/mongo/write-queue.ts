@@ -106,7 +106,10 @@ export function createWriteQueue(
   };
 }
 
-/** Whoever waits for a commit hears in time, also when the client looks longer for a server that tells how it ended. So do those behind it. */
+/**
+ * Callers that wait for a commit, and those behind them, get an answer in time, even while the driver still looks for a
+ * server that knows the outcome.
+ */
 function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: Waiting[]) {
   let timer: NodeJS.Timeout | undefined;
   const refuseBehind = (): void => {
@@ -180,7 +183,10 @@ async function settle(
   return jobs.length;
 }
 
-/** @param longestMs takes no further job after this: shorter with each conflict, or two busy writers end none of theirs */
+/**
+ * @param longestMs no further job is taken after this; it shrinks with each conflict, or two busy writers would never
+ * commit
+ */
 async function runJobs(group: Group, jobs: readonly Waiting[], longestMs = GROUP_MS): Promise<unknown[]> {
   const deadlineMs = performance.now() + longestMs;
   const answers: unknown[] = [];
@@ -202,7 +208,7 @@ async function runAlone(connection: Connection, group: Group, jobs: readonly Wai
   }
 }
 
-/** Tries again, until the deadline, what only came at the wrong moment. */
+/** Retries after passing errors, until the deadline. */
 async function retry<T>(
   { deadlineMs, long }: { deadlineMs: number; long: boolean },
   unblock: () => Promise<void>,

@@ -32,7 +32,7 @@ export type WriteResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: Value; tick: number };
 
-/** Who writes, when, and what is to be published of it. */
+/** The user and time of a write, and the events that it publishes. */
 export type BatchHead = Pick<WriteBatch, 'by' | 'atMs'> & { events: readonly Packed<OutboxDraft>[] };
 
 /** A batch with its values as they are kept. */

@@ -51,7 +51,7 @@ export function packChanges(
   return changes.map((change) => packMutation(change, packValue) as PackedChange);
 }
 
-/** The switch: pillars come after whatever they may hang on. */
+/** Applies the import. Pillars come last, after their targets. */
 export async function applyImport(
   transaction: Transaction,
   staged: Staged,

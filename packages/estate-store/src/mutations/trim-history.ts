@@ -3,8 +3,8 @@ import type { Rows } from '../records/rows.ts';
 import { checkRetention, cutOf, TRIM_PILLARS, TRIM_VERSIONS } from '../rules/retention.ts';
 
 /**
- * One batch of a trimming. It needs no transaction: what is removed is older than what decides, and is never written to
- * again but by a purge. That a pillar is forgotten is written down before it is.
+ * One batch of a trimming. It needs no transaction: it removes only old versions, which nothing but a purge writes
+ * again. That a pillar is forgotten is stored before its versions go.
  * @returns how many versions were removed, and the pid to go on after; undefined when all were looked at
  */
 export async function trimHistory(

@@ -59,7 +59,7 @@ export async function readScopePage(
   return { clock: { incarnation, tick }, historyFloor: await rows.readHistoryFloor(), marks, next };
 }
 
-/** Of versions in their order the first, the last up to a tick, and the last, each once. */
+/** Picks from ordered versions the first, the last up to a tick, and the last, each once. */
 function pick(versions: readonly VersionMark[], at: number): VersionMark[] {
   const then = versions.findLast(({ tick }) => tick <= at);
   const kept = [versions[0], then, versions.at(-1)].filter((one) => one !== undefined);

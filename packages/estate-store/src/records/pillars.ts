@@ -22,7 +22,7 @@ export type PillarRecord = PillarPlace & {
 /** `move`: another name, target or both. `restore`: what an earlier version says, also of a pillar that was deleted. */
 export type VersionOp = 'create' | 'update' | 'delete' | 'move' | 'restore';
 
-/** Of a purged version everything is kept but its value, which is null. */
+/** A purged version keeps everything but its value, which is null. */
 export type PillarVersion = PillarRecord & { op: VersionOp; purged: boolean };
 
 /** A version without its value. */

@@ -77,7 +77,7 @@ export type TemplateRecord = {
 export const TASK_STATES = ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const;
 export type TaskState = (typeof TASK_STATES)[number];
 
-/** What a task is for: minions by name, and whoever is a member of these collections or of those below them. */
+/** The targets of a task: minions by name, and the members of these collections and of their descendants. */
 export type TaskTargets = {
   minions: readonly { master: string; id: string }[];
   collections: readonly string[];
@@ -103,7 +103,7 @@ export type TaskRecord = TaskTargets & {
 
 export type InventoryRecord = {
   master: string;
-  /** Of the minion. */
+  /** The minion's id. */
   id: string;
   facts: Value;
   receivedBy: string;
@@ -111,7 +111,7 @@ export type InventoryRecord = {
   receivedAtMs: number;
   /** Its minion is registered with the master. False: it waits for somebody to accept it. */
   accepted: boolean;
-  /** Of its last change: received anew, or accepted. */
+  /** The tick at which it was last received or accepted. */
   tick: number;
 };
 
@@ -148,7 +148,7 @@ export type RowOf = Records & {
   outbox: OutboxRow;
   answers: KeptAnswer;
   leases: Lease;
-  /** Of a lease only its fence outlives a copy: it must never go down. */
+  /** A copy keeps only the fence of a lease, which must never go down. */
   fences: Pick<Lease, 'name' | 'fence'>;
 };
 export type Table = keyof RowOf;
@@ -247,7 +247,7 @@ const TABLES = {
 
 type Fields = { [T in Table]: { [F in keyof (typeof TABLES)[T]]: (typeof TABLES)[T][F] } };
 type JsonFieldOf<T> = { [F in keyof T]: T[F] extends 'json' ? F : never }[keyof T];
-/** Whatever is called so is kept as text, in every table. */
+/** Fields with these names are kept as text, in every table. */
 export type JsonField = { [T in Table]: JsonFieldOf<Fields[T]> }[Table];
 
 export const ALL_TABLES = Object.keys(TABLES) as readonly Table[];

@@ -7,7 +7,7 @@ export type Await<T> = T | Promise<T>;
 
 type Plain = string | number | boolean;
 
-/** A value, one of a list, or a range. Of a list field it is one of its items. */
+/** A value, one of a list, or a range. On a list field, one item must match. */
 export type Condition = Plain | readonly string[] | Range;
 /** `like` finds a part of a text, with A to Z in either case. */
 export type Range = {
@@ -24,7 +24,7 @@ export type Query = {
   /** In the order of the table's keys; `last`: from the end. */
   order?: 'first' | 'last';
   limit?: number;
-  /** Leaves so many out. */
+  /** How many rows to skip. */
   skip?: number;
 };
 
@@ -69,7 +69,9 @@ export type Rows = {
   findChange(pids: readonly string[], afterMs: number): Await<number | undefined>;
   /** Outside of the clock: nothing that anybody may have cached changes. Never an earlier time than is noted. */
   noteTokenUse(id: string, atMs: number): Await<void>;
-  /** Of the next `among` pillars after a pid those that fit, at most `limit`; `last`: the last of them all. */
+  /**
+   * Reads the next `among` pillars after a pid, and returns at most `limit` that match. `last` is the last one read.
+   */
   search(
     where: Where,
     page: { after: string; limit: number; among: number },

@@ -17,8 +17,8 @@ export const CHANGE_TICKS_KEPT = 10_000;
 export const MAX_CHANGED = 10_000;
 
 /**
- * A clock that went back is a backup put in place without a new incarnation: its ticks will come again with other
- * contents, so nothing of it can be told from what was read before.
+ * A clock that went back means a backup was restored without a new incarnation. Its ticks will come again with other
+ * contents, which no reader could tell from the old ones.
  * @throws ColonnadeError unavailable
  */
 export function checkForward(seen: Clock | undefined, now: Clock): void {

@@ -34,7 +34,7 @@ export function checkUnchanged(isUnchanged: boolean): void {
   );
 }
 
-/** Nothing is deleted while something hangs on it. @throws ColonnadeError conflict that names what does */
+/** A record that others depend on is not deleted. @throws ColonnadeError conflict that names them */
 export function checkFree(what: string, hanging: Readonly<Record<string, boolean>>): void {
   for (const [name, isThere] of Object.entries(hanging)) {
     if (isThere) throw new ColonnadeError('conflict', `the ${what} has ${name}`);

@@ -9,7 +9,10 @@ export function namedCollections({ collections, byRule = [] }: Memberships): rea
   return byRule.length === 0 ? collections : collections.filter((id) => !byRule.includes(id));
 }
 
-/** Both kinds in one list: by rule first, so that what somebody named wins; what is both is by name. */
+/**
+ * Joins both kinds of membership. Those by rule come first, so that those by name win. One that is both counts as by
+ * name.
+ */
 export function joinMemberships(named: readonly string[], byRule: readonly string[]): Memberships {
   const ruled = byRule.filter((id) => !named.includes(id));
   return { collections: [...ruled, ...named], ...(ruled.length === 0 ? {} : { byRule: ruled }) };

@@ -6,7 +6,7 @@ import {
   type ResolvedTarget,
 } from '@colonnade/contracts/basics';
 
-/** The record a pillar hangs on, which must be there; a root pillar hangs on none. */
+/** The record that a pillar belongs to, which must exist. A root pillar has none. */
 export type NeededTarget =
   | { kind: 'collection'; id: string }
   | { kind: 'minion'; master: string; id: string }

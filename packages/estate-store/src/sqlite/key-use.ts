@@ -48,7 +48,7 @@ export function listSealed(
   return { rows, next: writeSealedCursor(table, isEnd ? undefined : last) };
 }
 
-/** At least one. */
+/** Gives at least one, whatever its size. */
 function fitting(places: readonly Row[]): readonly Row[] {
   let bytes = 0;
   const over = places.findIndex((place, i) => {

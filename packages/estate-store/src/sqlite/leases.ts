@@ -6,8 +6,8 @@ import type { Jobs } from './protocol.ts';
 type LeaseRow = { holder: string; fence: number; expires_at_ms: number };
 
 /**
- * Takes or renews a lease. A holder that renews in time keeps its fence; whoever takes a lease that ran out, be it
- * the same holder, gets a higher one.
+ * Takes or renews a lease. A holder that renews in time keeps its fence. Taking an expired lease gives a higher fence,
+ * even to the same holder.
  */
 export function acquireLease(db: Db, ask: Jobs['acquireLease']['ask'], nowMs: number): Lease | undefined {
   const { name, holder, ttlMs } = ask;
@@ -15,7 +15,7 @@ export function acquireLease(db: Db, ask: Jobs['acquireLease']['ask'], nowMs: nu
   const row = db.get<LeaseRow>('SELECT holder, fence, expires_at_ms FROM leases WHERE name = ?', name);
   const alive = row !== undefined && row.expires_at_ms > nowMs;
   if (alive && row.holder !== holder) {
-    // Its clock or ours was set: nobody waits for longer than a lease lives.
+    // After a clock was set, the wait is still no longer than a lease lives.
     if (row.expires_at_ms > nowMs + ttlMs)
       db.run('UPDATE leases SET expires_at_ms = ? WHERE name = ?', nowMs + ttlMs, name);
     return undefined;

@@ -17,8 +17,9 @@ export type ReadConnection = {
    */
   read<T>(run: (rows: SqliteRows, clock: ReadClock, db: Db) => Await<T>): Promise<T>;
   /**
-   * As `read`, for what is asked again and again: kept until anybody has written, which SQLite tells exactly.
-   * @param key names what is read, and nothing else; whoever gets a record must not change it
+   * Like `read`, but caches the result until the next write, which SQLite reports exactly. Callers must not change the
+   * result.
+   * @param key names what is read, and nothing else
    */
   readKept<T>(key: string, run: (rows: SqliteRows) => T): Promise<T>;
   close(): void;
@@ -97,7 +98,7 @@ function leave(session: Session, isDropped: boolean): void {
   else if (session.db.inTransaction) session.db.run('ROLLBACK');
 }
 
-/** Records that are kept at most; of a fleet's tasks those that ask now. */
+/** The most records that are cached: enough for the tasks of a fleet that ask at one time. */
 const KEPT = 1000;
 
 function createKept() {
@@ -106,7 +107,8 @@ function createKept() {
   return {
     clear: () => kept.clear(),
     find<T>(db: Db, key: string, read: () => T): T {
-      // Another one as soon as any other connection has committed, and this one never writes. It is taken before what is read.
+      // data_version changes whenever another connection commits, and this one never writes. It is read before the
+      // rows.
       const now = db.get<{ data_version: number }>('PRAGMA data_version')?.data_version;
       if (now === undefined || now !== version || kept.size >= KEPT) kept.clear();
       version = now;

@@ -3,7 +3,7 @@ import type { Db } from './connection.ts';
 /** Removes from the file what a purge took out of the tables. */
 export type Scrubber = {
   /**
-   * Does what is due; what was tried in vain only `again`, so that writes are not held up by every try.
+   * Does the scrub that is due. A failed one is repeated only with `again`, so that not every write waits for it.
    * @returns false when something is left to do
    */
   run(again: boolean): boolean;

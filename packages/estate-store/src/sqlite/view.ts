@@ -10,8 +10,8 @@ const PAGE_ROWS = 100;
 const PILLAR_ORDER = ['tgtType', 'tgtId', 'name', 'pillarenv'];
 
 /**
- * A read transaction on a connection of its own: it sees one moment, and the WAL keeps growing while it is open, so
- * whoever opens one must end it.
+ * A read transaction on a connection of its own, which sees one moment. The WAL grows while it is open, so the caller
+ * must end it.
  */
 export function openView(path: string, busyTimeoutMs: number): EstateView {
   const db = guard(() => openReadOnly(path, busyTimeoutMs));

@@ -111,7 +111,7 @@ export function putTemplate(
   return { kind: 'template.put', expect: 'absent', record: { id, name: id, schema: true, ...more } };
 }
 
-/** Of the template `t1`, for `web1` of `m1`. */
+/** A task from the template `t1`, for `web1` of `m1`. */
 export function createTask(
   id: string,
   more: Partial<PutOf<'task.create'>['record']> = {},

@@ -77,9 +77,9 @@ export function decodeEntry<S extends z.ZodType>(file: string, schema: S, bytes:
 }
 
 /**
- * Makes a file that is not there yet; of several processes that try at once exactly one succeeds, and nobody ever sees
- * a part of it.
- * @returns false when it is there already
+ * Creates a file that does not exist yet. When several processes try at once, exactly one succeeds, and no reader sees
+ * a partial file.
+ * @returns false when it exists
  */
 export async function createStateFile<S extends z.ZodType>(
   file: string,
@@ -99,7 +99,6 @@ export async function createStateFile<S extends z.ZodType>(
   return true;
 }
 
-/** Replaces a file whole. */
 export async function replaceStateFile<S extends z.ZodType>(
   file: string,
   schema: S,
@@ -118,7 +117,7 @@ export async function replaceStateFile<S extends z.ZodType>(
 /** @returns false when there was none */
 export async function removeStateFile(file: string): Promise<boolean> {
   try {
-    // Of several at once exactly one takes it away; `rm` would let all of them believe so.
+    // When several processes try at once, `unlink` succeeds for exactly one. `rm` would succeed for all.
     await unlink(file);
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return false;

@@ -17,10 +17,10 @@ export type State = {
   has(name: string): Promise<boolean>;
   /** Waits until `has` shows this process's changes in every process. */
   settle(): Promise<void>;
-  /** Of several processes that try at once, one succeeds. @returns false when the entry exists */
+  /** When several processes try at once, one succeeds. @returns false when the entry exists */
   create<S extends z.ZodType>(name: string, schema: S, content: z.output<S>): Promise<boolean>;
   replace<S extends z.ZodType>(name: string, schema: S, content: z.output<S>): Promise<void>;
-  /** Of several processes that try at once, one succeeds. @returns false when there is no such entry */
+  /** When several processes try at once, one succeeds. @returns false when there is no such entry */
   remove(name: string): Promise<boolean>;
   /** Adds to a counter. It is kept as that many bytes, so amounts must be small. */
   add(name: string, amount: number): Promise<void>;

@@ -52,7 +52,9 @@ export async function openStreamState(options: ReplicaOptions): Promise<State> {
   };
 }
 
-/** Talks to the stream in rounds. All who come during one round share the next: one read, and one write for all edits. */
+/**
+ * Talks to the stream in rounds. All callers during one round share the next: one read, and one write for all edits.
+ */
 function createRounds(replica: Replica) {
   let freshAtMs = Number.NEGATIVE_INFINITY;
   let last: Promise<unknown> = Promise.resolve();

@@ -15,7 +15,7 @@ export type WebhookBackendOptions = DeliverOptions & {
 };
 
 export type WebhookBackend = Backend & {
-  /** Gives up what stands up to here in the stream, on record; what is being sent is broken off. */
+  /** Skips the stream up to this sequence, and records the gap. A request under way is aborted. */
   skipTo(seq: number): void;
   /** Tells it where its consumer and the stream stand. */
   observe(state: ConsumerState): void;
@@ -25,10 +25,13 @@ const NAME = 'webhook';
 /** While skipping, payloads are not kept, so a gap record covers many. */
 const SKIP_BATCH = { maxMessages: 4096, maxBytes: 16 * 1024 * 1024, waitMs: 1000, fillMs: 0 };
 const SKIP_LATER: Verdict = { kind: 'later', delayMs: 500 };
-/** So long it waits for more of what is to be skipped. What has not come by then another replica holds, and answers for. */
+/**
+ * How long to wait for more messages to skip. Another replica holds those that have not come by then, and deals with
+ * them.
+ */
 const SKIP_PATIENCE_MS = 2000;
 
-/** A request that is under way when the sink ends has so long. The process is ended by force after ten seconds. */
+/** The time that a request under way gets when the sink stops. The process is killed after ten seconds. */
 const LAST_TRY_MS = 4000;
 
 /**
@@ -52,7 +55,7 @@ export function createWebhookBackend(
   const isSkipping = () => ackedSeq < skipSeq && performance.now() < skipUntilMs;
   const observe = (state: ConsumerState) => {
     const { created, lastSeq } = state.stream;
-    // Made anew, or without its end: the same numbers are other records now.
+    // The stream was created again or lost its end, so the same numbers are other records now.
     if (created !== stream || lastSeq < skipSeq) skipSeq = 0;
     stream = created;
     ackedSeq = state.ackedSeq;

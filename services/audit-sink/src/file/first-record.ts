@@ -4,9 +4,8 @@ import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 import { pointOf } from './recover.ts';
 
 /**
- * What the first record of a file has to say and no record says yet: that the stream or its numbers are other ones than before, or
- * that there was something before the first file of all. So it is found again whenever a writer was killed between beginning
- * such a file and its first record.
+ * Finds what a file's first record must report and no record has reported yet: a new stream or numbering, or records
+ * before the very first file. So it is not lost when a writer is killed between creating the file and its first record.
  * @param place where the log stands now
  */
 export async function findUnsaid(

@@ -7,8 +7,9 @@ import { findNewNumbering } from './plan.ts';
 export type ReadTimes = (seqs: ReadonlySet<number>) => Promise<ReadonlyMap<number, bigint>>;
 
 /**
- * An old number that is another record than the log has under it: the stream has lost its end, or was made anew, and numbers anew. The
- * journal knows when each was stored, so no clock has to run forwards for it; where it does not, a newer time tells.
+ * Finds a message whose number the log has for another record. The stream has then lost its end or was created again.
+ * The journal has the time of each record, so this needs no steady clock. Where the journal lacks it, a newer time
+ * decides.
  */
 export async function findOtherNumbering(
   batch: readonly Delivery[],
@@ -23,7 +24,7 @@ export async function findOtherNumbering(
   return old.find((one) => one === newer || (times.get(one.seq) ?? one.storedAtNs) !== one.storedAtNs);
 }
 
-/** Looks through the journals, the newest first: of a number that was given twice, the second time counts. */
+/** Searches the journals, newest first. If a number was given twice, its second use counts. */
 export function timesIn(names: FileNames): ReadTimes {
   return async (seqs) => {
     const times = new Map<number, bigint>();
@@ -47,7 +48,7 @@ async function timesOf(journal: string, seqs: ReadonlySet<number>): Promise<Read
       }
     }
   } catch (thrown) {
-    // Removed meanwhile, by whomever.
+    // The file was removed meanwhile.
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'not_found') throw thrown;
   }
   return times;

@@ -29,7 +29,7 @@ export function gapEntry(
   return entryOf(gapEvent({ backend: 'file', ...gap }, at.stream, microTime()), at, format);
 }
 
-/** The line that says which rotated files the sink has removed: by it what is kept is known to be all. */
+/** The line that says which rotated files the sink has removed. It proves that the rest is complete. */
 export function removalEntry(
   { keptFrom, from, to }: Removal,
   at: { seq: number; storedAtNs: bigint; stream: string },

@@ -76,9 +76,9 @@ export function findNewNumbering(batch: readonly Delivery[], point: ChainPoint):
 }
 
 /**
- * What of a hole the stream will never bring: it is acknowledged already, or gone. Messages that come again come in any order, so
- * the hole before one of them may be wider than what is lost.
- * @param hole as wide as what has come so far leaves it
+ * The part of a hole that the stream will never deliver, because it is acknowledged or gone. Redelivered messages come
+ * in any order, so the hole may be wider than the loss.
+ * @param hole the gap that the messages so far leave
  * @returns undefined while all of it may still come
  */
 export function lostOf(hole: Hole, { ackedSeq, stream }: ConsumerState): Hole | undefined {
@@ -96,12 +96,12 @@ type SeenIds = {
 const MAX_IDS = 100_000;
 
 /**
- * The stream drops a message id it has had within two minutes, but after a restart it knows only the ids of what it still holds: not of
- * what the file had taken already. Whoever sends again what was stored before the restart would then be stored twice.
- * @param limit ids remembered at most; at least the newest half of them
+ * The stream drops a message whose id it has seen within two minutes. After a restart it knows only the ids of messages
+ * that it still holds, not of those that the file has taken. A record that is sent again would then be written twice.
+ * @param limit the most ids that are remembered; at least the newest half of them are
  */
 export function createSeenIds(limit = MAX_IDS): SeenIds {
-  // In two halves, of which the older one goes as a whole: to take the oldest out one by one costs as much as the rest of a record.
+  // The older of two halves is dropped whole. Dropping ids one by one would cost as much as the rest of a record.
   let newer = new Map<string, number>();
   let older = newer;
   return {

@@ -66,7 +66,7 @@ async function remove(
     ));
   const logs = expired.flatMap(({ log, gz }) => [log ?? [], gz ?? []].flat());
   for (const file of logs) await rm(file, { force: true });
-  // On a full disk there is room to say so only now.
+  // A full disk has room for this record only now.
   if (!told) await record(removal);
   for (const { journal } of expired) if (journal !== undefined) await rm(journal, { force: true });
   return logs.map((file) => path.basename(file));

@@ -62,8 +62,8 @@ export async function recover(
 }
 
 /**
- * Whether a log is that of its journal: by its inode, or, where it was put back from a backup and is another file, by its lines. A
- * backup takes the log before its journal, so that of a log that was written to meanwhile the end is missing.
+ * Whether a log belongs to its journal: by its inode or, after a restore from a backup, by its lines. A backup copies
+ * the log before its journal, so the log's end may be missing.
  */
 async function fitOf(
   { inode, size }: { inode: string; size: number },
@@ -111,7 +111,7 @@ async function resume(
   return { log, journal: handle, inode, end, journalEnd: journal.size, point, previous };
 }
 
-/** Starts a log and its journal. What has the log's name and is not empty no journal vouches for: it gets another name. */
+/** Starts a log and its journal. A file under the log's name that is not empty has no journal, and is renamed. */
 export async function begin(
   logPath: string,
   names: FileNames,
@@ -142,14 +142,14 @@ export async function begin(
   }
 }
 
-/** None of a rotated file, so that nobody takes it for one. */
+/** This name does not look like that of a rotated file. */
 function foreignName(logPath: string): string {
   return `${logPath}.foreign-${new Date().toISOString().replaceAll(':', '-')}`;
 }
 
 /**
  * Gives the journal the name of a rotated file.
- * @param cutLog the log it is of, which lost its end and goes with it; else that is elsewhere
+ * @param cutLog its log, if that lost its end and is renamed with it
  * @returns the new name, without the folder
  */
 export async function archiveJournal(names: FileNames, cutLog?: string): Promise<string> {

@@ -128,7 +128,7 @@ test('nor a new one an old one: a stream that lost its end is told by the times 
   assert.deepEqual(await takeAt([22, 900], [23, 901]), ['done', 'done']);
   assert.deepEqual(await writtenBefore(), ['e21', 'e22', 'e23']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23']);
-  // Of the number that was given twice the second time counts.
+  // The number was given twice, and its second use counts.
   assert.deepEqual(await takeAt([22, 900], [23, 901], [24, 902]), ['done', 'done', 'done']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23', 'e24']);
 });

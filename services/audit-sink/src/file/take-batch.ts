@@ -71,7 +71,7 @@ async function publishPoison(
   publishDeadLetter: PublishDeadLetter,
   stream: string,
 ): Promise<void> {
-  // Before the journal says that they are dealt with: afterwards nobody would look at them again.
+  // This comes before the journal marks them as done, since they would never be read again after that.
   for (const { delivery, index, ...why } of plan.poison)
     await publishDeadLetter(delivery, { ...why, stream, index });
 }

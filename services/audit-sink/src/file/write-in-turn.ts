@@ -36,7 +36,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
           fault = undefined;
           return;
         } catch (thrown) {
-          // Waiting brings no lock back.
+          // Waiting does not bring a lost lock back.
           requireLock();
           if (fault === undefined) telemetry.backendFailing(NAME, thrown);
           fault = `the log cannot be written: ${(thrown as NodeJS.ErrnoException).code ?? 'unknown'}`;

@@ -133,7 +133,7 @@ async function writeChunk(state: State, chunk: Chunk, sync: boolean): Promise<bo
     await writeAt(journal, chunk.records, journalEnd);
     if (sync) await journal.datasync();
   } catch (thrown) {
-    // Whoever reads the log meanwhile sees no half line; while the disk is full that may be long.
+    // Readers of the log must see no half line, and a full disk may keep it there for long.
     await cut(files).catch(() => {});
     throw thrown;
   }

@@ -12,7 +12,7 @@ const INT64_MAX = 2n ** 63n - 1n;
 type Reviver = (key: string, value: unknown, context: { source?: string }) => unknown;
 
 /**
- * Parses JSON that our values may not be able to hold; integers stay exact. Of a repeated key the last one counts.
+ * Parses JSON that our values may not be able to hold. Integers stay exact, and a repeated key keeps its last value.
  * @throws ColonnadeError `bad_request` when it is no JSON at all
  */
 export function parseLoosely(text: string): unknown {
@@ -26,9 +26,9 @@ export function parseLoosely(text: string): unknown {
 }
 
 /**
- * Brings what `parseLoosely` gave into the range of our values: lone surrogates become U+FFFD, numbers beyond their kind become text,
- * what is nested too deep becomes a place holder. A body of somebody else's request is in the record to be
- * read, not to be computed with.
+ * Converts the result of `parseLoosely` to our values. Lone surrogates become U+FFFD, numbers out of range become text,
+ * and too deep nesting becomes a placeholder. That is good enough, since a foreign request's body is recorded only to
+ * be read.
  */
 export function normalise(parsed: unknown, maxDepth: number): Value {
   if (typeof parsed === 'string') return parsed.toWellFormed();
@@ -52,7 +52,10 @@ export type IngestedItem =
 /** Objects of Kubernetes are nested deeper than anything of ours; an event stands two levels deep in its list. */
 const MAX_DEPTH = 500;
 const MAX_EVENT_BYTES = LIMITS.auditIngestEventBytes;
-/** What a client of Kubernetes may have sent it and our strict parser refuses: one such body must not cost a whole list. */
+/**
+ * Errors of our strict parser for JSON that Kubernetes accepts from its clients. One such body must not cost a whole
+ * list.
+ */
 const NORMALISED: ReadonlySet<string> = new Set([
   'duplicate_key',
   'lone_surrogate',

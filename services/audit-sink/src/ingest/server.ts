@@ -15,7 +15,7 @@ import { storeItems } from './store.ts';
 type IngestCredentials = {
   /** SHA-256 of the token, so that comparing takes the same time for every guess. */
   tokenHash: Buffer | undefined;
-  /** Whether a certificate of the client CA lets in, and which common names; none: all. */
+  /** Whether a certificate of the client CA is accepted, and with which common names. No names: all. */
   clientCertificates: boolean;
   clientNames: readonly string[];
 };
@@ -57,7 +57,7 @@ export type IngestServer = AsyncDisposable & {
   reload(): void;
 };
 
-/** Bodies in memory at once; more are asked to come again. */
+/** The most bodies in memory at once. Further senders are told to retry. */
 const MAX_AT_ONCE = 4;
 
 const STATUS: Partial<Record<ErrorCode, number>> = {
@@ -136,7 +136,7 @@ function readTls({ certFile, keyFile, clientCaFile }: IngestOptions) {
       key: readFileSync(keyFile),
       minVersion: 'TLSv1.2' as const,
       ...(clientCaFile === undefined ? {} : { ca: readFileSync(clientCaFile), requestCert: true }),
-      // Who has no certificate may have a token; `isAllowed` decides.
+      // A client without a certificate may have a token. `isAllowed` decides.
       rejectUnauthorized: false,
     };
   } catch (cause) {

@@ -22,7 +22,7 @@ const LONGEST_KEY = 'responseObject'.length;
 const DROPPED = Buffer.from('null');
 /** Where an event's own fields stand: in an object, in the list `items`, in the object of the list. */
 const EVENT_DEPTH = 3;
-/** Bodies are dropped until this much of the room is used, so that it is not done for each part that comes. */
+/** Bodies are dropped until only this share of the room is used, so that not every new part needs another drop. */
 const AFTERWARDS = 0.75;
 
 const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
@@ -71,7 +71,7 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
   };
 }
 
-/** @returns how many bytes that gave */
+/** @returns how many bytes were freed */
 function dropLargest(pieces: readonly Piece[], wanted: number): number {
   const bodies = pieces.filter(({ event, isDropped }) => event !== undefined && !isDropped);
   let given = 0;

@@ -17,8 +17,8 @@ import type { KmsConfig } from '../config.ts';
 import type { Telemetry } from '../telemetry.ts';
 
 /**
- * What pillars are sealed with: the keyring where there is a root key, else the configured KEK alone. Neither: nothing can be sealed
- * or opened, and every item says so.
+ * The keys that seal pillars: the keyring if there is a root key, else the configured KEK. Without either, every item
+ * fails with `key_not_configured`.
  * @throws ColonnadeError `misconfigured`
  */
 export async function openKeys(
@@ -70,7 +70,7 @@ function oldRootKeyOf({ oldRootKeyFile: file }: KmsConfig): RootKey | undefined 
 
 const HOW_TO = `make one with: python -c "import os,base64; print(base64.b64encode(os.urandom(32)).decode())"`;
 
-/** Where 32 bytes of a key come from: a file, or text. Named by their settings, which every fault names. */
+/** Where the 32 bytes of a key come from: a file, or text. Every error names the setting. */
 type KeySource = { file?: string | undefined; base64?: string | undefined };
 type KeyNames = { what: string; file: string; base64: string };
 

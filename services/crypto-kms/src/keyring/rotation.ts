@@ -15,7 +15,7 @@ export type RotationOptions = {
   keyring: Pick<Keyring, 'refresh' | 'rotate' | 'ageMs' | 'versions' | 'eraseDue'>;
   /** Age at which the active version is followed by a next one, milliseconds; undefined: only by hand. */
   maxAgeMs: number | undefined;
-  /** Around each act, which happens only if it can be put on record. */
+  /** Wraps each act, which happens only if it can be recorded. */
   record: RecordOwnAct;
   onRotated: (version: KeyVersion) => void;
   onRefreshed: (versions: readonly KeyVersion[]) => void;

@@ -14,7 +14,7 @@ import { changeOnRecord } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Telemetry } from '../telemetry.ts';
 
-/** What decides about one version of a key. */
+/** The endpoints that decide about one version of a key. */
 type Decision = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;
 
 /**

@@ -59,7 +59,7 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
   });
 }
 
-/** Of a SHA-512, because pillar-api may ask for the MAC of any SHA-256. */
+/** The permit is the MAC of a SHA-512, because pillar-api may ask for the MAC of any SHA-256. */
 function permitOf(mac: Mac, asked: Ungranted<typeof kmsPermitDelivery.request>): string {
   const { task, template, audience, algorithm } = asked;
   return mac(hash('sha512', JSON.stringify(['colonnade/delivery/v1', task, template, audience, algorithm])));

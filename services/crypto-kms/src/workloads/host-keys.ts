@@ -25,7 +25,7 @@ const zHostKey = z.strictObject({
 
 type Host = { workload: Workload; sid: string };
 
-/** The lasting keys of hosts, one for each enrolment. Of a secret, only the hash is kept. */
+/** The lasting keys of hosts, one for each enrolment. Only the hash of a secret is kept. */
 export type HostKeys = {
   /** Uses up a one-time token for a key. The same secret may come again. @throws ColonnadeError `unauthorized` */
   enrol(token: string, secret: string): Promise<Host>;

@@ -33,7 +33,7 @@ export type IdentityDeps = {
   hostKeys: HostKeys;
   revocations: Pick<Revocations, 'isRevoked'>;
   tasks: Pick<TaskView, 'requireLive'>;
-  /** For whom else tokens may be made. */
+  /** The other audiences that tokens may be issued for. */
   audiences: readonly string[];
   guard: GrantGuard;
   trail: Trail;
@@ -58,8 +58,8 @@ export function workloadRoutes(deps: IdentityDeps): Route[] {
 }
 
 /**
- * With a grant of whoever makes the task: pillar-api's own password makes no identities. The user of the grant is the
- * owner, so nobody gets what another user saved of a template.
+ * Needs a grant of the task's creator, so pillar-api's own credentials issue no identity. The grant's user becomes the
+ * owner, so a task never gets what another user saved for a template.
  */
 function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
   return route(kmsIssueTask, (message, call) => {
@@ -190,8 +190,8 @@ type WorkloadOpenDeps = {
 };
 
 /**
- * Opens what a workload may have, under its own token: pillar-api is not believed. A task that is unknown or has ended
- * opens nothing, nor does anybody while it is not known which tasks live.
+ * Opens a workload's secrets under its own token, without trusting pillar-api. An unknown or ended task opens nothing.
+ * Nothing opens while the states of tasks are unknown.
  */
 export function openForWorkloadRoute({
   keys,

@@ -14,7 +14,7 @@ import { calculateJwkThumbprint } from 'jose';
 /** A signing key, and the version it is derived from. */
 type VersionKey = SigningKey & { version: number };
 
-/** The keys of workloads' tokens: of each version one of each algorithm. */
+/** The keys that sign workloads' tokens. Each version has one key for each algorithm. */
 export type SigningKeys = {
   /** @throws ColonnadeError `key_not_configured`, or `unprocessable` for RS256 without a key */
   signer(alg: WorkloadAlgorithm): Promise<VersionKey>;
@@ -24,17 +24,17 @@ export type SigningKeys = {
    */
   find(kid: string | undefined): Promise<Pick<VersionKey, 'alg' | 'publicKey' | 'version'> | undefined>;
   /**
-   * What verifiers need: the versions that sign, that will sign, and that have signed what may still be valid.
+   * The keys that verifiers need: versions that sign, that will sign, and whose tokens may still be valid.
    * @throws as find
    */
   jwks(): Promise<PublicJwk[]>;
-  /** What comes of older versions is refused. */
+  /** Tokens from older versions are refused. */
   minVersion(): number;
 };
 
-/** How long after a version has signed its last token it is still shown, milliseconds. */
+/** How long a version stays published after it signed its last token, in milliseconds. */
 const SHOWN_AFTER_MS = (WORKLOAD_LIFETIME_S + 60 * WORKLOAD_SKEW_S) * 1000;
-/** How old what another replica has barred may be here, milliseconds. */
+/** How long it may take until another replica's bar is seen here, in milliseconds. */
 const READ_AGAIN_MS = 1000;
 
 /**
@@ -109,7 +109,7 @@ function readEvery(keyring: Keyring, everyMs: number): () => Promise<void> {
   };
 }
 
-/** `later`: the versions after this one; from the first use of any of them on this one has signed nothing. */
+/** `later` are the versions after this one. This one has signed nothing since the first use of any of them. */
 function isShown(one: KeyVersion, later: readonly KeyVersion[], nowMs: number): boolean {
   if (one.state === 'destroyed') return false;
   return nowMs < Math.min(...later.map((next) => next.active_from_ms)) + SHOWN_AFTER_MS;

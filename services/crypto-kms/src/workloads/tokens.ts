@@ -23,31 +23,33 @@ import type { SigningKeys } from './signing-keys.ts';
 export type Issued = { token: string; jti: string; expires_at_ms: number };
 
 export type IssueOptions = {
-  /** Of the enrolment it came of. */
+  /** The id of the enrolment that the token came from. */
   sid?: string | undefined;
   /** For Colonnade itself unless given. */
   audience?: string | undefined;
   algorithm?: WorkloadAlgorithm | undefined;
-  /** Of the token it is renewed from; the version that signs unless given. */
+  /** The key version of the token that is renewed. Default: the version that signs now. */
   gen?: number | undefined;
 };
 
-/** `gen`: version of the key its line of tokens began with, at most that of the key this one is signed with. */
+/**
+ * `gen` is the key version with which its line of renewals began. It is never above the version that signed this token.
+ */
 type KnownWorkload = WorkloadIdentity & { gen: number };
 
 export type WorkloadTokens = {
   issuer: string;
   issue(workload: Workload, options?: IssueOptions): Promise<Issued>;
   /**
-   * Checks signature, claims and revocation of a token for Colonnade itself; whether its workload still is what it was, is
-   * for `TaskView` to say. Renewed from one of a barred key it is refused as that one is: else whoever forged that would
-   * renew it for ever.
+   * Checks the signature, claims and revocation of a token for Colonnade itself. `TaskView` says whether its workload
+   * is still alive. A token that was renewed from one of a barred key is refused too, or a forged token could be
+   * renewed for ever.
    * @throws ColonnadeError `unauthorized`, `unavailable`
    */
   verify(token: string): Promise<KnownWorkload>;
 };
 
-/** Tokens of workloads: they live for a quarter of an hour at most, and are renewed by who has one. */
+/** Workloads' tokens. Each lives a quarter of an hour at most, and its holder can renew it. */
 export function createWorkloadTokens(parts: {
   keys: SigningKeys;
   issuer: string;
@@ -108,7 +110,10 @@ const zEnrolment = z.strictObject({
 export type Enrolments = {
   /** @returns the one-time token; only its hash is kept. @throws ColonnadeError `conflict`: that sid is there already */
   make(workload: Workload, sid: string, lifetimeS: number): Promise<{ token: string; expires_at_ms: number }>;
-  /** Uses it up, after `first` has run for a valid token. Of several that try at once exactly one succeeds. @throws ColonnadeError `unauthorized` */
+  /**
+   * Runs `first` for a valid token, and then uses the token up. When several callers try at once, exactly one succeeds.
+   * @throws ColonnadeError `unauthorized`
+   */
   use(
     token: string,
     first?: (workload: Workload) => Promise<unknown>,

@@ -27,7 +27,7 @@ type WorkloadState = {
 };
 
 /**
- * Opens the keyring's key for identities, which is no other's: a KEK that old installs share can sign for nobody.
+ * Opens the keyring's own key for identities. It is separate, so that a KEK which old installations share cannot sign.
  * @throws ColonnadeError `misconfigured`
  */
 export async function openWorkloadState(config: KmsConfig, state: State): Promise<WorkloadState> {

@@ -5,14 +5,14 @@ import type { Telemetry } from '../telemetry.ts';
 import { forEachAtOnce } from './for-each.ts';
 import { listFolders, policyFolders, readDigest, repairFolders } from './policy-folders.ts';
 
-/** Folders that are looked at at once, and after how many the log says how far it is. */
+/** How many folders are checked at once, and after how many the log shows progress. */
 const AT_ONCE = 8;
 const TOLD_EVERY = 2000;
 
 /**
- * Before the first generation: ends swaps that were cut short, and has those generated whose folder does not hold what is
- * noted. The power may have failed after a note and before the disk had its folder, or somebody has removed it.
- * @throws ColonnadeError `conflict`: another leads now
+ * Runs before the first generation. It completes interrupted swaps, and touches each minion whose folder differs from
+ * the store. The power may have failed before the folder reached the disk, or a person may have removed it.
+ * @throws ColonnadeError `conflict`: another runner leads now
  */
 export async function checkFolders(
   { stateDir }: Pick<HookRunnerConfig, 'stateDir'>,
@@ -29,7 +29,7 @@ export async function checkFolders(
     if (signal.aborted) return;
     const { master, id } = minionNamed(name);
     const folders = policyFolders(stateDir, master, id);
-    // One that cannot be repaired is that minion's trouble, and its generation will say so.
+    // A folder that cannot be repaired fails only its minion, in its next generation.
     await repairFolders(folders).catch((error) => telemetry.policiesUnusable(name, error));
     const digest = noted.get(name);
     if (digest !== undefined && digest !== (await readDigest(folders.current))) differ.push(name);

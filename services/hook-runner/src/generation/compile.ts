@@ -67,7 +67,7 @@ export async function compileMinions(
   await forEachAtOnce(batches, AT_ONCE, (batch) => compileBatch(bus, batch, take, signal, fresh));
 }
 
-/** A merger answers as many as fit, the first ones; then the rest is asked for, of whichever has time. */
+/** A merger answers for as many minions as fit a message, in order. The rest is then asked of any merger. */
 async function compileBatch(
   bus: Asker,
   minions: readonly TouchedMinion[],
@@ -82,7 +82,7 @@ async function compileBatch(
   }
 }
 
-/** @returns of the first minions, at least of one; an error of the request is one of all of them */
+/** @returns the results for the first minions, at least for one; a failed request fails all of them */
 async function askMerger(bus: Asker, minions: readonly TouchedMinion[], fresh: boolean): Promise<Compiled[]> {
   const asked = minions.map(({ master, id }) => ({ master, minion_id: id }));
   const request = fresh ? { minions: asked, fresh } : { minions: asked };

@@ -2,9 +2,9 @@
 type ForEach = <T>(items: readonly T[], work: (item: T) => Promise<void>) => Promise<void>;
 
 /**
- * Of all its calls together at most so many pieces of work are under way, in the order they came. All that a call began has ended
- * when it ends.
- * @throws what the first of its pieces to fail threw; no further one of that call is begun then
+ * Limits the pieces of work under way across all calls, and starts them in their order. A call ends only when all
+ * pieces that it began have ended.
+ * @throws the error of a call's first failed piece; that call then begins no further piece
  */
 export function createForEach(atOnce: number): ForEach {
   let free = atOnce;

@@ -23,16 +23,17 @@ export type GenerationDeps = {
   telemetry: Telemetry;
   /** Holds the generation under way, for those who ask. */
   running?: Set<Progress>;
-  /** No further minion is begun after the first; hooks under way are ended by the second. */
+  /** `taking` starts no further minion. `hooks` ends the hooks under way. */
   stop: { taking: AbortSignal; hooks: AbortSignal };
 };
 
 /**
- * One generation: hooks, the minions the changes touch, their policies, hooks for each, the swap, hooks again.
- * A failure for one minion keeps its old policies and fails the generation at its end; the others go on.
+ * One generation: run the first hooks, find the touched minions, compile their policies, run each one's hooks, swap,
+ * and run the last hooks. A minion that fails keeps its old policies and fails the generation at its end, while the
+ * others go on.
  * @param counting the totals for the first line of its log
- * @throws ColonnadeError `conflict` (another leads), `unavailable` (stopped, or a neighbour is away): what it was for stays
- *   to be done, and what it has put into force is whole
+ * @throws ColonnadeError `conflict` (another runner leads), `unavailable` (stopped, or a service is away). Its changes
+ * then stay pending, and the policies that it has put into force are whole
  */
 export async function generate(
   pending: Pending,
@@ -102,7 +103,7 @@ function rewriteRecreatedMinions(
   if (returned.length > 0) store.beginSwap(returned);
 }
 
-/** Each waits for itself, so that no change of another minion waits with it. */
+/** Each failed minion has its own pause, so that it delays no change of another minion. */
 function triedAgain(failed: readonly Failure[], triesOf: Pending['tries']): Again[] {
   const chance = Math.random();
   return failed
@@ -113,10 +114,10 @@ function triedAgain(failed: readonly Failure[], triesOf: Pending['tries']): Agai
     });
 }
 
-/** What a generation was for, and what of it is left. */
+/** The changes that a generation took, and what is left of them. */
 type Work = { pending: Pending; lookedAt: readonly MinionName[]; again: readonly Again[] };
 
-/** A bus on which mergers are asked: the time until they answer is that of their step. */
+/** Wraps the bus, so that the time of requests to mergers counts towards their step. */
 function timed(bus: GenerationDeps['bus'], watch: Stopwatch): GenerationDeps['bus'] {
   return { request: (...asked) => watch.time(STEPS.compile, () => bus.request(...asked)) };
 }
@@ -128,7 +129,10 @@ type Ending = {
   watch: Stopwatch;
 };
 
-/** Tells what came of it; without `work`, what it was for stays to be done. `updated` holds also what an earlier one has put into force that was broken off. */
+/**
+ * Reports the outcome. Without `work`, the changes stay pending. `updated` includes the minions that an earlier,
+ * interrupted generation has updated.
+ */
 async function finish(
   id: string,
   outcome: Pick<GenerationRecord, 'failed' | 'reason' | 'causes'>,

@@ -5,20 +5,20 @@ import { explainFailure, type RunResult } from '../run/run-hooks.ts';
 import type { Runner } from '../runner.ts';
 import { nameOf } from '../store/touches.ts';
 
-/** Why hooks stop what they were run for; undefined when they do not. */
+/** Why hooks stopped the action, or undefined if they did not. */
 type Refusal = string | undefined;
 
 /** What became of the hook that has Salt refresh pillars; `off`: there is none. */
 type RefreshHook = 'ran' | 'failed' | 'off';
 
 export type GenerationHooks = {
-  /** Of no minion. */
+  /** Runs hooks that are not about one minion. */
   run(
     event: HookEventName,
     generation: string,
     parameters?: Readonly<Record<string, string>>,
   ): Promise<Refusal>;
-  /** Those at the end of a generation. */
+  /** Runs the hooks at the end of a generation. */
   end(
     event: 'policy-generation-finished' | 'policy-generation-failed',
     generation: string,
@@ -31,7 +31,7 @@ export type GenerationHooks = {
   any(event: HookEventName): Promise<boolean>;
 };
 
-/** The hooks of generations: each run has a name of its own, so that what has ended in it never runs again. */
+/** The hooks of generations. Each run has its own name, so that a hook which has ended in it never runs again. */
 export function createGenerationHooks(
   runner: Pick<Runner, 'run' | 'hasHooks'>,
   signal: AbortSignal,

@@ -38,7 +38,7 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
   const counts = { compared: 0, changed: 0, waitingChars: 0 };
   return {
     failed,
-    /** Runs the hooks that a generation which was broken off has left to run. */
+    /** Runs the hooks that an interrupted generation has not run. */
     async runOwed(): Promise<void> {
       for (const { minion, generation } of store.owed()) await runFinished(generation, minion, putting);
     },
@@ -60,8 +60,8 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
 }
 
 /**
- * Where one of the folders of minions' hooks has any, each minion comes into force on its own, `concurrency` of the
- * whole generation at once. Where both are empty, they come into force in batches.
+ * If minions have hooks, each minion comes into force on its own, `concurrency` at once in the whole generation.
+ * Without such hooks, they come into force in batches.
  */
 function createWriter(concurrency: number, putting: Putting & StepDeps, failed: Failure[]) {
   const [forEachMinion, forEachBatch] = [createForEach(concurrency), createForEach(BATCHES_AT_ONCE)];
@@ -79,14 +79,14 @@ function createWriter(concurrency: number, putting: Putting & StepDeps, failed: 
 }
 
 function failureOf({ minion, result }: Compiled): Failure[] {
-  // Of a minion that was deleted meanwhile, an event tells.
+  // A minion that was deleted meanwhile has an event of its own.
   if (!(result instanceof ColonnadeError) || isGone(result)) return [];
   // A fault of a merger is not the minion's, and another merger may not have it.
   const retryable = result.retryable || result.code === 'internal';
   return [{ minion, reason: `${result.code}: ${result.message}`, retryable }];
 }
 
-/** Those whose policies are not the ones in force, or whose in force nobody knows. */
+/** The minions whose policies differ from those in force, or whose policies in force are unknown. */
 function findChanged(
   compiled: readonly Compiled[],
   rewrite: boolean,

@@ -4,7 +4,7 @@ import { type Accepted, decode, encodeOrdered, hooksAccepted } from '@colonnade/
 import { parseValue, type Value } from '@colonnade/value';
 import { policyOf, sealedNames } from './policy-text.ts';
 
-/** Where the policies of one minion stand: those in force, the next ones during a generation, those before. */
+/** The folders of one minion's policies: those in force, the next ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
 
 /**
@@ -48,9 +48,9 @@ export async function readDigest(folder: string): Promise<string | undefined> {
   return policyOf({ pillar, secrets: sealedNames(pillar), sources }).digest;
 }
 
-/** Writes the next policies of a minion, beside those in force; what a generation that was cut short has left goes. */
+/** Writes a minion's next policies beside those in force. It removes what an interrupted generation has left there. */
 export async function writeNext({ next }: PolicyFolders, text: string, origin?: Origin): Promise<void> {
-  // As nearly always, it is not there, and the folder above it is.
+  // The usual case: the folder is missing, and its parent exists.
   const isMade = await mkdir(next, { mode: 0o700 }).then(
     () => true,
     () => false,
@@ -66,9 +66,9 @@ export async function writeNext({ next }: PolicyFolders, text: string, origin?: 
 }
 
 /**
- * Puts the next policies into force: those in force become the archive, the next ones take their place. A reader sees the old
- * ones, none for a moment, or the new ones; never a part. What dies between the two renames is ended by `repairFolders`; what
- * fails there puts the old ones back.
+ * Puts the next policies into force: those in force become the archive, and the next ones take their place. A reader
+ * sees the old ones, none for a moment, or the new ones, but never a part. After a crash between the two renames,
+ * `repairFolders` completes the swap. After an error there, the old ones are put back.
  */
 export async function swapFolders({ current, next, archive }: PolicyFolders): Promise<void> {
   // Without any in force, those in the archive may be the only ones there are.
@@ -106,7 +106,7 @@ export async function dropUnsealed({ archive }: PolicyFolders, secrets: readonly
 /** Ends a swap that was cut short, and drops next policies nobody approved. */
 export async function repairFolders({ current, next, archive }: PolicyFolders): Promise<void> {
   const [hasCurrent, hasNext, hasArchive] = await Promise.all([current, next, archive].map(isThere));
-  // Only in the middle of a swap are there policies from before and none in force: then the next ones were approved.
+  // An archive without policies in force exists only in the middle of a swap, so the next policies were approved.
   if (!hasCurrent && hasArchive) return await rename(hasNext ? next : archive, current);
   if (hasNext) await rm(next, { recursive: true, force: true });
 }
@@ -132,7 +132,7 @@ async function isThere(file: string): Promise<boolean> {
   );
 }
 
-/** What fails for one folder like this fails for all of them. */
+/** These errors of one folder hit all folders. */
 const OF_ALL: ReadonlySet<string> = new Set([
   'ENOSPC',
   'EDQUOT',
@@ -145,8 +145,8 @@ const OF_ALL: ReadonlySet<string> = new Set([
 
 /**
  * Works on the folders of one minion.
- * @returns why it cannot be done, when that is these folders' alone: a file in their place, rights that were taken away
- * @throws whatever else the work throws
+ * @returns the fault, if it concerns only these folders, such as a file in their place or missing rights
+ * @throws any other error of the work
  */
 export async function folderFaultOf(work: () => Promise<unknown>): Promise<string | undefined> {
   try {

@@ -19,7 +19,7 @@ export type Next = Swapped & {
   text: string;
   secrets: readonly string[];
   origin?: Origin | undefined;
-  /** Nobody knows what is in force: these may be already, by a generation that was cut short. */
+  /** The policies in force are unknown. An interrupted generation may already have put these into force. */
   unknown: boolean;
 };
 export type Putting = {
@@ -31,7 +31,7 @@ export type Putting = {
   hooks: GenerationHooks;
   watch: Stopwatch;
 };
-/** Whose policies are not in force, and whether to try again without a change; or are not removed, of one that is gone. */
+/** A minion whose policies were not put into force, or not removed, and whether to retry it without a change. */
 export type Failure = { minion: MinionName; reason: string; retryable: boolean; gone?: true };
 /** Whether the folders of the hooks of minions hold any. */
 export type NodeHooks = { ready: boolean; finished: boolean };
@@ -40,9 +40,9 @@ export type NodeHooks = { ready: boolean; finished: boolean };
 const FILES_AT_ONCE = 8;
 
 /**
- * Puts policies into force that belong together: the fence is checked once for all, and one transaction notes all. What is
- * cut short in between leaves whole policies, and no digest: the next generation looks at the files themselves.
- * @returns whom hooks have refused, and whose folder cannot be used
+ * Puts a group of policies into force, with one check of the fence and one transaction for all. A crash in between
+ * leaves whole policies without a digest, so the next generation compares the files themselves.
+ * @returns the minions that hooks refused, and those whose folder cannot be used
  * @throws ColonnadeError `conflict`, `unavailable`
  */
 export async function putPolicies(
@@ -52,7 +52,7 @@ export async function putPolicies(
 ): Promise<readonly Failure[]> {
   const { generation, store, watch } = putting;
   const refused: Failure[] = [];
-  /** A folder that cannot be used is that of one minion, and of no other. @returns for whom `work` says true */
+  /** An unusable folder fails only its own minion. @returns the minions for which `work` returns true */
   const choose = async (some: readonly Next[], work: (next: Next) => Promise<boolean>) => {
     const chosen: Next[] = [];
     await forEachAtOnce(some, FILES_AT_ONCE, async (next) => {
@@ -102,7 +102,9 @@ async function isInForce(next: Next, putting: Putting): Promise<boolean> {
   return next.unknown && (await readDigest(foldersOf(putting, next.minion).current)) === next.digest;
 }
 
-/** Why its new policies may not be put into force. What a hook has refused is refused until something changes (as in Rudder). */
+/**
+ * Why a minion's new policies may not be put into force. As in Rudder, a hook's refusal holds until something changes.
+ */
 async function refusalOf(
   minion: TouchedMinion,
   putting: Putting,

@@ -4,12 +4,12 @@ import { type MinionName, nameOf, type Pending } from '../store/touches.ts';
 import { folderFaultOf, listFolders, policyFolders, removeFolders } from './policy-folders.ts';
 import type { Failure } from './put-policies.ts';
 
-/** A deletion can be told for as long as the stream keeps it, seven days; a folder of which none was goes after that. */
+/** The stream keeps the event of a deletion for seven days. A folder without such an event is removed after that. */
 const LOST_MS = 8 * 86_400_000;
 
 /**
- * Removes the policies of minions that are not in the estate any more: those that are told to be gone, whose hooks have ended. What
- * merely is not there may be a deletion whose hooks are still to run, and they are told of the folder.
+ * Removes the policies of deleted minions whose hooks have ended. A minion that is merely missing keeps its folder,
+ * because the hooks of its deletion may still have to run, and they get that folder.
  */
 export async function removeGone(
   { touched, gone }: Pick<Pending, 'touched' | 'gone'>,
@@ -28,7 +28,7 @@ export async function removeGone(
   return failed;
 }
 
-/** @returns that its folder cannot be removed now */
+/** @returns a failure if the folder cannot be removed now */
 async function removePoliciesOf(
   { master, id }: MinionName,
   stateDir: string,

@@ -16,8 +16,8 @@ type Step = (typeof STEPS)[keyof typeof STEPS];
 export type Stopwatch = ReturnType<typeof createStopwatch>;
 
 /**
- * How long the steps of a generation took: all of them, those that had nothing to do too. A step that
- * is done several times adds up, at the same time too, so a step may take longer than the whole.
+ * Times the steps of a generation, including those with nothing to do. Repeated and parallel runs of a step add up, so
+ * a step may take longer than the whole.
  */
 export function createStopwatch() {
   const steps = new Map<Step, number>(Object.values(STEPS).map((step) => [step, 0]));

@@ -9,14 +9,14 @@ function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
     process.kill(-groupId, signal);
     return true;
   } catch (thrown) {
-    // EPERM: somebody is there who is no longer ours.
+    // EPERM: the group has a process that we may no longer signal.
     return (thrown as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 
 /**
- * Ends a process group: TERM, then KILL for whoever is left after the grace. The group is that of a hook whose end has not
- * been seen yet, so that its number cannot be another's.
+ * Ends a process group: TERM, then KILL for what is left after the grace. The hook's exit has not been seen yet, so no
+ * other group can have its number.
  */
 export async function endGroup(groupId: number, graceMs: number): Promise<void> {
   if (!signalGroup(groupId, 'SIGTERM')) return;

@@ -54,7 +54,7 @@ export type HookEnd = {
   slow: boolean;
   stdout: string;
   stderr: string;
-  /** Of both streams, what is left out between the beginning and the end. */
+  /** The bytes left out between the beginning and the end, for both streams together. */
   droppedBytes: number;
 };
 
@@ -139,7 +139,10 @@ function startFault(error: Error): string {
   return `could not be started: ${START_FAULTS[code] ?? 'the system refused'} (${code})`;
 }
 
-/** A hook of which nobody can note that it runs may not go on: nobody would end it when it hangs, or after a death of ours. */
+/**
+ * A hook whose start cannot be stored is ended. Otherwise nothing would end it when it hangs, or when this process
+ * dies.
+ */
 async function tellStart(child: HookProcess, { graceMs }: HookCommand, watch: HookWatch): Promise<void> {
   const pid = child.pid as number;
   try {
@@ -151,7 +154,7 @@ async function tellStart(child: HookProcess, { graceMs }: HookCommand, watch: Ho
   }
 }
 
-/** Waits for the end, by itself or by ours. */
+/** Waits until the hook ends by itself, or is killed. */
 async function supervise(
   child: HookProcess,
   command: HookCommand,
@@ -183,7 +186,7 @@ async function supervise(
   return { why: { ...first, reason: `${first.reason}, and is still running` }, end };
 }
 
-/** What the hook itself wrote is in the pipes when it ends; what a process it left behind may still write is not waited for. */
+/** The hook's own output is in the pipes when it ends. Output of processes that it left behind is not waited for. */
 async function drain(child: HookProcess): Promise<void> {
   const open = [child.stdout, child.stderr].filter((stream) => !stream.closed);
   if (open.length > 0) {

@@ -19,7 +19,7 @@ export type RunResult = {
 
 /** What is known of an earlier try of the same run, and where this one is written down. */
 export type RunLedger = {
-  /** The result of a hook that has ended; `begun` of one whose end nobody saw. */
+  /** The result of a hook that has ended, or `begun` if its end was not seen. */
   known(hook: string): HookResult | 'begun' | undefined;
   begun(hook: string): void;
   /** Its process, which leads a group of its own. */

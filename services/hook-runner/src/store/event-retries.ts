@@ -18,7 +18,7 @@ export type EventRetries = {
   drop(run: string): void;
 };
 
-/** Of 64 KiB each at most; beyond that, events wait in the stream. */
+/** Each retry has at most 64 KiB. Beyond this number, events wait in the stream. */
 const MOST_WAITING = 10_000;
 
 export function createEventRetries(db: Database, write: Write, nowMs: () => number): EventRetries {

@@ -10,13 +10,12 @@ import {
   touchOf,
 } from './touches.ts';
 
-/** How one generation went. */
 export type GenerationRecord = {
   /** When it began, ISO 8601; no two have the same. */
   id: string;
   endedAt: string;
   status: 'finished' | 'failed';
-  /** Of the minions whose policies changed: `master/id`. */
+  /** The minions whose policies changed, as `master/id`. */
   updated: readonly string[];
   failed: readonly { minion: string; reason: string }[];
   reason: string | undefined;
@@ -44,17 +43,16 @@ export type Swapped = { minion: TouchedMinion; digest: string };
 export type GenerationStore = {
   /** All of them in one transaction: an import may touch thousands, and each transaction waits for the disk. */
   touch(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
-  /** What is due. */
   pending(): Pending | undefined;
-  /** The newest ten changes behind it. Of several that touch the same minions, only the last is known. */
+  /** The newest ten changes that caused it. When several touch the same minions, only the last is known. */
   causesOf(pending: Pending): string[];
   /** Milliseconds until the next minion is tried again; undefined: none waits. */
   dueInMs(): number | undefined;
   /** Digests of the policies in force, by `master/id`; none where nobody knows, as in the middle of a swap. */
   digestsOf(minions: readonly MinionName[]): ReadonlyMap<string, string>;
-  /** Of all minions. */
+  /** The digests of all minions. */
   digests(): ReadonlyMap<string, string>;
-  /** What is noted of them is not what is there: nobody knows what is, and they are to be generated. */
+  /** Forgets their digests, because their folders may differ from them, and touches these minions. */
   doubt(minions: readonly MinionName[]): void;
   /**
    * Their policies are about to be swapped: until `swapped` is noted nobody knows which ones are in force.
@@ -63,16 +61,18 @@ export type GenerationStore = {
   beginSwap(minions: readonly MinionName[]): void;
   /** Their new policies are in force. @param owed the generation whose node-finished hooks still have to run for them */
   noteSwapped(swapped: readonly Swapped[], owed: string | undefined): void;
-  /** Minions with new policies of which no generation that ended has told, those of broken ones too. */
+  /**
+   * Minions with new policies that no finished generation has reported yet, including those of interrupted generations.
+   */
   swapped(): readonly TouchedMinion[];
   /** Those among them whose node-finished hooks have not run to their end, and of which generation. */
   owed(): readonly { minion: TouchedMinion; generation: string }[];
-  /** They have. */
+  /** Notes that a minion's node-finished hooks have run. */
   noteFinished(minion: MinionName): void;
   forget(minion: MinionName): void;
   /**
-   * In one transaction: what became of it, what it was for (undefined: that stays to be done), whom it has looked at, so that they
-   * need not be tried again for an earlier failure, and who has to be.
+   * Ends a generation in one transaction. It stores the outcome, clears the changes that it covered (undefined: they
+   * stay pending), clears the retries of the minions that it looked at, and notes the new retries.
    */
   end(
     record: GenerationRecord,
@@ -80,10 +80,7 @@ export type GenerationStore = {
     lookedAt: readonly MinionName[],
     again: readonly Again[],
   ): void;
-  /**
-   * Notes that these folders are nobody's, and no others.
-   * @returns those that have been for so long
-   */
+  /** Notes that exactly these folders have no minion. @returns those that have had none for so long */
   lost(minions: readonly MinionName[], forMs: number): readonly MinionName[];
   /** What became of the list of a generation's minions for Salt. */
   noteRefresh(generation: string, outcome: 'notified' | 'dropped'): void;
@@ -149,7 +146,7 @@ function recordsOf(db: Database): Pick<GenerationStore, 'history' | 'find' | 'ne
     history: (limit, before = '~') =>
       db
         .all<Omit<GenerationSummary, 'reason'> & { reason: string | null }>(
-          // A record of a large estate is most of a MiB: hundreds of them are not for this process.
+          // A large estate's record is almost a MiB, so hundreds of them must not be loaded here.
           `SELECT id, record ->> '$.endedAt' AS endedAt, record ->> '$.status' AS status, record ->> '$.reason' AS reason,
              json_array_length(record, '$.updated') AS updatedCount, json_array_length(record, '$.failed') AS failedCount
            FROM generations WHERE id < ? ORDER BY id DESC LIMIT ?`,

@@ -47,7 +47,6 @@ export type RunStore = Disposable & {
   ledger(run: RunId): RunLedger;
   /** @throws ColonnadeError `conflict`: another leads now */
   end(run: RunId, result: Pick<RunResult, 'status' | 'notRun'> & { fault: string | undefined }): void;
-  /** A run that has ended. */
   ended(id: string): RunRecord | undefined;
   /** Newest first; those that began before a place. */
   history(limit: number, event?: string, before?: number): readonly RunRecord[];
@@ -78,7 +77,7 @@ export type RunStoreOptions = {
 };
 
 /**
- * Opens the file and takes the lead: whoever led before can write nothing any more.
+ * Opens the file and takes the lead. The previous leader can write nothing from then on.
  * @throws ColonnadeError `unavailable`, `misconfigured`
  */
 export function openRunStore(file: string, options: RunStoreOptions = {}): RunStore {

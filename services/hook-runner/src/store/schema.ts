@@ -28,7 +28,7 @@ export const MIGRATIONS: readonly string[] = [
   ) STRICT;
   CREATE INDEX results_under_way ON results (run) WHERE result IS NULL;
   `,
-  // touches: whom changes concern that no generation has taken up to its end. policies: digest of what is in force.
+  // touches: the minions with changes that no generation has finished yet. policies: the digest of what is in force.
   `
   CREATE TABLE touches (
     id INTEGER PRIMARY KEY AUTOINCREMENT,
@@ -38,12 +38,12 @@ export const MIGRATIONS: readonly string[] = [
   CREATE TABLE policies (minion TEXT NOT NULL PRIMARY KEY, digest TEXT NOT NULL) STRICT;
   CREATE TABLE generations (id TEXT NOT NULL PRIMARY KEY, record TEXT NOT NULL) STRICT;
   `,
-  // Minions whose policies were swapped by a generation that has not come to its end: the one that does tells of them.
+  // Minions whose policies an unfinished generation has swapped. The next one that finishes reports them.
   'CREATE TABLE swapped (minion TEXT NOT NULL PRIMARY KEY, facts TEXT NOT NULL) STRICT;',
   // owed: the generation whose node-finished hooks have not run for it yet; null: none has to run.
   'ALTER TABLE swapped ADD COLUMN owed TEXT;',
-  // due_ms, tries: of a minion that failed, when it is tried again and how often it has failed. gone: its folder may go, its last hooks
-  // have ended. lost: since when folders are of nobody although no deletion was told.
+  // due_ms, tries: when a failed minion is tried again, and how often it has failed. gone: its last hooks have ended,
+  // so its folder may go. lost: since when a folder has had no minion, without an event of its deletion.
   `
   ALTER TABLE touches ADD COLUMN due_ms INTEGER NOT NULL DEFAULT 0;
   ALTER TABLE touches ADD COLUMN tries INTEGER NOT NULL DEFAULT 0;

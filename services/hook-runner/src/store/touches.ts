@@ -11,11 +11,11 @@ export const minionNamed = (name: string): MinionName => {
   return { master, id };
 };
 
-/** Whom a change concerns, and that change in words. */
+/** The minions that a change touches, and that change in words. */
 export type Touch = Touched & { cause?: string };
 
 export type Pending = {
-  /** What `end` takes away: what was due then. Changes that come meanwhile join the next generation. */
+  /** `end` removes the touches up to here. Later changes join the next generation. */
   upTo: number;
   atMs: number;
   touched: readonly Touched[];
@@ -23,7 +23,7 @@ export type Pending = {
   rewrite: boolean;
   /** Minions that are told to be gone, and whose last hooks have ended: their folders may go. */
   gone: readonly MinionName[];
-  /** How often minions have failed that wait to be tried again, by name, those that are not due among them. */
+  /** How often each minion that waits for a retry has failed, by name. It includes those that are not due. */
   tries: ReadonlyMap<string, number>;
 };
 
@@ -37,12 +37,16 @@ const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${LONGEST_WAIT_MS})`;
 const CAUSES = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why FROM touches
   WHERE id <= ?2 AND ${IS_DUE} AND why IS NOT NULL GROUP BY why ORDER BY max(id) DESC LIMIT 10`;
 
-/** Whom changes concern, and who is tried again, until a generation that came to its end has taken them. Writes are the caller's transaction. */
+/**
+ * Keeps touched minions and retries until a finished generation has covered them. Writes run in the caller's
+ * transaction.
+ */
 export function createTouches(db: Database, nowMs: () => number) {
   return {
     add({ cause, ...touched }: Touch, { rewrite = false, gone = false, tries = 0, inMs }: How = {}): void {
       const dueMs = inMs === undefined ? 0 : Math.ceil(nowMs() + inMs);
-      // The same again takes its place, behind what a generation has taken meanwhile: while none comes to its end, it is one row still.
+      // A repeated touch replaces its row, behind what a generation has taken meanwhile. So it stays one row while no
+      // generation finishes.
       if (inMs === undefined) {
         db.run(
           'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = 0',
@@ -65,7 +69,7 @@ export function createTouches(db: Database, nowMs: () => number) {
       const due = db.get<{ due: number | null }>(sql, nowMs())?.due ?? undefined;
       return due === undefined ? undefined : due - nowMs();
     },
-    /** Those a generation has taken, and minions it has looked at that would be tried again for an earlier failure. */
+    /** Drops the touches that a generation has taken, and the retries of the minions that it has looked at. */
     drop({ upTo, atMs }: Pending, lookedAt: readonly MinionName[]): void {
       const texts = JSON.stringify(lookedAt.map((one) => JSON.stringify(touchOf(one))));
       db.run(

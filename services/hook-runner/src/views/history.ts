@@ -22,7 +22,7 @@ export function viewRuns(
 ): z.output<typeof hooksHistory.response> {
   const known = event === undefined ? undefined : eventNamed(event);
   const rows = store.history(limit + 1, known, placeOf(after));
-  // One run is shown in any case, or whoever reads on would never come past it.
+  // At least one run is shown, or a caller who pages would never get past it.
   const runs = fitting(rows.slice(0, limit).map(viewRun), 1);
   const last = rows[runs.length - 1];
   const next = rows.length > runs.length && last !== undefined ? { next: String(last.place) } : {};
@@ -95,7 +95,10 @@ export function viewGenerationDetail(
   };
 }
 
-/** The first ones, as many as are shown and as fit half of an answer. @param least so many do, whatever they take */
+/**
+ * The first items, up to the limit and up to half the size of an answer.
+ * @param least so many are kept, whatever their size
+ */
 function fitting<T>(items: readonly T[], least = 0): T[] {
   let left = LIMITS.generationListBytes;
   return items.slice(0, LIMITS.generationMinions).filter((item, i) => {

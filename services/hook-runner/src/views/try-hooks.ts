@@ -15,12 +15,12 @@ import { eventNamed } from './list-folders.ts';
 type Request = z.output<typeof hooksTry.request>;
 type Answer = z.output<typeof hooksTry.response>;
 
-/** Instead of a variable that the runner's own environment gives: it may be anything. */
+/** Shown in place of a variable from the runner's own environment, which may hold anything. */
 const HIDDEN = '*******';
 
 /**
- * Runs the hooks of an event by hand: what they are told is what the caller says, and nothing of what the event means
- * happens, but what the hooks themselves do. A dry run only tells what would run.
+ * Runs the hooks of an event by hand, with the caller's parameters. The event itself does not happen. A dry run only
+ * says what would run.
  * @throws ColonnadeError `bad_request`, `unavailable`
  */
 export async function tryHooks(
@@ -64,7 +64,7 @@ function completeParameters(
   return Object.fromEntries(wanted.map((one) => [one, all[one] ?? '']));
 }
 
-/** Places that nobody else can know, with what is there now. There are no next policies: those in force stand for them. */
+/** The paths that only the runner knows. There are no next policies, so those in force stand in for them. */
 function knownParameters(
   event: HookEventName,
   { RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: master }: Readonly<Record<string, string>>,
@@ -88,7 +88,7 @@ function knownParameters(
   return Object.fromEntries(Object.entries(known).filter(([name]) => Object.hasOwn(own, name)));
 }
 
-/** A name, and no way to another folder. */
+/** Whether a text is a plain name that cannot lead to another folder. */
 function isPlain(text: string): boolean {
   return text !== '' && text !== '.' && text !== '..' && !/[/\\]/u.test(text);
 }

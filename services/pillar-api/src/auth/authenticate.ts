@@ -24,7 +24,7 @@ import { RIGHTS_OF, tokenOf, type WorkloadCredential, type Workloads } from './w
 
 type AuthStore = Pick<EstateStore, 'getToken' | 'getBranch' | 'listCollections'>;
 
-/** What tells who somebody is. */
+/** What authentication needs. */
 export type Authenticator = {
   store: AuthStore;
   /** Undefined: API tokens only. */
@@ -33,24 +33,30 @@ export type Authenticator = {
   noteUse: ReturnType<typeof createTokenUse>;
 };
 
-/** Who asks. The token itself stays in the closure of `granted`, for as long as the request lives. */
+/** The caller of a request. Its token stays in the closure of `granted` for as long as the request lives. */
 export type Principal = {
   sub: string;
-  /** Of an API token; whoever comes with a token of the issuer's has none. */
+  /** The id of an API token. A caller with a token of the OpenID Connect issuer has none. */
   tokenId: string | undefined;
-  /** Who shares one rate: each API token has its own, a user of the issuer's one for all his tokens. */
+  /**
+   * Callers with the same key share one rate. Each API token has its own, and all tokens of one OpenID Connect user
+   * share one.
+   */
   rateKey: string;
-  /** Of both kinds, scoped or not: what records call his groups. */
+  /** All roles, scoped or not. Audit records show them as the user's groups. */
   roles: readonly Role[];
   /** For the whole estate. */
   wholeRoles: readonly Role[];
-  /** What some role of the caller allows, be it for a part of the estate; where, `requireOn` says. */
+  /** The permissions of all the caller's roles, including scoped ones. `requireOn` checks the scope. */
   permissions: ReadonlySet<Permission>;
   access: Access;
   granted: WithGrant;
-  /** Of a workload that came with an identity of its own, or for its first one. */
+  /** Set for a workload that came with its identity, or to get its first one. */
   workload: WorkloadCredential | undefined;
-  /** Who it is now, for what goes on longer than a request. @throws ColonnadeError as `authenticate` */
+  /**
+   * Authenticates the caller again, for work that lasts longer than a request.
+   * @throws ColonnadeError as `authenticate`
+   */
   renew: () => Promise<Principal>;
 };
 
@@ -63,10 +69,11 @@ export function hashToken(token: string): string {
 }
 
 /**
- * Finds who a request comes from. Reads the store every time: a deleted or revoked token is refused from the next
+ * Authenticates a request. It reads the store every time, so a deleted or revoked token is refused from the next
  * request on.
  * @param headers Authorization, or X-Colonnade-Token
- * @throws ColonnadeError `unauthorized`, of an API token the same for every reason | `unavailable` (the issuer's keys)
+ * @throws ColonnadeError `unauthorized` (for an API token, the same for every reason) | `unavailable` (the issuer's
+ * keys)
  */
 export async function authenticate(
   authenticator: Authenticator,
@@ -121,7 +128,7 @@ async function ofIssuer(
   };
 }
 
-/** A workload has no role: what it may do here is its own, and its identity makes no grants. */
+/** A workload has no role. It may only act on its own data, and its identity makes no grants. */
 function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Principal, 'renew'> {
   const isFirst = workload.kind === 'enrolment';
   const sub = isFirst ? 'enrolment' : workload.identity.sub;
@@ -172,8 +179,8 @@ export type WithGrant = <Req extends z.ZodType>(
 ) => Promise<Ungranted<Req> & { grant: string }>;
 
 /**
- * Gives requests their single-use permission slips for crypto-kms, signed with a key derived from the user's token: each proves that
- * this user is here now and asks for this one thing.
+ * Makes the single-use grants for crypto-kms, signed with a key derived from the user's token. Each proves that this
+ * user asks for this one thing now.
  */
 export function granter(holder: { token: string; tokenId: string; sub: string }): WithGrant {
   return async (endpoint, message) => {

@@ -2,23 +2,23 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { createRemoteJWKSet, customFetch, type JWTVerifyGetKey } from 'jose';
 import { z } from 'zod';
 
-/** What is asked of an issuer, in bytes and milliseconds. */
+/** The limits of a request to an issuer, in bytes and milliseconds. */
 const MAX_BYTES = 256 * 1024;
 const TIMEOUT_MS = 3000;
 /** Between two tries to reach an issuer that did not answer. */
 const RETRY_MS = 5000;
 /** Between two looks for a key that is not in the set: made-up key ids must not become a flood of requests. */
 const REFETCH_MS = 10_000;
-/** A key the issuer has taken out of its set signs nothing for longer than this. */
+/** A key that the issuer has removed from its set is accepted no longer than this. */
 const KEYS_KEPT_MS = 10 * 60_000;
-/** As long as the issuer's own address of its keys is believed. */
+/** How long the discovered address of the keys is cached. */
 const DISCOVERY_KEPT_MS = 60 * 60_000;
 
 const zDiscovery = z.object({ issuer: z.string(), jwks_uri: z.string() });
 
 /** Gives the keys of an issuer, asked for when they are needed first. */
 export type IssuerKeys = {
-  /** @throws ColonnadeError `unavailable` while the issuer cannot be reached or says what it must not */
+  /** @throws ColonnadeError `unavailable` while the issuer cannot be reached or gives an invalid answer */
   get(): Promise<JWTVerifyGetKey>;
 };
 
@@ -50,7 +50,7 @@ export function createIssuerKeys(issuer: string, nowMs: () => number = () => per
     } catch (cause) {
       const error = unavailable(cause);
       failed = { error, untilMs: nowMs() + RETRY_MS };
-      // What was discovered before goes on: only its age is in question.
+      // The earlier result stays in use: it is only old, not wrong.
       if (found !== undefined) return found.keys;
       throw error;
     } finally {

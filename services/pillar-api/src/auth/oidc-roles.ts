@@ -10,7 +10,7 @@ import {
 } from '@colonnade/contracts';
 import { z } from 'zod';
 
-/** One line of OIDC_ROLES_FILE: who is in this group has this role, for the whole estate or in a scope. */
+/** One line of OIDC_ROLES_FILE: the members of this group have this role, for the whole estate or in a scope. */
 const zGroupRole = z
   .strictObject({
     group: z.string().min(1).max(LIMITS.oidcGroupChars),

@@ -21,7 +21,7 @@ export type OidcOptions = {
   maxAgeS: number;
 };
 
-/** Who a token of the issuer's belongs to. */
+/** The user of a token of the issuer. */
 export type OidcIdentity = Held & { sub: string; jti: string | undefined; issuedAtMs: number };
 
 export type Oidc = {
@@ -84,7 +84,7 @@ function identityOf(options: OidcOptions, payload: JWTPayload): OidcIdentity {
   return { ...held, sub: sub.data, jti, issuedAtMs: (payload.iat ?? 0) * 1000 };
 }
 
-/** Total. What the token is wrong about is told: it is the sender's own, and says nothing of ours. */
+/** Turns any error into ours. It may say what is wrong with the token, which is the sender's own. */
 function toRefusal(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   if (thrown instanceof errors.JWTExpired) {

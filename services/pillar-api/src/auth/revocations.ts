@@ -3,16 +3,15 @@ import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import type { OidcIdentity } from './oidc.ts';
 
 /**
- * A JWT is good until it expires, whoever is asked in between. What can be taken back is kept here: all tokens that a
- * user was given up to now, or one token by its `jti`. Kept among the API tokens, as one without a hash, which
- * nobody can present: so it is read and copied like them, and a revocation holds from the next request on,
- * in every process.
+ * A JWT is valid until it expires, so revocations are kept here. One covers all tokens that a user got so far, or one
+ * token by its `jti`. It is stored as an API token without a hash, which no caller can present. So it is read and
+ * copied like API tokens, and holds in every process from the next request on.
  */
 const PREFIX = 'revoked.';
 
 export type Revoked = { sub: string } | { jti: string };
 
-/** The record of a revocation; it may go when no token it is about can still be young enough. */
+/** The record of a revocation. It may be removed when all tokens that it covers are too old anyway. */
 export function revocationRecord(
   what: Revoked,
   nowMs: number,
@@ -39,13 +38,13 @@ export function kindOf({ id }: Pick<ApiTokenRecord, 'id'>): 'sub' | 'jti' {
   return id.startsWith(`${PREFIX}sub.`) ? 'sub' : 'jti';
 }
 
-/** A user who was given a token after the revocation is let in again: so says the issuer, who knows him. */
+/** A token that was issued after the revocation is accepted: the issuer has vouched for its user again. */
 export async function isRevoked(
   store: Pick<EstateStore, 'getToken'>,
   { sub, jti, issuedAtMs }: OidcIdentity,
 ): Promise<boolean> {
   const ofUser = await store.getToken(revocationId('sub', sub));
-  // Whole seconds are all that `iat` has: one given in the very second is taken for an earlier one.
+  // `iat` has whole seconds, so a token from the very second of the revocation counts as revoked.
   if (ofUser !== undefined && issuedAtMs <= ofUser.createdAtMs) return true;
   return jti !== undefined && (await store.getToken(revocationId('jti', jti))) !== undefined;
 }

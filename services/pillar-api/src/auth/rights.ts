@@ -23,29 +23,28 @@ export function requirePermission(held: ReadonlySet<Permission>, wanted: Permiss
 }
 
 /**
- * Roles for a part of the estate. Deny by default: a scope holds what all of its fields hold, and what has no target
- * (masters, tokens, a whole minion's pillar) is in none.
+ * Scoped roles. Access is denied by default: a target is in a scope only if it matches all of the scope's fields.
+ * Things without a target (masters, tokens, a minion's whole pillar) are in no scope.
  */
 
 /** What may be in a scope. A pillar has a name; a collection, a minion or a template itself has none. */
 export type Target = { tgtType: TgtType; tgtId: string; name?: string };
 
-/** What a request may do, and whether anybody has asked; see `defineRoute`. */
+/** A request's rights, and how often its handler has checked them. See `requireChecked` in http/route.ts. */
 export type Access = {
   /** For the whole estate. */
   whole: ReadonlySet<Permission>;
   scoped: readonly ScopedRole[];
   /** Scope checks made in this request. */
   checks: { count: number };
-  /** The tree of collections. */
   tree: Tree;
 };
 
 type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
 
 /**
- * Asks whether the caller may do this to that. Every route with `scope: 'target'` calls it for whatever it shows or
- * changes; of lists `selectOn` keeps what may be seen.
+ * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls it for what it shows or
+ * changes. Lists use `selectOn`, which keeps what the caller may see.
  * @throws ColonnadeError `forbidden`
  */
 export async function requireOn(
@@ -83,8 +82,8 @@ export async function selectOn(
 }
 
 /**
- * The pure rule. `branch`: the ids of the collection and of all above it, when the target is of a collection. Prefixes
- * of names let nobody write what has no name; to read it, they do not count: it holds no value.
+ * The pure rule. For a collection's target, `branch` has the ids of the collection and of its ancestors. A scope with
+ * prefixes of names may read a target without a name, which holds no value, but may not write it.
  */
 export function isInScope(
   scope: ScopedRole,

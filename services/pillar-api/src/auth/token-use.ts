@@ -2,10 +2,10 @@ import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 
 /** Between two notes of the same token's use: reads must not become writes. */
 const EVERY_MS = 60_000;
-/** Tokens remembered; it is forgotten whom they were when there are more. */
+/** The most tokens that are remembered. Beyond that they are forgotten. */
 const REMEMBERED = 10_000;
 
-/** Notes uses of API tokens in the background, each at most once a minute; what cannot be noted is left. */
+/** Notes the uses of API tokens in the background, each at most once a minute. A note that fails is dropped. */
 export function createTokenUse(store: Pick<EstateStore, 'noteTokenUse'>) {
   const triedAtMs = new Map<string, number>();
   return (token: Pick<ApiTokenRecord, 'id' | 'lastUsedAtMs'>, nowMs: number): void => {
@@ -13,7 +13,7 @@ export function createTokenUse(store: Pick<EstateStore, 'noteTokenUse'>) {
     if (nowMs - lastMs < EVERY_MS) return;
     if (triedAtMs.size >= REMEMBERED) triedAtMs.clear();
     triedAtMs.set(token.id, nowMs);
-    // The store is watched elsewhere, and the request itself says when it is away.
+    // Readiness and the request itself report a store that is away.
     store.noteTokenUse(token.id, nowMs).catch(() => {});
   };
 }

@@ -16,7 +16,7 @@ import {
 
 type StateStore = Pick<EstateStore, 'getTask' | 'getMaster' | 'listMasters' | 'getMinion' | 'getService'>;
 
-/** Who comes with an identity of a workload, or with a one-time token or a host's key to get one. */
+/** A workload's identity, or the one-time token or host key with which a workload gets one. */
 export type WorkloadCredential =
   | { kind: 'identity'; identity: WorkloadIdentity; token: string }
   | { kind: 'enrolment'; token: string };
@@ -26,7 +26,7 @@ export type Workloads = {
   authenticate(token: string, nowMs: number): Promise<WorkloadCredential | undefined>;
 };
 
-/** What each may do here: nothing of it is for anybody else's pillars. */
+/** What each kind of workload may do. None of it reaches another's pillars. */
 export const RIGHTS_OF: Readonly<Record<Workload['kind'] | 'enrolment', readonly Permission[]>> = {
   task: ['identity:self', 'identity:pillars'],
   minion: ['identity:self', 'identity:pillars'],
@@ -93,8 +93,8 @@ async function isEnrolled(store: StateStore, id: string, sid: string | undefined
 }
 
 /**
- * The credential of a request: `Authorization: Bearer`, or `X-Colonnade-Token`, where something in between takes the
- * other one for itself. Two that differ are none.
+ * The credential of a request: `Authorization: Bearer`, or `X-Colonnade-Token` where a proxy uses that header itself.
+ * Two different credentials are refused.
  * @throws ColonnadeError `unauthorized`
  */
 export function tokenOf(headers: {

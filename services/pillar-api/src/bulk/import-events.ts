@@ -2,13 +2,13 @@ import type { OutboxDraft } from '@colonnade/estate-store';
 import { estateEvent, masterEvent, minionEvent } from '../estate/estate-events.ts';
 import type { Planned } from './planned.ts';
 
-/** Scopes told in one event: also with the longest names it fits a parameter of a hook. */
+/** The most scopes in one event. Even with the longest names, they fit a hook's parameter. */
 const SCOPES_PER_EVENT = 150;
 
 /**
- * What an import leaves in the outbox: an event for each record that is no pillar, as always, and for all pillars
- * together `estate.imported`, which names the scopes that changed, in parts. A hundred thousand events of pillars would
- * keep everybody who listens busy for minutes; whoever wants to know compiles the scopes.
+ * The events of an import: one for each record that is no pillar, and `estate.imported` for all pillars together, which
+ * names the changed scopes in parts. A hundred thousand events of pillars would keep every reader busy for minutes. A
+ * reader that needs more compiles those scopes.
  */
 export function createImportEvents(importId: string): {
   add(planned: Planned): void;

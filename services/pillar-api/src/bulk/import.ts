@@ -84,7 +84,7 @@ export async function importEstate(
       async (steps) => {
         for (const { line, planned } of steps) reporting.add(line, planned);
         await stage(steps);
-        // Lets the news of a closed connection arrive.
+        // Yields, so that a closed connection is noticed.
         await setImmediate();
         ask.signal.throwIfAborted();
       },
@@ -187,7 +187,7 @@ function tooLarge(line: number, maxMib: number): ColonnadeError {
   return new ColonnadeError('too_large', `${why}. Nothing was imported: ${fix}`);
 }
 
-/** An import to which nothing was added for so long has no process any more. Milliseconds. */
+/** An import that got no new record for this many milliseconds has lost its process. */
 const IDLE_MS = 10 * 60_000;
 
 /** Removes the staged rows of imports whose process has ended. @throws ColonnadeError `unavailable` */

@@ -46,7 +46,7 @@ export async function planCollection(
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   may(principal, 'collection:write');
-  // It chooses among all minions.
+  // A rule can select any minion.
   if (isRuled) may(principal, 'minion:write');
   if (found === undefined && owner !== principal.sub) may(principal, 'collection:assign-owner');
   const put = { kind: 'collection.put', expect: found?.tick ?? 'absent', record } as const;
@@ -56,7 +56,7 @@ export async function planCollection(
 
 type Collection = { name: string; parentId: string | undefined; owner: string };
 
-/** The rule as it is: `fromPlain` would make 1.0 of it 1. */
+/** The rule is kept as it is, because `fromPlain` would turn 1.0 into 1. */
 function collectionOf({ name, parentId, owner }: Collection, rule: string | null): Value {
   const ruled = rule === null ? {} : { rule: parseValue(rule) };
   return Object.assign(fromPlain({ name, parent_id: parentId ?? null, owner }) as ValueObject, ruled);
@@ -91,7 +91,7 @@ export async function planMinion({ principal, lookup }: Planning, asked: Of<'min
     throw unknownMaster();
   }
   const found = await lookup.getMinion(master, id);
-  // Those by rule are nobody's to import.
+  // Memberships by rule cannot be imported.
   const named = found && { collections: namedCollections(found) };
   const collections = asked.collections ?? named?.collections ?? [];
   for (const [index, collection] of collections.entries()) {
@@ -153,7 +153,7 @@ export async function planService(
   return { ...planned, change: { kind: 'service.put', expect: found?.tick ?? 'absent', record } };
 }
 
-/** Schemas as they are: `fromPlain` would make 1.0 of it 1. */
+/** Schemas are kept as they are, because `fromPlain` would turn 1.0 into 1. */
 function shownService(types: Value, subscription: object | undefined): Value {
   return Object.assign(fromPlain(subscription ? { subscription } : {}) as ValueObject, { types });
 }

@@ -25,8 +25,8 @@ export async function planTemplate(
 }
 
 /**
- * A task is taken as it is, ended ones too. Of one that is there only the state changes, forwards.
- * @throws ColonnadeError unprocessable | conflict (no such way from state to state) | forbidden
+ * A new task is taken as it is, even an ended one. An existing task only changes its state, and only forwards.
+ * @throws ColonnadeError unprocessable | conflict (no such change of state) | forbidden
  */
 export async function planTask({ principal, lookup }: Planning, asked: Of<'task'>): Promise<Planned> {
   const found = await lookup.getTask(asked.id);

@@ -23,10 +23,10 @@ import type { Subscriptions } from '../subscriptions/exchange.ts';
 
 export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
 
-/** What one record comes to. `seal`: its value is still plain and belongs to a secret; `verify`: it came sealed. */
+/** The plan for one record. `seal`: it is a secret whose value is still plain. `verify`: its value came sealed. */
 export type Planned = {
   kind: Kind;
-  /** What people know it by. */
+  /** The record's name in reports. */
   key: string;
   change: ImportChange | undefined;
   /** The pillarenv of a pillar. */
@@ -38,7 +38,7 @@ export type Planned = {
   after?: Value;
   seal?: PillarContext;
   verify?: PillarContext;
-  /** What is told of it; of masters, minions and pillars see `import-events.ts`. */
+  /** Its event. For masters, minions and pillars, see `import-events.ts`. */
   event?: OutboxDraft;
 };
 
@@ -82,7 +82,7 @@ type Store = Pick<
   'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate' | 'getInventory' | 'getService'
 >;
 
-/** The estate as it will be after what was planned so far: what the file brings with it is there for what comes after. */
+/** The estate as it will be after the changes planned so far, so that later records can refer to earlier ones. */
 export type Lookup = Store & { note(change: ImportChange): void };
 
 /** Tick of what is not in the estate yet. */
@@ -102,7 +102,7 @@ export function createLookup(store: Store): Lookup {
     getCollection: (id) => cached(collections, id, () => store.getCollection(id)),
     getTask: (id) => cached(tasks, id, () => store.getTask(id)),
     getTemplate: (id) => cached(templates, id, () => store.getTemplate(id)),
-    // Nothing hangs on these.
+    // No record depends on these, so they come straight from the store.
     getInventory: (master, id) => store.getInventory(master, id),
     getService: (id) => store.getService(id),
     note(change) {
@@ -113,7 +113,7 @@ export function createLookup(store: Store): Lookup {
       }
       if (change.kind === 'collection.put')
         collections.set(change.record.id, { ...change.record, tick: PLANNED });
-      // Schemas are large, and nobody asks for one.
+      // Schemas are large, and no later record needs them.
       if (change.kind === 'template.put')
         templates.set(change.record.id, { ...change.record, schema: true, ...WRITTEN });
       if (change.kind === 'task.copy') tasks.set(change.record.id, { ...change.record, ...WRITTEN });

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { createWholeness } from './read-records.ts';
 
-/** `b`: the beginning of an export, `o`: of one of version 1, a digit: an end with so many records, `.`: a record. */
+/**
+ * `b` begins an export, `o` begins an export of version 1, a digit is an end that counts so many records, and `.` is a
+ * record.
+ */
 function read(file: string): string {
   const whole = createWholeness();
   try {

@@ -99,7 +99,7 @@ function* readText(text: string, line: number, format: BulkFormat): Generator<Re
     yield { line, fault: new ColonnadeError('bad_request', `not ${format} as read here, ${place}: ${why}`) };
     return;
   }
-  // Of a YAML stream a document may be empty: comments before the first `---`.
+  // A YAML stream may have an empty document: comments before the first `---`.
   if (tree === null && format === 'yaml') return;
   for (const one of Array.isArray(tree) ? tree : [tree]) yield decodeRecord(one, line);
 }
@@ -130,7 +130,7 @@ type Mark = Extract<BulkRecord, { kind: 'estate' }>;
 /** Since this version an export ends with the number of its records. */
 export const MARKED_VERSION = 2;
 
-/** Tells an export that came whole from one that was cut between two records, which nothing else in it would tell. */
+/** Detects an export that was cut between two records, which would otherwise look whole. */
 export type Wholeness = {
   /** A record that is no mark, readable or not. @throws ColonnadeError `unprocessable` */
   count(): void;
@@ -141,8 +141,8 @@ export type Wholeness = {
 };
 
 /**
- * Between the mark an export begins with and the one it ends with stand as many records as the latter says. What people
- * write has no marks, and an export of version 1 none at its end: neither is held to any. One export may follow another.
+ * An export's last mark counts the records since its first mark. Handwritten files have no marks, and an export of
+ * version 1 has none at its end, so neither is checked. One export may follow another.
  */
 export function createWholeness(): Wholeness {
   let state: 'free' | 'open' | 'closed' = 'free';

@@ -6,7 +6,7 @@ import { asValueFault } from '../secrets/seal.ts';
 import { atLine } from './plan.ts';
 import type { Planned, Step } from './planned.ts';
 
-/** Bytes of plaintext in one request to the KMS: sealed they are a third more, and their places come on top. */
+/** Bytes of plaintext in one request to the KMS. Sealing adds a third, and their places add more. */
 const BATCH_BYTES = LIMITS.kmsBatchBytes / 3;
 /** Requests that ask whether a sealed value opens, at the same time. */
 const VERIFY_AT_ONCE = 16;

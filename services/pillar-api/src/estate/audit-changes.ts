@@ -3,7 +3,7 @@ import { type Changed, pillarRef } from '@colonnade/audit';
 import { AUDIT_MINION, EVENT_DATA, type Operation, parseEnv } from '@colonnade/contracts';
 import type { OutboxDraft } from '@colonnade/estate-store';
 
-/** Collects what a request changes, so that no handler of a batch can forget to tell the audit. */
+/** Collects what a request changes, so that no handler of a batch can forget the audit. */
 const collected = new AsyncLocalStorage<Changed[]>();
 
 const VERBS: Readonly<Record<string, string>> = { 'pillar.created': 'create', 'pillar.deleted': 'delete' };

@@ -44,10 +44,13 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
   };
 }
 
-/** Tries of a change that somebody else's change of the same record got in the way of. */
+/** How often a change is tried while other changes of the same record get in its way. */
 const TRIES = 5;
 
-/** Makes a change that reads the record itself, again when it was changed in between. @throws whatever it throws otherwise */
+/**
+ * Makes a change that reads its record first, and repeats it when the record changed in between.
+ * @throws any other error of the change
+ */
 export async function whileRaced(change: () => Promise<void>): Promise<void> {
   for (let tried = 1; ; tried += 1) {
     try {
@@ -60,8 +63,8 @@ export async function whileRaced(change: () => Promise<void>): Promise<void> {
 }
 
 /**
- * `parentId` → `parent_id`. A record that is missing *under a field* is named in the body, not in the path: that is
- * refused content, not "no such page".
+ * Renames fields: `parentId` → `parent_id`. A missing record that the body names is refused content (422), not a
+ * missing page (404).
  */
 function asHttpError(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError) || thrown.field === undefined) return thrown;

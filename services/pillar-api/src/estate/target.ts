@@ -17,9 +17,9 @@ type Asked = Pick<PillarCreate, 'tgt_type' | 'tgt_id' | 'minion_id' | 'master' |
 type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate'>;
 
 /**
- * tgt_id and pillarenv come from what the target is in the estate, whatever the client
- * sent as pillarenv. A target that is not in the estate is refused.
- * @param user whose defaults those of a template are
+ * Derives tgt_id and pillarenv from the target in the estate, whatever pillarenv the client sent. An unknown target is
+ * refused.
+ * @param user the owner of a template's defaults
  * @throws ColonnadeError `unprocessable` | `unknown_master` | `unknown_minion`
  */
 export async function resolveTarget(estate: Lookup, asked: Asked, user: string): Promise<ResolvedTarget> {
@@ -90,7 +90,7 @@ async function requireTgtId(
   return id;
 }
 
-/** The id under its own name or as tgt_id; both only when they say the same. */
+/** The id comes under its own name or as tgt_id. If both are given, they must agree. */
 function oneId(
   asked: Asked,
   field: 'minion_id' | 'collection_id',

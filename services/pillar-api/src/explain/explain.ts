@@ -22,15 +22,15 @@ type Deps = {
   bus: Pick<Bus, 'request'>;
   call: Call;
 };
-/** Resolves what is supposed, with the pillars of the moment that is explained. */
+/** Resolves a preview's changes against the pillars of the explained moment. */
 type Suppose = (find: FindPillar) => Promise<readonly SupposedChange[]>;
 
 /** Versions that are read at once. */
 const READ_AT_ONCE = 20;
 
 /**
- * Asks a merger for an explanation, with changes that are not saved. Their values stay here: the merger decides by
- * target and name, and of a secret nothing is shown, not even to who sent it.
+ * Asks a merger for an explanation, with unsaved changes. Their values stay here, since the merger decides by target
+ * and name. A secret is not shown, not even to its sender.
  * @throws ColonnadeError the merger's, those of `suppose`, `unprocessable` (too large)
  */
 export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Promise<Explained> {
@@ -42,8 +42,8 @@ export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Pr
 }
 
 /**
- * The same with the pillars of a clock or a time. Memberships, collections and tasks have no history: those of now
- * decide which scopes are read, and the merger is told what stood in them.
+ * Like explainNow, with the pillars of a clock or a time. Memberships, collections and tasks have no history, so
+ * today's decide which scopes are read. The merger gets those scopes as they were.
  * @throws ColonnadeError as explainNow and openPast
  */
 export async function explainPast(
@@ -105,7 +105,7 @@ function withoutVersion({ pid, tgtType, tgtId, name, isSecret }: VersionMark) {
   return { pid, tgt_type: tgtType, tgt_id: tgtId, name, is_secret: isSecret };
 }
 
-/** By pid, of what won and is no secret. */
+/** The values of the winners that are not secret, by pid. */
 async function readValues(
   store: Deps['store'],
   keys: readonly Key[],

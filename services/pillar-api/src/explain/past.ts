@@ -14,10 +14,10 @@ export type Past = {
 type Known = { clock: Clock; floor: HistoryFloor; marks: readonly VersionMark[] };
 
 /**
- * Scopes as they were, all at the same clock. A pillar that was purged is in no past.
- * @param pillarenvs a time is the last clock at which nothing of these was changed later
- * @throws ColonnadeError `unprocessable` (the future, too many versions) | `conflict` (the retention has removed what was
- *   there; names the oldest clock) | `unavailable`
+ * Scopes as they were, all at the same clock. A purged pillar appears at no clock.
+ * @param pillarenvs a time means the last clock before any of these scopes changed after it
+ * @throws ColonnadeError `unprocessable` (the future, too many versions) | `conflict` (the retention has removed those
+ * versions; names the oldest clock) | `unavailable`
  */
 export async function openPast(
   store: Pick<EstateStore, 'readScopeHistory'>,
@@ -42,7 +42,7 @@ export async function openPast(
   };
 }
 
-/** Each scope is read once: what was does not change. */
+/** Each scope is read once, since the past does not change. */
 function createReader(store: Pick<EstateStore, 'readScopeHistory'>) {
   const held = new Map<string, Known>();
   let room: number = LIMITS.scopeVersions;
@@ -63,7 +63,7 @@ function createReader(store: Pick<EstateStore, 'readScopeHistory'>) {
   };
 }
 
-/** Of pillars whose first versions the retention has removed: since when they are known. */
+/** For each pillar whose first versions the retention has removed, the clock from which it is known. */
 function trimmedOf(marks: readonly VersionMark[]): HistoryFloor[] {
   const firsts = [...Map.groupBy(marks, ({ pid }) => pid).values()].map(([first]) => first as VersionMark);
   const trimmed = firsts.filter(({ op }) => op !== 'create');

@@ -16,12 +16,12 @@ export type FindPillar = (
   ...place: Parameters<EstateStore['findPillar']>
 ) => Promise<{ isSecret: boolean } | undefined>;
 
-/** Of a secret the value is left out. */
+/** A secret's value is left out. */
 export type SupposedChange = UnsavedChange & { value: Value | undefined };
 
 /**
- * Changes of a preview, each resolved as if it were made. What the API would refuse to write is refused here too, but
- * for what only a write finds out: rights, and a name that Salt acts on.
+ * Resolves a preview's changes as if they were made. It refuses what the API would refuse to write, except for missing
+ * rights and names that Salt acts on.
  * @throws ColonnadeError `unprocessable` | `value_invalid` | `unknown_master` | `unknown_minion`, naming the change
  */
 export async function supposeChanges(

@@ -35,7 +35,7 @@ function* walk(path: string, before: Value, after: Value): Generator<Change> {
   for (const [key, value] of right) {
     if (!left.has(key)) yield { path: `${path}/${escapeKey(key)}`, after: value };
   }
-  // Whoever loops over the mapping meets its keys in another order.
+  // A new order of keys is a change too, because a template may loop over the mapping.
   const stayed = [...left.keys()].filter((key) => right.has(key));
   const now = [...right.keys()].filter((key) => left.has(key));
   if (stayed.some((key, i) => key !== now[i])) yield { path, before, after };

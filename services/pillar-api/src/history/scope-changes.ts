@@ -22,7 +22,7 @@ export type ScopeChanges = {
 type Store = Pick<EstateStore, 'readScopePage' | 'findScopeChange' | 'getVersion' | 'findPillar'>;
 type Deps = { store: Store; kms: Pick<Kms, 'check'>; call: Call };
 
-/** One part of what leads a scope from what it is to what it was. */
+/** One part of the changes that restore a scope. */
 export type ScopePart = {
   clock: Clock;
   at: number;
@@ -33,7 +33,7 @@ export type ScopePart = {
   next: string | null;
 };
 
-/** Pillars of one transaction, with those that come early since they hold a name. */
+/** The most pillars in one transaction, including those that come early to free a name. */
 const MAX_PLACED = 2 * LIMITS.batchPillars;
 /** Versions that are read at once. */
 const READ_AT_ONCE = 20;
@@ -95,7 +95,7 @@ function cutAt(
   };
 }
 
-/** With the values: what is the same after all is left out, and a secret that no longer opens is in the way. */
+/** Compares the values. An unchanged pillar is left out, and a secret that no longer opens is a conflict. */
 async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
   const read = (marks: readonly { pid: string; tick: number }[]) => readVersions(deps.store, marks);
   const pairUp = async (marks: ScopePlan['update']): Promise<ScopeChange[]> => {
@@ -131,8 +131,8 @@ async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
 }
 
 /**
- * What is written, in an order in which each name is free: whoever holds one and had another goes first, also when he
- * would come in a later part.
+ * Orders the writes so that each name is free when it is needed. A pillar that must give up a name goes first, even if
+ * it belongs to a later part.
  */
 export async function arrange(
   deps: Deps,

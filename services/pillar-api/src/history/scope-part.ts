@@ -3,8 +3,8 @@ import type { Clock, EstateStore, HistoryFloor, VersionMark } from '@colonnade/e
 import { planScope, type ScopePlan, tickAt } from './scope-plan.ts';
 
 /**
- * A whole scope is restored in parts, each one request. What goes comes first, over all pillars, since it makes room for
- * what comes back under its name; then what is changed and made again. Within both the pillars are in their pids' order.
+ * A whole scope is restored in parts, one request each. All deletions come first, since they free names. Then come the
+ * pillars that are changed or created again. Both phases go by pid.
  */
 
 type Store = Pick<EstateStore, 'readScopePage' | 'findScopeChange'>;
@@ -21,7 +21,7 @@ export type PartPlan = {
   clock: Clock;
   at: number;
   plan: ScopePlan;
-  /** All that was looked at, for a plan of fewer of them. */
+  /** All versions that were read, so that a smaller plan can be made from them. */
   marks: readonly VersionMark[];
   /** Undefined: nothing is left. */
   next: Pick<PartStart, 'phase' | 'after'> | undefined;
@@ -93,7 +93,7 @@ function checkFloor(page: { clock: Clock; historyFloor: HistoryFloor }, at: numb
   tickAt({ tick: at }, { marks: [], now: page.clock.tick, nowMs: 0, floor: page.historyFloor });
 }
 
-/** What one phase has to do with some pillars, at most so many changes. Conflicts are told with what goes. */
+/** Takes at most so many changes of one phase. Conflicts are reported with the deletions. */
 function takeUpTo(
   limit: number,
   pillarenv: string,

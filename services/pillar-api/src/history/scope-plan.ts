@@ -3,7 +3,7 @@ import type { HistoryFloor, VersionMark } from '@colonnade/estate-store';
 
 export type ScopeConflict = { pid: string; name: string; reason: (typeof SCOPE_CONFLICTS)[number] };
 
-/** What leads a scope from what it is to what it was. */
+/** The changes that restore a scope. */
 export type ScopePlan = {
   /** Deleted since: `now` marks the deletion. */
   create: { past: VersionMark; now: VersionMark }[];
@@ -15,8 +15,8 @@ export type ScopePlan = {
 
 /**
  * The last tick that shows the scope as it was at a clock or a time (epoch ms).
- * @param marks every version of whatever stood in the scope
- * @throws ColonnadeError `unprocessable` for the future | `conflict` for a past that is not whole any more
+ * @param marks every version of every pillar that was in the scope
+ * @throws ColonnadeError `unprocessable` for the future | `conflict` if versions of that time were removed
  */
 export function tickAt(
   at: { tick: number } | { timeMs: number },
@@ -44,7 +44,7 @@ export function tickAt(
   return later.reduce((first, tick) => Math.min(first, tick - 1), now);
 }
 
-/** Pure: from the versions' marks alone, so whether a value is another is not known yet. */
+/** Plans from the versions' marks alone, so it does not know yet whether a value differs. */
 export function planScope(pillarenv: string, tick: number, marks: readonly VersionMark[]): ScopePlan {
   const plan: ScopePlan = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {

@@ -49,9 +49,9 @@ declare module 'fastify' {
     unparsed: Buffer | undefined;
   }
   interface FastifyContextConfig {
-    /** Absent: nobody may (deny by default). */
+    /** Without a permission, every caller is denied. */
     permission?: Permission | 'anonymous';
-    /** Absent: only who has the permission for the whole estate. */
+    /** Without a scope, the caller needs the permission for the whole estate. */
     scope?: OperationScope;
     /** Media types of a body that is read as it arrives. */
     accepts?: readonly string[] | undefined;
@@ -86,7 +86,7 @@ export function createApp(options: AppOptions): FastifyInstance {
     exposeHeadRoutes: true,
     return503OnClosing: false,
     forceCloseConnections: 'idle',
-    // Of a body that is read as it arrives only its silence is limited: see limitArrival.
+    // A streamed body may take any time, and only its silence is limited: see limitArrival.
     requestTimeout: 0,
     trustProxy: options.trustedProxies ?? false,
     routerOptions: { maxParamLength: 1024 },
@@ -116,7 +116,10 @@ export function createApp(options: AppOptions): FastifyInstance {
   return app;
 }
 
-/** In this order: who is it, begin the record, may he; the record's end comes before the answer. */
+/**
+ * The hooks run in this order: authenticate, begin the audit record, authorize. The record ends before the answer
+ * leaves.
+ */
 function addHooks(app: FastifyInstance, options: AppOptions): void {
   app.decorateRequest('principal', undefined);
   app.decorateRequest('denial', undefined);
@@ -129,7 +132,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
   );
   limitArrival(app);
   app.addHook('onRequest', (request) => identify(options, request));
-  // Before the record begins: what is over the rate leaves none, or it could fill the stream that records go to.
+  // This runs before the record begins. Requests over the rate leave no record, or they could fill the audit stream.
   app.addHook('onRequest', async (request, reply) => countRequest(options, request, reply));
   options.audit.register(app);
   app.addHook('onRequest', async (request) => {
@@ -141,10 +144,10 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
     closing = true;
   });
   app.addHook('onSend', async (_request, reply) => {
-    // Public keys are to be kept by who reads them; nothing else is.
+    // Clients may cache public keys, and nothing else.
     if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store');
     reply.header('x-content-type-options', 'nosniff');
-    // A kept connection would hold up the end until the client lets go of it.
+    // A kept-alive connection would delay the shutdown until the client closes it.
     if (closing) reply.header('connection', 'close');
   });
   app.addHook('onResponse', async (request, reply) => {
@@ -198,7 +201,9 @@ async function identify(options: AppOptions, request: FastifyRequest): Promise<v
   }
 }
 
-/** Deny by default: a route without a permission is for nobody; unknown paths are only told to who is known. */
+/**
+ * Denies by default: a route without a permission is closed. Only authenticated callers learn that a path is unknown.
+ */
 function authorise(request: FastifyRequest): void {
   const { permission, scope = 'estate' } = request.routeOptions.config;
   if (permission === 'anonymous') return;
@@ -252,7 +257,7 @@ function registerOpsRoute(app: FastifyInstance, route: OpsRoute, metricsAnonymou
   });
 }
 
-/** What Fastify refuses for its body before it says that there is no such route, a QUERY without one among it. */
+/** Whether Fastify refused the body of a method that has no route here, such as a QUERY without a body. */
 function isForeignMethod(error: unknown, { is404 }: FastifyRequest): boolean {
   if ((error as { code?: unknown } | null)?.code === 'FST_ERR_ROUTE_MISSING_CONTENT_TYPE') return true;
   return is404 && fromHttpError(error).code === 'unsupported_media_type';

@@ -23,10 +23,10 @@ import { PROBLEMS, writeProblem } from './problem.ts';
 /** Sources that the record of suppressed denials names, the loudest first. */
 const SOURCES_NAMED = 10;
 const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
-/** Of the stored pillar that a request names by its pid, as it was before the request. */
+/** The pillarenv of the pillar that a request names by its pid, as it was before the request. */
 const pillarenvs = new WeakMap<FastifyRequest, string>();
 
-/** Every request on record, as the audit policy says; what of that is this service's own business. */
+/** Records every request as the audit policy says. This file has the parts that are special to pillar-api. */
 export function createAudit(parts: {
   auditor: AuditRecorder;
   watch: AuditWatch;
@@ -43,7 +43,7 @@ export function createAudit(parts: {
     bodyOf: (request) => (request.body as ParsedBody | undefined)?.tree,
     locate: (request, { objectRef }) => locatePillar(store, request, objectRef),
     outcomeOf: describeOutcome,
-    // A full stream stops all changes, so nobody may fill it with denials; they are told of together.
+    // A full stream stops all changes, so denials must not fill it. One record sums them up.
     isUnrecorded: ({ problemCode }) => problemCode === 'rate_limited',
     writeError: (reply, error, request) => writeProblem(reply, error, request.id),
   });
@@ -79,7 +79,7 @@ async function locatePillar(
   if (ref?.resource === 'events') return eventRefOfBody(body, serviceOf(request));
   if (ref?.resource !== 'pillars') return undefined;
   if (ref.uid === undefined) return pillarRefOfBody(body, ref.subresource);
-  // A store that is away is told to the client by the handler, which asks it too.
+  // The handler asks the store too, and reports its failure to the client.
   const pillar = await store.getPillar(ref.uid).catch(() => undefined);
   if (pillar === undefined) return undefined;
   pillarenvs.set(request, pillar.pillarenv);

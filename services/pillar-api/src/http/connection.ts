@@ -5,14 +5,16 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { fromHttpError } from './problem.ts';
 
-/** What Node would answer itself, or with the end of the connection: requests that no route can have, or that never come whole. */
+/**
+ * Requests that Node would answer or drop by itself: those that no route can match, and those that never arrive whole.
+ */
 
 /** A path that no route has. */
 const NOWHERE = '/nowhere';
 
 /**
- * Requests that Node or the router would answer past all hooks. They are sent through them like any other, to a path that
- * no route has, so whoever made them is authenticated, held to his rate and put on record first.
+ * Requests that Node or the router would answer without running the hooks. They are sent to a path that no route has,
+ * so that they are authenticated, rate-limited and recorded like any other.
  */
 export type Unrouted = {
   /** What Fastify calls for a path that it cannot decode, or an id that is too long. */
@@ -34,23 +36,26 @@ export function createUnrouted(): Unrouted {
   };
 }
 
-/** What Node answers itself, or with the end of the connection, unless somebody listens. */
+/** Listens for the requests that Node would otherwise answer or drop by itself. */
 export function adoptUnrouted(app: FastifyInstance, unrouted: Unrouted): void {
-  // An expectation that nobody knows may be left unmet (RFC 9110, 10.1.1).
+  // An unknown expectation may be ignored (RFC 9110, 10.1.1).
   app.server.on('checkExpectation', (raw, response) => app.routing(raw, response));
   app.server.on('connect', (raw, stream) => {
     const socket = stream as Socket;
     const response = new ServerResponse(raw);
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
-    // Node has let go of this connection, its errors and its end included.
+    // Node no longer handles this connection's errors and end.
     socket.on('error', () => socket.destroy());
     response.on('finish', () => socket.destroySoon());
     unrouted.take(app, new ColonnadeError('method_not_allowed', 'pillar-api is not a proxy'), raw, response);
   });
 }
 
-/** Node would refuse it before anybody sees it (RFC 9112, 3.2). @throws ColonnadeError `bad_request` */
+/**
+ * Node would refuse a request without Host before our hooks see it (RFC 9112, 3.2).
+ * @throws ColonnadeError `bad_request`
+ */
 export function requireHost({ raw, headers }: FastifyRequest): void {
   if (raw.httpVersion !== '1.1' || headers.host !== undefined) return;
   throw new ColonnadeError('bad_request', 'the request has no Host', { field: 'Host' });
@@ -58,10 +63,10 @@ export function requireHost({ raw, headers }: FastifyRequest): void {
 
 /** From the head of a request to the end of its body, milliseconds. */
 const BODY_MS = 30_000;
-/** Of a body that is read as it arrives, however long it is: without a byte. */
+/** How long a streamed body may send no byte. */
 const SILENCE_MS = 60_000;
 
-/** Whoever sends a body slowly, or never, must not keep a connection for ever. */
+/** A client that sends its body slowly, or never, must not keep a connection for ever. */
 export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_MS): void {
   const timers = new WeakMap<FastifyRequest, NodeJS.Timeout>();
   app.addHook('onRequest', async (request) => {
@@ -75,7 +80,7 @@ export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_M
       if (request.raw.isPaused()) request.raw.setTimeout(silenceMs);
       else giveUp(request);
     });
-    // What the handler then needs is its own time.
+    // The handler's own time is not limited here.
     request.raw.once('end', () => request.raw.setTimeout(0));
   });
   app.addHook('preValidation', async (request) => clearTimeout(timers.get(request)));

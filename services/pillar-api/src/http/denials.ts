@@ -4,9 +4,9 @@ import type { Events } from '../telemetry.ts';
 import { PROBLEMS } from './problem.ts';
 
 /**
- * Every denied request leaves a record in the stream AUDIT, and a full stream stops all changes: without a limit,
- * whoever reaches the port, or has a token that may only read, could stop the estate. Counted per source: the address
- * of a stranger, the user of a token. What is allowed is never limited.
+ * Every denied request leaves a record in the stream AUDIT, and a full stream stops all changes. Without a limit,
+ * anybody who reaches the port, or has a read-only token, could stop the estate. Denials are counted for each source:
+ * an anonymous caller's address, or a token's user. Allowed requests are never limited here.
  */
 export type DenialLimit = AsyncDisposable & {
   /** Counts one denial more. @returns undefined, or the seconds to wait when the source has had its share of this minute */
@@ -21,7 +21,7 @@ const WINDOW_MS = 60_000;
 const MAX_SOURCES = 10_000;
 const OTHERS = 'others';
 
-/** @param report told at the end of a minute, and at the end of all, when something was suppressed */
+/** @param report called at the end of a minute and on disposal, if any denial was suppressed */
 export function createDenialLimit(options: {
   perMinute: number;
   report: (suppressed: Suppressed) => Promise<void> | void;
@@ -60,8 +60,8 @@ export function createDenialLimit(options: {
 }
 
 /**
- * Counts an error that denies access against whoever asks. Beyond the limit it becomes `rate_limited`, which gets no
- * record of its own (see audit.ts); one record a minute says how many there were.
+ * Counts each denial against its caller. Beyond the limit, the error becomes `rate_limited`, which gets no record of
+ * its own (see audit.ts). One record a minute says how many there were.
  */
 export function limitDenials(
   denials: DenialLimit,
@@ -72,7 +72,7 @@ export function limitDenials(
 ): ColonnadeError {
   if (![401, 403].includes(PROBLEMS[error.code].status)) return error;
   const { principal, ip } = request;
-  // A one-time token says nothing of who has it until it was used.
+  // A one-time token does not identify its holder until it is used.
   const isStranger = principal === undefined || principal.workload?.kind === 'enrolment';
   const source = isStranger ? `address:${ip}` : `user:${principal.sub}`;
   const waitS = denials.count(source);

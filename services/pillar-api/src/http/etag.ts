@@ -4,8 +4,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 export type Conditions = { ifMatch: '*' | readonly string[] | undefined; ifNoneMatch: '*' | undefined };
 
 /**
- * The ETag of a record: who it is, in which life of the estate, at which tick it changed last. A record that is made
- * again has another pid or a later tick, and a restored estate has another incarnation, so none ever comes twice.
+ * The ETag of a record: its id, the estate's incarnation, and the tick of its last change. A record that is created
+ * again has another pid or a later tick, and a restored estate has another incarnation. So no ETag comes twice.
  */
 export function etagOf(id: string, incarnation: string, tick: number): string {
   return `"${encodeURIComponent(id)}.${incarnation.slice(0, 8)}.${tick}"`;
@@ -48,7 +48,7 @@ export function checkIfMatch(conditions: Conditions, etag: string): void {
   });
 }
 
-/** What a create refused as `already_exists` is to a client that sent If-None-Match: *. */
+/** Turns `already_exists` into the failed precondition that a client with If-None-Match: * expects. */
 export function asFailedCreate(thrown: unknown, conditions: Conditions): unknown {
   if (conditions.ifNoneMatch === undefined || !(thrown instanceof ColonnadeError)) return thrown;
   if (thrown.code !== 'already_exists') return thrown;

@@ -81,7 +81,7 @@ function mismatch(): ColonnadeError {
   return new ColonnadeError('idempotency_mismatch', why, { field: 'Idempotency-Key' });
 }
 
-/** Hashed: a fixed length, and no way to shift text from one part into the next. */
+/** The hash has a fixed length, and text cannot be shifted from one part into the next. */
 function scopeOf(sub: string, route: string, key: string): string {
   return createHash('sha256')
     .update(JSON.stringify([sub, route, key]))

@@ -54,8 +54,8 @@ const CHUNKS = 100;
 export type Filled<T, K> = { rows: readonly T[]; next: K | undefined };
 
 /**
- * Fills one page chunk by chunk: until it has its rows or its bytes, or enough was looked at. A page may so be shorter
- * than asked for, and still have a next one.
+ * Fills one page chunk by chunk, until it has its rows or its bytes, or enough chunks were read. So a page may be short
+ * and still have a next one.
  */
 export async function fillPage<T, K>(
   page: { after: K | undefined; limit: number },

@@ -14,11 +14,14 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
   what: string;
   find: (params: P) => Promise<R | undefined>;
   view: (record: R, incarnation: string) => V;
-  /** Whose scoped roles count; left out: the permission has to hold for the whole estate. */
+  /** The target that scoped roles are checked against. Without it, the permission must hold for the whole estate. */
   target?: (record: R) => Target;
-  /** What else it takes to change one. @throws ColonnadeError `forbidden` */
+  /** Further rights that a change needs. @throws ColonnadeError `forbidden` */
   checkChange?: (principal: Principal, record: R) => void;
-  /** Of records that may be large: where a page goes on after one, and what counts of it, so that a page has an end. */
+  /**
+   * For records that may be large: the cursor after a record, and the part of it that counts towards the size of a
+   * page.
+   */
   large?: { cursorOf: (record: R) => string; shown: (record: R) => Value };
 };
 
@@ -33,7 +36,7 @@ type Read<R> = (
   isVisible: (record: R) => boolean,
 ) => Promise<Filled<R, string>>;
 
-/** What a change of the estate takes. */
+/** The mutations and events of one change. */
 export type Write = { mutations: readonly Mutation[]; events: readonly OutboxDraft[] };
 
 /** What handlers of every kind of record do alike: rights, ETags, pages. */
@@ -83,7 +86,7 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
       return { body: view(await find(input), await estate.incarnation()) };
     },
     list: (readPage: Read<R>) => (input: Caller & { query: PageAsked }) => page(input, input.query, readPage),
-    /** @param to what the record is then, and what is written */
+    /** @param to gives the changed record, and what to write */
     change:
       <I extends Asked<P>>(to: (before: R, input: I) => Promise<Write & { record: Omit<R, 'tick'> }>) =>
       async (input: I): Promise<Answer<V>> => {
@@ -92,7 +95,7 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
         const written = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
         return { body: view({ ...record, ...written } as unknown as R, clock.incarnation) };
       },
-    /** @param asFault what a write that failed is to the client */
+    /** @param asFault turns a failed write into the client's error */
     remove:
       <I extends Asked<P>>(
         write: (record: R, input: I) => Promise<Write>,

@@ -18,8 +18,9 @@ export type Refusal = {
 export type OnRefused = (refusal: Refusal) => (() => Promise<void>) | undefined;
 
 /**
- * Lets a route do what it does about a refusal: it is put on record first, as what a handler does.
- * @returns undefined: nothing is to be done; what is to be answered: what was thrown, or why it could not be done
+ * Runs a route's reaction to a refusal. The request is recorded first, as it is before a handler.
+ * @returns undefined if the route has nothing to do; else the error to answer with: the refusal, or the reaction's
+ * failure
  */
 export function tellRefusal(
   audit: Pick<AuditPlugin, 'begin'>,

@@ -2,7 +2,10 @@ import { JWKS_KEEP_S, toColonnadeError } from '@colonnade/contracts';
 import type { KeySet } from '@colonnade/identity';
 import type { OpsAnswer, OpsRoute } from '@colonnade/service-kit';
 
-/** OpenID Connect Discovery 1.0 and RFC 7517, open to all: for whoever verifies identities and knows only the issuer. */
+/**
+ * OpenID Connect Discovery 1.0 and RFC 7517. These routes need no token: they serve verifiers that know only the
+ * issuer.
+ */
 export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
   return [
     {

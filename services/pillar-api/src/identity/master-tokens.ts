@@ -21,7 +21,7 @@ export async function issueToken(
   return { jti: issued.jti, token: issued.token, expires_at: viewTime(issued.expires_at_ms) };
 }
 
-/** Waits for the write that makes a new token count; when it fails, the token is taken back as well as can be. */
+/** Waits for the write that makes a new token valid. If the write fails, it tries to revoke the token. */
 export async function revokeQuietly<T>(
   kms: Kms,
   principal: Principal,
@@ -32,15 +32,15 @@ export async function revokeQuietly<T>(
   try {
     return await written;
   } catch (thrown) {
-    // Nobody has seen the token, and no record lists it: left over, it is good for nothing.
+    // A failure does no harm: the token was never shown, and no record lists it.
     await kms.revokeIdentity(principal, jti, restartCall(CLEANUP_BUDGET_MS, call)).catch(() => {});
     throw thrown;
   }
 }
 
 /**
- * Of a deletion whose first step, at the KMS, is done: a change that came in between. What was revoked cannot be taken
- * back into use.
+ * The error for a deletion that met another change after its first step, at the KMS. The tokens that it revoked stay
+ * revoked.
  */
 export function asHalfDeleted(thrown: unknown, what: string, how: string): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;

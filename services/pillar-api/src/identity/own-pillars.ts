@@ -19,9 +19,9 @@ import { toWire } from '../kms/kms-check.ts';
 type Scope = ReturnType<typeof ownScopes>[number];
 
 /**
- * The pillars a workload may have, secrets opened: of one moment, whole or not at all. crypto-kms opens them under the
- * workload's own token and looks at signature, state and scope itself.
- * @throws ColonnadeError `unauthorized` (the task ended meanwhile) | `too_large` | of crypto-kms
+ * Reads a workload's pillars with their secrets opened, all from one moment, or fails. crypto-kms opens them under the
+ * workload's own token, and checks signature, state and scope itself.
+ * @throws ColonnadeError `unauthorized` (the task ended meanwhile) | `too_large` | errors of crypto-kms
  */
 export async function readOwnPillars(
   deps: { estate: Pick<Estate, 'store'>; kms: Pick<Kms, 'openForWorkload'> },
@@ -67,7 +67,7 @@ function checkSize(rows: readonly PillarRecord[]): void {
 
 function openedOf(opened: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
   const value = opened.get(row);
-  // Cannot be: every secret was opened, or an error thrown.
+  // This cannot happen: every secret was opened, or an error was thrown.
   if (value === undefined) throw new ColonnadeError('internal', 'a secret could not be decrypted');
   return value;
 }

@@ -57,8 +57,9 @@ export async function findUnopenable(
 }
 
 /**
- * What the key service has sealed is stored only when it opens where it is to stand: of what does not, nobody would know before he needs it.
- * @throws ColonnadeError `kms_unavailable`: nothing is to be stored, and another try may reach a sound process
+ * Checks that sealed values open at their places before they are stored. Otherwise a broken value would show only when
+ * it is needed.
+ * @throws ColonnadeError `kms_unavailable`: store nothing; another try may reach a sound process
  */
 export async function requireOpening(kms: Check, sealed: readonly Sealed[], call: Call): Promise<void> {
   const bad = await findUnopenable(kms, sealed, call);

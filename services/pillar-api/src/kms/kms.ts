@@ -44,7 +44,7 @@ import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import { checkCount, requireOpening, toWire } from './kms-check.ts';
 
-/** Whoever asks, with an API token of his own. */
+/** A caller with an API token of its own. */
 type Granter = Pick<Principal, 'granted'>;
 
 /** A sealed value that is to stand somewhere else. */
@@ -66,7 +66,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       throw asKmsError(thrown);
     }
   }
-  // Without a grant of the user's it answers nothing; and he may be one who can make none.
+  // crypto-kms answers only with a grant of the user, and some users cannot make one.
   async function askFor<Req extends z.ZodType, Res extends z.ZodType>(
     by: Granter,
     endpoint: GrantedEndpoint<Req, Res>,
@@ -77,7 +77,10 @@ export function createKms(bus: Pick<Bus, 'request'>) {
   }
   const check = (message: z.output<typeof kmsCheck.request>, call: Call) => ask(kmsCheck, message, call);
   return {
-    /** Given is what is to be stored, and opens. @throws ColonnadeError when it cannot be sealed, or does not open */
+    /**
+     * @returns the value to store, checked to open
+     * @throws ColonnadeError when it cannot be sealed, or does not open
+     */
     async seal(context: PillarContext, value: Value, call: Call): Promise<Value> {
       const [sealed] = await this.sealAll([{ context, value }], call);
       return sealed as Value;
@@ -153,7 +156,9 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       return (await askFor(by, kmsRotateKey, { name }, call)).version;
     },
     rewrap: (message: z.output<typeof kmsRewrap.request>, call: Call) => ask(kmsRewrap, message, call),
-    /** @param message with its grant: something else is done between that and this */
+    /**
+     * @param message has its grant already, because the caller does other work between making the grant and this call
+     */
     setMinVersion: (message: z.output<typeof kmsSetMinVersion.request>, call: Call) =>
       ask(kmsSetMinVersion, message, call),
     async destroyKey(by: Granter, asked: Ungranted<typeof kmsDestroyKey.request>, call: Call) {
@@ -166,7 +171,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
   };
 }
 
-/** No answer, or a refused grant: neither is about the API token the request itself came with. */
+/** A missing answer or a refused grant must not look like a fault of the request's own API token. */
 function asKmsError(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   switch (thrown.code) {

@@ -69,7 +69,7 @@ function parametersOf({ master, id }: MinionRecord, facts: InventoryFacts | unde
   };
 }
 
-/** What the hook wrote is what its author has to say to whoever wants to delete, and to nobody else. */
+/** The hook's output is meant only for the user who asked for the deletion. */
 function refusalOf({ results, fault }: HookRun): ColonnadeError {
   const last = results.at(-1);
   if (last === undefined) {

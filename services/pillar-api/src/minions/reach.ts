@@ -41,7 +41,7 @@ function namedIn(pillarenv: string): TaskTargets['minions'] {
   return env.kind === 'minion' ? [{ master: env.master, id: env.minionId }] : [];
 }
 
-/** `base` is everybody's; another environment is for the masters that list it. */
+/** Every minion gets `base`. Another environment is for the masters that list it. */
 async function readRoot(store: Store, pillarenv: string): Promise<Read> {
   const masters = await store.listMasters();
   const isFor = pillarenv === BASE_ENV ? () => true : ({ envs }: MasterRecord) => envs.includes(pillarenv);
@@ -81,12 +81,12 @@ export async function withAllBelow(
   const found = new Set(ids);
   if (found.size === 0) return found;
   const children = Map.groupBy(await store.listCollections(), ({ parentId }) => parentId);
-  // A set that grows while it is walked is walked to its new end.
+  // A loop over a set also visits the items that it adds.
   for (const id of found) for (const child of children.get(id) ?? []) found.add(child.id);
   return found;
 }
 
-/** Through which collection a minion has it: of several the one that is applied last. */
+/** The collection through which a minion gets it. If there are several, the one that is applied last. */
 function lastIn({ collections }: MinionRecord, within: ReadonlySet<string>): string | undefined {
   return collections.findLast((id) => within.has(id));
 }

@@ -62,13 +62,13 @@ export function registerMinionRoute(parts: {
       throw new ColonnadeError('rate_limited', why);
     }
     const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };
-    // Without a record nothing is changed, and without the record of its end nothing is answered.
+    // The change needs its first record, and the answer needs the record of its end.
     const span = auditor.begin(describe(masterId, id));
     await span.received();
     try {
       await estate.write({
         by: REGISTRAR,
-        // With its memberships at once: another request of this minion is answered as soon as it is there.
+        // The memberships are written with it, because another request of this minion is answered as soon as it exists.
         mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster, byRule: collections }],
         events: [minionEvent('minion.registered', { ...record, collections }, facts)],
       });

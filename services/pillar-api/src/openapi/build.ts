@@ -12,8 +12,8 @@ import { linksOf, operationIdOf } from './links.ts';
 type Json = Record<string, unknown>;
 
 /**
- * OpenAPI 3.1 of all operations: from the schemas that requests and answers are checked with, so it cannot say anything
- * else than what is done.
+ * OpenAPI 3.1 of all operations. It is built from the schemas that check requests and answers, so it cannot differ from
+ * them.
  */
 export function buildOpenApi(): Json {
   const paths: Record<string, Json> = {};

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { OpsRoute } from '@colonnade/service-kit';
 import { buildOpenApi } from './build.ts';
 
-/** Nothing from elsewhere, nothing inline, in no frame. */
+/** The page loads nothing from elsewhere, runs nothing inline, and cannot be framed. */
 export const PAGE_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -17,8 +17,8 @@ const PAGE = [
 ];
 
 /**
- * The document and a page that shows it: open to all, since both are the same in every estate and say nothing of
- * any. A browser sends no token when somebody follows a link.
+ * The OpenAPI document and its page. They need no token, since a browser that follows a link sends none, and they say
+ * nothing about the estate.
  */
 export function openApiRoutes(): readonly OpsRoute[] {
   // The first request builds it: most processes are never asked for it.

@@ -10,10 +10,10 @@ import type { Parts } from './parts.ts';
 
 /** Imports of one process at a time: each holds memory for the names of its records, and the switch is one transaction. */
 const IMPORTS_AT_ONCE = 1;
-/** How long one export may hold on to its moment: SQLite's WAL grows meanwhile. Milliseconds. */
+/** How long one export may keep its read transaction, in milliseconds. SQLite's WAL grows meanwhile. */
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
-/** Many records in one request: in, all or nothing, and out, the whole estate of one moment. */
+/** Import and export. An import takes all records or none, and an export shows the whole estate at one moment. */
 export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
   let running = 0;
   // An export may hold a schema that is refused as a new one. It only has to run.
@@ -32,7 +32,7 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
       running += 1;
       try {
         const report = await importEstate(
-          // It takes longer than a request may wait for other services: each of those calls has the time to itself.
+          // An import outlasts the budget of a request, so each call to another service gets its own budget.
           {
             store: estate.store,
             kms,
@@ -58,7 +58,7 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
         running -= 1;
       }
     }),
-    // Secrets leave it sealed or not at all, and only for who may open them.
+    // Secrets are exported sealed or not at all, and only to a caller who may reveal them.
     implementStreamed('GET /export', async ({ principal, query }) => {
       const { format = 'yaml', secrets = 'sealed' } = query;
       if (secrets === 'sealed') requirePermission(principal.access.whole, 'secret:reveal');
@@ -68,7 +68,7 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
         () => stream.destroy(new Error('the export took too long')),
         LONGEST_EXPORT_MS,
       ).unref();
-      // Also when nobody reads any more: the moment is let go of.
+      // Ends the read transaction, also when the client has gone.
       stream.once('close', () => {
         clearTimeout(timer);
         void view[Symbol.asyncDispose]();

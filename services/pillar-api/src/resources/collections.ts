@@ -29,7 +29,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     ...kind,
     checkChange: ({ access }: Principal) => requirePermission(access.whole, 'minion:write'),
   });
-  /** Answered when all minions are settled. */
+  /** It answers when the memberships of all minions are updated. */
   const setRule = async (input: InputOf<'DELETE /collections/:id/rule'>, rule: string | undefined) => {
     const set = ruled.change(async ({ tick: expect, rule: _, ...before }) => {
       const record = rule === undefined ? before : { ...before, rule };
@@ -128,7 +128,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
   ];
 }
 
-/** A child has its parent's owner; a root the caller's sub, or who an admin names. */
+/** A child has its parent's owner. A root belongs to the caller, or to the user that an admin names. */
 async function newCollection(
   estate: Estate,
   body: CollectionCreate,
@@ -149,14 +149,14 @@ async function newCollection(
   return { id, name: body.name, parentId, owner: parent.owner };
 }
 
-/** To the top is out of every scope but the whole estate. */
+/** A move to the top leaves every scope, so it needs the right for the whole estate. */
 async function requireMove(principal: Principal, parentId: string | null | undefined): Promise<void> {
   if (parentId === undefined) return;
   if (parentId === null) requirePermission(principal.access.whole, 'collection:write');
   else await requireOn(principal, 'collection:write', itself(parentId));
 }
 
-/** Says where to see what still hangs on it. */
+/** Says where to see what still uses the collection. */
 function asStillUsed(thrown: unknown, id: string): unknown {
   if (!(thrown instanceof ColonnadeError) || thrown.code !== 'conflict') return thrown;
   const where =
@@ -169,8 +169,8 @@ function asStillUsed(thrown: unknown, id: string): unknown {
 const CHUNK_ROWS = 50;
 
 /**
- * Names the pillars of a collection itself (not those it inherits), in the order of their pids: the way back to a pid,
- * since the list of pillars leaves them out, as in Salt.Box.
+ * Names a collection's own pillars, without inherited ones, by pid. This is the way to their pids, since the list of
+ * pillars leaves them out, as in Salt.Box.
  */
 export async function nameCollectionPillars(
   store: Pick<Estate['store'], 'listPillars'>,

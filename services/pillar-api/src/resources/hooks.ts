@@ -18,7 +18,7 @@ import type { Parts } from './parts.ts';
 /** Hooks and generations of policies, which are hook-runner's: what there is, what became of them, and a run by hand. */
 export function hookRoutes({ bus }: Parts): readonly Route[] {
   return [
-    // Answered when the wish is kept, not when it is fulfilled.
+    // It answers when the request is stored, not when the generation has run.
     implement('POST /generations', async ({ body, call }) => {
       await bus.request(hooksGenerate, { all: body?.all ?? false }, call);
       return {};
@@ -54,7 +54,7 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
       const { runs, next } = await bus.request(hooksHistory, asked, call);
       return { body: { items: runs, next_cursor: writeCursor(next) } };
     }),
-    // Whoever runs hooks tells them what he likes, so it is a right of its own.
+    // The caller chooses what the hooks are told, so running them is a permission of its own.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
       const asked = { ...body, event, by: principal.sub };
       const advice = 'see "colonnade hooks history"';

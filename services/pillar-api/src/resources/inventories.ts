@@ -22,7 +22,10 @@ import { settleMinion } from '../minions/membership/settle.ts';
 import { minionPath } from './minions.ts';
 import type { Parts } from './parts.ts';
 
-/** What minions tell of themselves. A minion with an inventory and no registration is pending; to register it is to accept it. */
+/**
+ * Inventories: the facts that minions report. A minion with an inventory and no registration is pending, and
+ * registering it accepts it.
+ */
 export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
   const inventories = recordsOf(estate, {
     what: 'inventory',
@@ -88,8 +91,8 @@ const FAULTS_OF_INVENTORY: ReadonlySet<string> = new Set([
 const REASON_CHARACTERS = 1024;
 
 /**
- * Hooks may want to see it, however it was refused. Who may write here only in part may not make others' hooks run for nothing,
- * and nobody may fill the stream with what is none.
+ * Hooks may want to see a refused inventory, whatever the reason. A caller with a scoped role must not make others'
+ * hooks run, and a body that is no inventory must not fill the stream.
  */
 function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
   const perMinute = LIMITS.failedInventoriesPerMinute;
@@ -111,7 +114,7 @@ function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
   };
 }
 
-/** One line that any environment can carry: it may name a field that the inventory has. */
+/** One line that fits an environment variable. It may name a field of the inventory. */
 function reasonOf({ message }: ColonnadeError): string {
   return clipText(message.toWellFormed().replaceAll(/\p{Cc}+/gu, ' '), REASON_CHARACTERS);
 }

@@ -32,10 +32,10 @@ export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
       const key = await readKey();
       findVersion(key, version);
       checkBarred(key, version);
-      // Before the store closes anything: who can make no grant changes nothing.
+      // This comes before the store closes anything, so that a caller who cannot make a grant changes nothing.
       const asked = await principal.granted(kmsSetMinVersion, { name: key.name, version });
       const tell = () => kms.setMinVersion(asked, call);
-      // Under a key that signs nothing is stored.
+      // No value is stored under a signing key.
       await (sealsValues(key) ? closeInStep(estate.store, readKey, version, tell) : tell());
       const now = await readKey();
       const use = await estate.store.countKeyUse();
@@ -73,7 +73,7 @@ function checkBarred({ versions }: Key, least: number): void {
   throw new ColonnadeError('conflict', why);
 }
 
-/** @throws ColonnadeError `conflict`: something stands under it, or could come to */
+/** @throws ColonnadeError `conflict`: values are stored under it, or still could be */
 async function checkUnused(
   store: Pick<Estate['store'], 'readClosedKids'>,
   { version, kid, values }: { version: number; kid: string; values: number },

@@ -79,7 +79,7 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
           const minions = await estate.store.listMinions({ master: id }, { after: undefined, limit: 1 });
           if (minions.rows.length > 0)
             throw new ColonnadeError('conflict', 'the master has minions: delete them first');
-          // The KMS first: what is gone from the estate must not still open secrets.
+          // The KMS comes first, so that a deleted master cannot open secrets any more.
           for (const jti of tokenIds) await kms.revokeIdentity(principal, jti, call);
           return {
             mutations: [{ kind: 'master.delete', id, expect }],
@@ -121,7 +121,7 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
       checkRoom(master);
       const workload = { kind: 'master', master: master.id } as const;
       const view = await makeEnrolment(kms, principal, workload, body?.expires_in_s, call);
-      // A token whose id is not listed is good for nothing, so this write may fail without a trace.
+      // A token whose id is not listed is useless, so this write may fail without a clean-up.
       await addToken(estate, principal, master.id, view.id);
       return { body: view, location: `/masters/${master.id}/tokens/${view.id}` };
     }),
@@ -177,7 +177,7 @@ function checkRoom(master: MasterRecord): void {
   throw new ColonnadeError('conflict', `a master has at most ${most} tokens: delete one first`);
 }
 
-/** An hour: long enough to bring it to the host, short enough that a forgotten one is no key under the mat. */
+/** An hour is long enough to bring the token to the host, and short enough that a forgotten one does no harm. */
 const ENROLMENT_LIFETIME_S = 3600;
 
 /** Has crypto-kms make a one-time token, with the admin's grant. It counts when its id is listed with the workload. */

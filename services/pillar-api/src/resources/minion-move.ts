@@ -53,8 +53,8 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 /**
- * A minion that asked its new master already was registered there, with nothing: that record is replaced.
- * @returns what the write has to find there
+ * A minion that has already asked its new master was registered there without data. That record is replaced.
+ * @returns what the write must find there
  */
 async function checkDestination(estate: Estate, master: string, id: string): Promise<number | 'absent'> {
   if ((await estate.store.getMaster(master)) === undefined)
@@ -68,7 +68,7 @@ async function checkDestination(estate: Estate, master: string, id: string): Pro
   throw new ColonnadeError('already_exists', how);
 }
 
-/** It would go with the old record; one that the new master has of the minion already is the newer one. */
+/** The inventory would be deleted with the old record. If the new master already has one, that one is newer. */
 async function inventoryFor(
   estate: Estate,
   { master: from, id }: MinionRecord,

@@ -82,7 +82,7 @@ export function minionPath({ master, id }: { master: string; id: string }): stri
   return `/masters/${master}/minions/${encodeURIComponent(id)}`;
 }
 
-/** A minion that was just written, when the rules have had their say. */
+/** A minion that was just written, after the collections' rules were applied to it. */
 export async function settledView(
   estate: Estate,
   written: Omit<MinionRecord, 'tick'>,
@@ -95,7 +95,10 @@ export async function settledView(
   return viewMinion(settled, incarnation);
 }
 
-/** If-Match changes what is there, If-None-Match: * makes what is not; neither would overwrite what was never read. */
+/**
+ * If-Match changes an existing minion, and If-None-Match: * creates a new one. So a client never overwrites what it has
+ * not read.
+ */
 function checkPut(conditions: Conditions, before: MinionRecord | undefined, incarnation: string): void {
   if (before !== undefined && conditions.ifNoneMatch !== undefined) {
     throw new ColonnadeError('precondition_failed', 'the minion exists', { field: 'If-None-Match' });
@@ -114,8 +117,8 @@ function checkPut(conditions: Conditions, before: MinionRecord | undefined, inca
 }
 
 /**
- * A member gets the collection's pillars, secrets included: so whoever puts a minion in or takes it out must be allowed
- * to for that collection too.
+ * A member gets the collection's pillars, secrets included. So adding or removing a minion needs the right on that
+ * collection too.
  */
 async function requireMemberships(
   principal: Principal,

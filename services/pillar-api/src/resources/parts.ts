@@ -22,7 +22,7 @@ export type Parts = {
     Bus,
     'request' | 'survey' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
   >;
-  /** Of each service, for its events. */
+  /** Limits the events of each service. */
   eventRates: RateLimiter;
   /** The rates of all other requests. */
   rates: RateLimiter;

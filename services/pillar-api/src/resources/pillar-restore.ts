@@ -16,8 +16,8 @@ import { findVersion } from './versions.ts';
 import { viewPillar } from './views.ts';
 
 /**
- * The value of an earlier version as a new one, where the pillar stands now; a pillar that was deleted comes back under
- * its own pid, name and target. It stays what it is: a secret or none.
+ * Stores an earlier version's value as a new version, at the pillar's present place. A deleted pillar comes back under
+ * its own pid, name and target. A secret stays secret, and a plain pillar stays plain.
  */
 export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
@@ -55,7 +55,7 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   ];
 }
 
-/** If-Match for one that is there; If-None-Match: * says that one is known to be gone. */
+/** An existing pillar needs If-Match. A deleted one needs If-None-Match: *. */
 async function findNow(
   estate: Estate,
   pid: string,
@@ -81,7 +81,7 @@ async function findNow(
   return { now: last, isDeleted: true };
 }
 
-/** Secret and plain change only by the routes that say so by name. @throws ColonnadeError `conflict` */
+/** Only the routes seal and unseal change a pillar between secret and plain. @throws ColonnadeError `conflict` */
 function checkRestorable(version: PillarVersion, now: PillarRecord): void {
   if (version.purged)
     throw new ColonnadeError('conflict', 'the value of this version was purged, and is gone for good');
@@ -95,7 +95,7 @@ function checkRestorable(version: PillarVersion, now: PillarRecord): void {
   );
 }
 
-/** A sealed value is used again as it is only where it was sealed for, and only while it opens there. */
+/** A sealed value is reused only at the place that it was sealed for, and only if it still opens there. */
 async function valueFor(
   kms: Kms,
   principal: Principal,

@@ -148,7 +148,9 @@ function secretImmutable({ pid }: PillarRecord): ColonnadeError {
   return new ColonnadeError('secret_immutable', `the value of a secret cannot be changed by PUT: ${how}`);
 }
 
-/** Secrets: the only ways between plain and sealed, both asked for by name, another value for one, and its value shown. */
+/**
+ * The routes of secrets: seal, unseal, replace and reveal. Only the first two change a pillar between plain and secret.
+ */
 export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   return [
@@ -161,7 +163,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
         return withValue(pillar, await kms.seal(pillar, pillar.value, call), true);
       }),
     ),
-    // As a reveal, and it shows the value to whoever reads the estate from then on: so it needs both rights.
+    // Unsealing reveals the value, and shows it to all readers of the estate from then on. So it needs both rights.
     implement('POST /pillars/:pid/unseal', async (input) => {
       requirePermission(input.principal.permissions, 'pillar:write');
       const unseal = pillars.change(async (pillar, { principal }: typeof input) => {
@@ -173,7 +175,8 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       });
       return unseal({ ...input, permission: 'pillar:write' });
     }),
-    // With a DEK of its own, under the same pid and without a gap. Salt.Box has no such thing, and PUT keeps to that.
+    // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route, and PUT keeps its
+    // rule.
     implement(
       'POST /pillars/:pid/replace',
       pillars.change(async (pillar, input) => {

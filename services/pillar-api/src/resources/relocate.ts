@@ -32,7 +32,7 @@ export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
   ];
 }
 
-/** Where it stands already it stays, without a new version: a repeated request changes nothing. */
+/** A pillar that is already there gets no new version, so a repeated request changes nothing. */
 async function relocate(
   estate: Estate,
   kms: Kms,

@@ -7,10 +7,10 @@ import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 import { viewRevocation } from './views.ts';
 
-/** Revocations that have ended and go with one write. */
+/** The most expired revocations that one write removes. */
 const SWEPT = 100;
 
-/** Taking back what an OpenID Connect issuer has given, before it ends by itself. */
+/** Revokes tokens of the OpenID Connect issuer before they expire. */
 export function revocationRoutes({ estate, oidc }: Parts): readonly Route[] {
   return [
     implement('POST /revocations', async ({ principal, body }) => {

@@ -16,9 +16,9 @@ import type { Parts } from './parts.ts';
 import { requireNamePermission } from './pillars.ts';
 
 /**
- * A whole scope as it was at a clock or a time. First a dry run, which shows what would be made, changed and deleted;
- * then the same with its ETag as If-Match: what changed since makes it fail. Both go through a large scope in parts, each
- * one transaction: the ETag of a part is the If-Match of the next.
+ * Restores a whole scope to a clock or a time. A dry run shows what would be created, changed and deleted. The restore
+ * sends the dry run's ETag as If-Match, and fails if the scope has changed since. A large scope is done in parts, one
+ * transaction each: a part's ETag is the next part's If-Match.
  */
 export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
@@ -59,8 +59,8 @@ function requirePreview(conditions: Conditions): void {
 }
 
 /**
- * The clock of the preview that If-Match names. Whether the scope is still what it was then is decided where it is
- * written; here it has to be a preview of this scope, in this life of the estate.
+ * The clock of the preview that If-Match names. It must be a preview of this scope, in this incarnation of the estate.
+ * The write checks whether the scope has changed since.
  */
 function previewTick(conditions: Conditions, pillarenv: string, { incarnation, tick }: Clock): number {
   const tags = Array.isArray(conditions.ifMatch) ? conditions.ifMatch : [];
@@ -74,7 +74,7 @@ function countOf({ create, update, remove, conflicts }: ScopeChanges): number {
   return create.length + update.length + remove.length + conflicts.length;
 }
 
-/** What goes makes room for what comes back under its name. */
+/** Deletions come first, since they free names. */
 function mutationsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[]): Mutation[] {
   return [
     ...remove.map((now): Mutation => ({ kind: 'pillar.delete', pid: now.pid, expectTick: now.tick })),
@@ -94,7 +94,7 @@ function eventsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[]):
   ];
 }
 
-/** `clock`: of the first preview, or of the restore itself. */
+/** `clock` is that of the first preview, or of the restore itself. */
 function answerWith(
   { pillarenv, dry_run: dryRun = false }: z.output<typeof zScopeRestore>,
   { at, changes, next }: ScopePart,

@@ -45,7 +45,7 @@ function changesRoute(changes: Parts['changes']): Route {
       const { once } = decodeInput(operation.query, request.query) as Decoded<'GET /changes', 'query'>;
       const since = readEventId(request.headers['last-event-id']);
       reply.header('content-type', 'text/event-stream; charset=utf-8');
-      // A proxy that waits for more before it hands on would make heartbeats of changes.
+      // A buffering proxy would delay changes until the next heartbeat.
       reply.header('x-accel-buffering', 'no');
       if (request.method === 'HEAD') return '';
       return once === 'true' ? changes.once(principal, since) : changes.open(principal, since);

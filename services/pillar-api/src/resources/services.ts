@@ -55,7 +55,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
       'DELETE /services/:id',
       services.remove(
         async ({ id, tick: expect, enrolmentIds }, { principal, call }) => {
-          // The KMS first: what is gone from the estate must get no further token.
+          // The KMS comes first, so that a deleted service gets no further token.
           for (const sid of enrolmentIds) await kms.revokeIdentity(principal, sid, call);
           return { mutations: [{ kind: 'service.delete', id, expect }], events: [] };
         },
@@ -76,7 +76,7 @@ export function enrolmentRoutes({ estate, kms }: Parts): readonly Route[] {
     const service = await services.find(input);
     checkRoom(service);
     const view = await make({ kind: 'service', service: service.id });
-    // An enrolment that is not listed is good for nothing, so this write may fail without a trace.
+    // An enrolment that is not listed is useless, so this write may fail without a clean-up.
     await changeEnrolments(estate, input.principal, service.id, (latest) => {
       checkRoom(latest);
       return [...latest.enrolmentIds, view.id];

@@ -109,7 +109,8 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
         };
       }),
     ),
-    // It opens the task's secrets, so it takes the right to reveal them; of the template it reads what the caller saved.
+    // The token opens the task's secrets, so it needs the right to reveal them. It reads the template's pillars that
+    // the caller saved.
     implement('POST /tasks/:task_id/token', async (input) => {
       const { principal, call } = input;
       const task = await tasks.find(input);

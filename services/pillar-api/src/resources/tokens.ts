@@ -64,9 +64,9 @@ const PROVISIONAL_MS = 60_000;
 const CLEAN_UP_MS = 2000;
 
 /**
- * First the KMS, for a minute; then the estate; then the KMS for good. So a token that the estate knows can do all its
- * roles say, and one that it never came to know, because this process or the store failed in between, is soon nobody's:
- * it must not count as an admin, or the KMS would not take the bootstrap token back when no other is left.
+ * Writes to the KMS for one minute, then to the estate, then to the KMS for good. So a token in the estate can do all
+ * that its roles allow. A token that never reached the estate, because a step failed, soon expires in the KMS. It must
+ * not count as an admin there, or the KMS would not take the bootstrap token back when no other admin is left.
  */
 async function makeToken(
   estate: Estate,
@@ -86,7 +86,8 @@ async function makeToken(
     if (expiresAtMs !== record.expiresAtMs) await registerReader(kms, principal, record, token, call);
     return written;
   } catch (thrown) {
-    // As far as it goes, with time of its own, since the request's may be used up; what is left over ends by itself, and its token was shown to nobody.
+    // Tries to clean up, with a budget of its own, since the request's may be used up. A leftover expires by itself,
+    // and its token was never shown.
     if (readerRights(record).length > 0) {
       const time = restartCall(CLEAN_UP_MS, call);
       await kms.deleteReader(principal, record.id, time).catch(() => undefined);
@@ -129,7 +130,7 @@ function readerRights(
   return [...reveal, ...admin, ...task];
 }
 
-/** crypto-kms holds who reveals to his scopes as far as they can be told without the estate. */
+/** crypto-kms limits a token's reveals to its scopes, as far as it can check them without the estate. */
 function revealScopes({ roles, scopedRoles }: Pick<ApiTokenRecord, 'roles' | 'scopedRoles'>): {
   reveal_scopes?: Scope[];
 } {
@@ -140,9 +141,9 @@ function revealScopes({ roles, scopedRoles }: Pick<ApiTokenRecord, 'roles' | 'sc
 }
 
 /**
- * The KMS before the estate: a stolen token must not still reveal when its record is gone; when the KMS does not answer,
- * the record is still there and the call can be repeated. Of an admin token the estate first notes its end: of two
- * admins who delete each other's at the same moment, one is refused there, before the KMS forgets both.
+ * Deletes the token in the KMS before the estate, so that a stolen token cannot reveal after its record is gone. If the
+ * KMS does not answer, the record stays and the call can be repeated. For an admin's token, the estate first notes its
+ * end. So when two admins delete each other's tokens at once, one is refused before the KMS forgets both.
  */
 async function deleteToken(
   estate: Estate,
@@ -165,16 +166,16 @@ async function deleteToken(
 }
 
 /**
- * Not the time of now: another request may have taken its own a moment before, or on a host whose clock is behind, and
- * would find a token that has just ended still valid.
+ * The present time would not do. Another request may have read its clock a moment earlier, or on a host whose clock is
+ * behind, and would find the token still valid.
  */
 function endOf({ createdAtMs, expiresAtMs }: ApiTokenRecord): number {
   return Math.min(expiresAtMs ?? Number.POSITIVE_INFINITY, createdAtMs);
 }
 
 /**
- * Without an admin nobody could make another. The one admin token that is surely in somebody's hands is the one this
- * request came with: others may have been made in an answer that was lost. So that one must stay.
+ * Without an admin, no new admin token could be made. Only the token of this request is surely in somebody's hands,
+ * since the answer with another may have been lost. So this one must stay.
  */
 function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
   if (principal.tokenId === undefined) {

@@ -50,7 +50,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       for (const version of [from, to]) await requireOn(principal, permission, version);
       return { body: viewDiff(from, to) };
     }),
-    // For what should never have been stored in the clear. No event: nothing that is now changes. What a living pillar is, stays.
+    // Purges old values that should never have been stored in the clear. The present value stays, so there is no event.
     implement('POST /pillars/:pid/purge-history', async ({ principal, params: { pid } }) => {
       const mutations = [{ kind: 'pillar.purgeHistory', pid }] as const;
       await estate.write({ by: principal.sub, mutations, events: [] });
@@ -68,7 +68,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       await estate.write({
         by: principal.sub,
         mutations: [{ kind: 'pillar.purge', pid, expectTick: last.tick }],
-        // Of one that was deleted before, nothing that is now changes.
+        // A pillar that was already deleted has no present state to change.
         events: pillar === undefined ? [] : [pillarEvent('pillar.deleted', pillar)],
       });
       return {};
@@ -151,8 +151,8 @@ export function viewVersion(version: PillarVersion) {
 }
 
 /**
- * Of a secret it only says whether what is sealed is the same: one that was sealed anew counts as another, since
- * whoever could ask whether the plaintext is the same could guess it.
+ * For a secret, the diff only says whether the sealed form is the same. A value that was sealed anew counts as changed,
+ * because comparing plaintexts would let a caller guess them.
  */
 function viewDiff(from: PillarVersion, to: PillarVersion) {
   const [{ value: _from, ...before }, { value: _to, ...after }] = [viewVersion(from), viewVersion(to)];

@@ -1,4 +1,4 @@
-/** Who waits for the one thread, caller by caller. */
+/** The work that waits for the one thread, grouped by caller. */
 export type FairQueue<T> = {
   readonly length: number;
   /** How much of one caller waits. */
@@ -10,7 +10,7 @@ export type FairQueue<T> = {
   remove(caller: string, item: T): void;
 };
 
-/** A queue in which each caller has one place at a time, however much he asks. */
+/** A queue in which each caller has one place at a time, however much it asks. */
 export function createFairQueue<T>(): FairQueue<T> {
   // A map keeps the order in which its keys came: the first is the one whose turn it is.
   const byCaller = new Map<string, T[]>();
@@ -28,7 +28,7 @@ export function createFairQueue<T>(): FairQueue<T> {
       length += 1;
     },
     take() {
-      // What he asked during his turn stands behind those who came meanwhile.
+      // What a caller added during its turn waits behind the callers that came meanwhile.
       if (last !== undefined) moveToEnd(byCaller, last);
       const [first] = byCaller;
       last = first?.[0];

@@ -2,7 +2,7 @@ import type { Value } from '@colonnade/value';
 import { isObject, own, pointer } from './keywords.ts';
 import type { Validator } from './validator.ts';
 
-/** Whether values can be properties of an instance, asked of the schema that is applied to the whole instance. */
+/** Checks whether values can be properties of an instance, by the schema that applies to the whole instance. */
 
 export type Defaults = ReadonlyMap<string, Value>;
 
@@ -25,7 +25,7 @@ export function alwaysWith({ index }: Pick<Validator, 'index'>, location: string
   return [...listAt(index, location, 'allOf'), ...(ref === undefined ? [] : [ref])];
 }
 
-/** Schemas of which not each applies, in groups, one or several of a group; those a template's defaults may go into. */
+/** The groups of branches, of which only some apply. A template's defaults may go into them. */
 export function branchesOf({ index }: Pick<Validator, 'index'>, location: string): string[][] {
   const schema = index.at(location);
   if (!isObject(schema)) return [];
@@ -67,8 +67,8 @@ export function hasAnySite(validator: Validator, location: string, name: string)
 }
 
 /**
- * Whether an instance that has this property can fit here, as far as the property alone can say: no schema that always
- * applies refuses it, and of each choice there is a branch that does not.
+ * Whether an instance with this property can fit here, judging by the property alone. No schema that always applies may
+ * refuse it, and each choice needs a branch that accepts it.
  */
 export function canHave(validator: Validator, location: string, name: string, value: Value): boolean {
   const { index } = validator;

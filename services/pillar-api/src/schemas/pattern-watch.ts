@@ -1,4 +1,6 @@
-/** What the thread writes and its owner reads when it is late: the length of a text, and the text in UTF-8. */
+/**
+ * The thread writes its running pattern here, and the owner reads it after a timeout: a length, then the text in UTF-8.
+ */
 export type PatternNote = SharedArrayBuffer;
 
 const MAX_BYTES = 200;
@@ -19,8 +21,8 @@ export function readPatternNote(note: PatternNote): string | undefined {
 type Engine = (pattern: string, flags: string) => RegExp;
 
 /**
- * Patterns that say when they run, so that whoever ends the thread can name the one it was: the engine of the language
- * backtracks, and cannot be asked or stopped meanwhile.
+ * Makes each pattern note when it runs, so that the error of an ended thread can name it. JavaScript's regular
+ * expressions backtrack, and cannot be asked or stopped while they run.
  */
 export function watchPatterns(note: PatternNote): Engine & { code: string } {
   const head = new Int32Array(note, 0, 1);

@@ -27,7 +27,7 @@ export type Beside = {
   copies: { of: string; edits: Edits }[];
 };
 
-/** More copies than this make no schema anybody could read. */
+/** With more copies, the schema would be unreadable. */
 const MAX_COPIES = 50;
 
 /**
@@ -76,7 +76,9 @@ function placeOwn(
   }
 }
 
-/** Goes on into what always applies with this schema; a name that has its place there is not looked for elsewhere. */
+/**
+ * Descends into the schemas that always apply with this one. A name that is placed there is not looked for elsewhere.
+ */
 function placeAlways(
   search: Search,
   edits: Edits,
@@ -116,7 +118,10 @@ function placeInBranches(
   }
 }
 
-/** The schema at `of` is shared: what has a sure place in it goes beside its use here, the rest into a copy of it. */
+/**
+ * The schema at `of` is shared. Defaults with a sure place in it go beside its use here, and the rest go into a copy of
+ * it.
+ */
 function placeBeside(
   search: Search,
   edits: Edits,

@@ -16,7 +16,7 @@ export function rebuild(index: SchemaIndex, edits: Edits): Value {
   return build({ index, moved }, '', edits, false);
 }
 
-/** Files where each schema stands afterwards, when it does not stand where it stood. */
+/** Notes the new location of each schema that moves. */
 function findMoves(
   index: SchemaIndex,
   edits: Edits,

@@ -33,9 +33,8 @@ const BESIDE_REF_IN_07 = new Set([
 ]);
 
 /**
- * Walks a schema and checks that it is bounded and closed: its size and depth, references that lead to a schema within
- * it and never, without going down into the instance, back to where they came from. Nothing is ever fetched.
- * Whether its keywords are used as they must be is for its meta-schema to say.
+ * Walks a schema and checks its limits of size and depth. Every reference must lead to a schema inside it, and must not
+ * loop on the same instance. Nothing is ever fetched. The meta-schema checks the use of keywords.
  * @throws ColonnadeError `unprocessable`, with the place of the fault in the schema
  */
 export function indexSchema(schema: Value): SchemaIndex {

@@ -18,10 +18,10 @@ export type SchemaReply =
 
 export type SchemaThread = {
   /**
-   * One question, one answer; one question at a time.
-   * @throws SchemaRefusal its own answer: it is ready for more
-   * @throws SchemaTooMuch it is lost, and ended: the schema takes more time or memory than it may
-   * @throws ColonnadeError `unavailable`: it does not come up
+   * Asks one question at a time.
+   * @throws SchemaRefusal the thread's own answer; it is ready for more
+   * @throws SchemaTooMuch the schema took too much time or memory, and the thread was ended
+   * @throws ColonnadeError `unavailable`: the thread does not start
    */
   ask(job: SchemaJob): Promise<SchemaAnswer>;
   end(): Promise<unknown>;
@@ -73,7 +73,7 @@ function askOnce(worker: Worker, job: SchemaJob, limitMs: number, note: PatternN
     const what = pattern === undefined ? 'it' : `the pattern ${JSON.stringify(pattern)}`;
     fail(`${what} takes longer to check than the limit of ${limitMs} ms`);
   };
-  // An answer that is there already is read before: it may be this thread that was late.
+  // Reads a waiting answer first, because the main thread may be the one that was late.
   const timer = setTimeout(() => setImmediate(onLate), limitMs);
   worker.once('message', onMessage).once('exit', onEnd);
   worker.postMessage(job);

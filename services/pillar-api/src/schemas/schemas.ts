@@ -15,9 +15,9 @@ import type { Fault } from './validator.ts';
 import type { LeftOut } from './with-defaults.ts';
 
 /**
- * JSON Schemas of users, run in a thread with a limit of time and memory: a pattern or a schema may take for ever, and
- * must not stop the service. `caller` is whoever asks, as his rate is counted: callers take turns, so that one who asks
- * much, or for what takes long, costs each other one turn and not a queue.
+ * Runs users' JSON Schemas in a thread with limits of time and memory, since a pattern or a schema may never end.
+ * `caller` is the key of the caller's rate. Callers take turns, so a busy or slow caller delays each other one by one
+ * turn only.
  */
 export type Schemas = AsyncDisposable & {
   /** @throws ColonnadeError `unprocessable` (no schema of a known draft, not bounded, too slow) | `overloaded` | `unavailable` */
@@ -33,9 +33,9 @@ export type Schemas = AsyncDisposable & {
 };
 
 export type SchemaLimits = {
-  /** Of one question. */
+  /** The limit for one validation. */
   timeLimitMs: number;
-  /** Of the time before it. */
+  /** The limit for the wait before it. */
   waitLimitMs: number;
 };
 
@@ -43,7 +43,7 @@ const LIMITS_MS: SchemaLimits = { timeLimitMs: 1000, waitLimitMs: 5000 };
 const MAX_WAITING = 64;
 const MAX_WAITING_OF_ONE = 16;
 const MAX_REMEMBERED = 256;
-/** Long, and not for ever: it may have been a bad hour of the machine. */
+/** Not for ever, because the machine may only have been busy. */
 const REMEMBERED_MS = 600_000;
 
 type Waiting = { job: SchemaJob; done: PromiseWithResolvers<SchemaAnswer>; timer: NodeJS.Timeout };
@@ -119,8 +119,8 @@ function questions(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer
 }
 
 /**
- * What took too much is not run again: the same question has the same answer. Kept by digest, since the values asked
- * about may be secret; of the question and not of the schema, which may do well with anybody else's values.
+ * Remembers the validations that went over a limit, so that they do not run again. It keeps digests, since the values
+ * may be secret. The digest covers schema and values, because the schema may be fine with other values.
  */
 function createMemory() {
   const known = new Map<string, { refusal: SchemaTooMuch; untilMs: number }>();

@@ -93,7 +93,7 @@ function checkMeta(dialect: Dialect, document: object | boolean): void {
   });
 }
 
-/** Without `$id`: every reference begins with "#", so nothing hangs on it, and it could stand in for another document. */
+/** Drops `$id`. Every reference begins with "#", so none needs it, and it could impersonate another document. */
 function toDocument(schema: Value): object | boolean {
   if (typeof schema === 'boolean') return schema;
   const document = toInstance(schema) as Record<string, unknown>;

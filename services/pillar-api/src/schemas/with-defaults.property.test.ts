@@ -114,7 +114,9 @@ function open(schema: Plain): Validator | undefined {
   }
 }
 
-/** What a location looks like to whoever refers to it, references followed some levels down: the same digest for the same. */
+/**
+ * A digest of a location, with references followed some levels down. Locations that mean the same have the same digest.
+ */
 function createUnfold(index: Validator['index']) {
   const known = new Map<string, string>();
   const unfold = (location: string, levels: number): string => {

@@ -34,7 +34,7 @@ function run(job: SchemaJob): SchemaAnswer {
   return { ...rest, schema: orderedText(schema) };
 }
 
-/** What was stored is not held to the limits of today; a schema with copies in it may be deeper than what was sent. */
+/** A stored schema need not meet today's limits. One with copies in it may be deeper than what was sent. */
 function read(text: string): Value {
   return parseValue(text, { maxDepth: 512 });
 }

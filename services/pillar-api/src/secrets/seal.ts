@@ -10,9 +10,9 @@ import { checkOpenValue, isSealedValue } from './pillar-value.ts';
 type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /**
- * The sealed form of a secret's value on the way to the store. A value that is sealed already is not sealed
- * again: it must open under exactly this pillar's AAD, and come from someone who may read secrets, since whoever
- * could store what he cannot read could move sealed values about.
+ * Seals a secret's value for the store. A value that is already sealed is not sealed again, but must open under exactly
+ * this pillar's AAD. Its sender must be allowed to read secrets, or it could move sealed values to places that it can
+ * read.
  * @throws ColonnadeError `value_invalid` | `forbidden` | key_not_configured | kms_unavailable
  */
 export async function sealForStore(
@@ -34,7 +34,7 @@ export async function sealForStore(
   return value;
 }
 
-/** Here it is the client's value that does not open, not one that was kept. */
+/** Here the client's value does not open, not a stored one. */
 export function asValueFault(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   if (!['decrypt_failed', 'kid_unknown', 'value_invalid', 'bad_request'].includes(thrown.code)) return thrown;
@@ -63,8 +63,8 @@ export async function openStored(
 }
 
 /**
- * Has sealed values sealed for other places; their plaintext stays in the key service. Whoever chooses where a secret
- * stands chooses who reads it, so the caller must be one who may read each of them, and each batch has his grant.
+ * Has crypto-kms seal values for other places; their plaintext stays there. Choosing a secret's place chooses its
+ * readers. So the caller must be allowed to read each value, and each batch carries the caller's grant.
  * @throws ColonnadeError `forbidden` | `decrypt_failed` | `kid_unknown` | `kms_refused` | `kms_unavailable`
  */
 export async function resealAll(
@@ -98,7 +98,7 @@ export async function resealOne(
   return value as Value;
 }
 
-/** Here too it is what is stored that is at fault. */
+/** Here too, the stored value is at fault. */
 function asStored(code: ColonnadeError['code'], message: string, name: string): ColonnadeError {
   const isStored = code === 'value_invalid' || code === 'decrypt_failed';
   return new ColonnadeError(

@@ -23,8 +23,8 @@ const DETAIL_CHARS = 512;
 const CUT_CHARS = 256;
 
 /**
- * Stores an event that was refused, for whoever looks after its service (`colonnade events dead`). The same one, refused again
- * at once, is one letter.
+ * Stores a refused event for the service's developers (`colonnade events dead`). The same event, refused again at once,
+ * makes no second letter.
  * @param body as it came; it may be no event at all
  * @throws ColonnadeError `bus_unavailable`: it is not stored
  */
@@ -70,7 +70,7 @@ function fieldsOf(body: Value): Readonly<Record<string, Value>> {
   return typeof body === 'object' && body !== null && !Array.isArray(body) ? body : {};
 }
 
-/** A secret may be under any name in it: only what an envelope has is kept, and only as text. */
+/** The data may hold a secret under any name, so only the envelope's fields are kept, as text. */
 function withoutData(body: Value): Record<string, string> {
   const fields = fieldsOf(body);
   return Object.fromEntries(

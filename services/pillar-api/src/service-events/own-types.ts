@@ -32,8 +32,8 @@ export async function checkTypes(
 }
 
 /**
- * Whether a schema of the service marks something as secret (`writeOnly`). An event that was refused may hold it anywhere,
- * so nothing of its data is kept then, whichever type it said it was.
+ * Whether a schema of the service marks a secret (`writeOnly`). A refused event may then hold it anywhere, whatever its
+ * type, so none of its data is kept.
  */
 export function marksSecrets(service: Pick<ServiceRecord, 'types'>): boolean {
   return typesOf(service).some(({ schema }) => schema !== undefined && isMarked(schema));

@@ -16,9 +16,9 @@ import type { Schemas } from '../schemas/schemas.ts';
 import { typesOf } from './own-types.ts';
 
 /**
- * Holds an event against what its service may publish.
+ * Checks an event against what its service may publish.
  * @param caller as `Schemas` counts callers
- * @throws EventRefusal another's type, too large, not as its schema has it | ColonnadeError `overloaded`, `unavailable`
+ * @throws EventRefusal a foreign type, too large, or against its schema | ColonnadeError `overloaded`, `unavailable`
  */
 export async function checkServiceEvent(
   schemas: Pick<Schemas, 'faultsOf'>,
@@ -58,7 +58,7 @@ export async function checkServiceEvent(
   throw new EventRefusal('schema_refused', 'unprocessable', `${field}: ${fault.message}`, field);
 }
 
-/** What takes too long with this schema is refused by it: the same event would again. */
+/** An event that takes too long to validate is refused for good, since it would do so again. */
 async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, schema: Value, data: Value) {
   try {
     return await schemas.faultsOf(caller, schema, data);
@@ -69,8 +69,8 @@ async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, sche
 }
 
 /**
- * Stores an event in its stream, and returns when the stream has it: not by the outbox, whose order an event that has no place in
- * the estate's would hold up. The same event again is stored once.
+ * Stores an event in its stream, and returns when the stream has it. It bypasses the outbox, which keeps the order of
+ * the estate's own events. A repeated event is stored once.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function publishServiceEvent(
@@ -79,7 +79,7 @@ export async function publishServiceEvent(
   { subject = '', time = new Date().toISOString(), data = null, ...sent }: SentEvent,
   call: Call,
 ): Promise<{ seq: number; duplicate: boolean }> {
-  // The client would keep it and send it after a reconnect, when its service has been told otherwise.
+  // The client would buffer the event and send it after a reconnect, although its service was told of a failure.
   if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
   const event = buildServiceEvent(from, { ...sent, subject, time, data });
   return bus.publishDurable(
@@ -106,7 +106,7 @@ class EventRefusal extends ColonnadeError {
 /** Why a request to publish leaves a dead letter; undefined: it may well be taken later, or is no event's fault. */
 export function refusalReason(thrown: unknown): DeadLetterReason | undefined {
   if (thrown instanceof EventRefusal) return thrown.reason;
-  // The envelope: what is no event of any type.
+  // A fault of the envelope: the body is no event at all.
   const isEnvelope = thrown instanceof ColonnadeError && thrown.code === 'unprocessable';
   return isEnvelope ? 'not_an_event' : undefined;
 }

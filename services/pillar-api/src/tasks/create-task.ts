@@ -102,7 +102,7 @@ function newTaskId(nowMs: number): string {
   return `${nowMs.toString(16).padStart(12, '0')}-${randomBytes(10).toString('hex')}`;
 }
 
-/** Values the caller saved before. Those of secrets are opened with a grant of his, and only on the way to a new seal. */
+/** The values that the caller saved before. Secrets are opened with the caller's grant, only to be sealed again. */
 async function takeDefaults(
   deps: CreateTaskDeps,
   asked: Asked,
@@ -153,7 +153,7 @@ async function checkValues(
   );
 }
 
-/** Within a secret even the names of keys are part of it, and a fault's text may hold one. */
+/** The names of a secret's keys are secret too, and a fault's text may hold one. */
 function tell(path: string, message: string, secrets: ReadonlySet<string>): string {
   const [, first = ''] = path.split('/');
   const name = first.replaceAll('~1', '/').replaceAll('~0', '~');

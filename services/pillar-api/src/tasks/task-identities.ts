@@ -17,7 +17,10 @@ import type { TaskStates } from './task-states.ts';
 
 /** The identity a task has from its making on. */
 export type TaskIdentities = {
-  /** @returns no identity, and why, where whoever makes the task can have none for it: the master reads its pillars then, as before */
+  /**
+   * @returns the identity, or the reason why the task's creator cannot have one; the master then reads the task's
+   * pillars
+   */
   issue(principal: Principal, task: string, call: Call): Promise<Issued>;
 };
 
@@ -46,7 +49,7 @@ function without({ code, message: detail }: ColonnadeError): Issued {
   return { identity: null, identity_refused: { code, detail } };
 }
 
-/** It opens the task's secrets, whoever adds them: it takes the same right as a further token of the task. */
+/** The identity opens all of the task's secrets, so it needs the same right as a further token of the task. */
 async function issueTo(
   kms: Pick<Kms, 'issueTask'>,
   principal: Principal,
@@ -65,7 +68,7 @@ async function issueTo(
 
 type IdentityToken = z.output<typeof zIdentityToken>;
 
-/** Has crypto-kms make a task's identity, with a grant of whoever asks: he is its owner. */
+/** Has crypto-kms issue a task's identity with the caller's grant. The caller becomes its owner. */
 export async function issueTaskToken(
   kms: Pick<Kms, 'issueTask'>,
   principal: Pick<Principal, 'granted'>,

@@ -29,7 +29,7 @@ export type TaskStates = {
   announce(task: Pick<TaskRecord, 'id' | 'expiresAtMs'>): Promise<void>;
 };
 
-/** An end stays in the bucket for longer than any process can be late with what it knew before. */
+/** An ended task stays in the bucket longer than any process can be late with its older state. */
 const ENDED_KEEP_S = 3600;
 const PAGE = 500;
 const NOTHING = { scopes: [], collections: false, masters: [], minions: [] };
@@ -71,7 +71,9 @@ async function publishChanges(options: TaskStatesOptions, state: State): Promise
 type Attempts = {
   /** The tasks whose entry was not written, with the error. */
   failed: ReadonlyMap<string, unknown>;
-  /** @throws what two attempts in a row failed with: the bus is away, and each other would wait for it too */
+  /**
+   * @throws the error of two failed attempts in a row: the bus is away, and every further attempt would wait for it too
+   */
   run(id: string, write: () => Promise<void>): Promise<void>;
 };
 
@@ -113,7 +115,10 @@ async function writeTask(options: TaskStatesOptions, id: string): Promise<void> 
   else await putLive(options, task);
 }
 
-/** Everything that lives, and the end of whatever else the bucket calls alive: a store may be older than the bucket. */
+/**
+ * Writes all living tasks, and ends every other task that the bucket calls alive, since a restored store may be older
+ * than the bucket.
+ */
 async function writeAll(options: TaskStatesOptions, attempts: Attempts): Promise<void> {
   const { store, bus } = options;
   const live = new Set<string>();
@@ -145,7 +150,7 @@ async function putLive(
   { id, expiresAtMs }: Pick<TaskRecord, 'id' | 'expiresAtMs'>,
 ): Promise<void> {
   const entry = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: expiresAtMs ?? null });
-  // It goes by itself when nobody ends it; later than it ends, since clocks differ.
+  // The entry expires by itself, a little after the task, since clocks differ.
   const ttlS =
     expiresAtMs === undefined
       ? {}

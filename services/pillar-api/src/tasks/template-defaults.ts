@@ -73,7 +73,7 @@ function drop(drafts: { mutations: Mutation[]; events: OutboxDraft[] }, pillar: 
   drafts.events.push(pillarEvent('pillar.deleted', pillar));
 }
 
-/** Someone saved defaults at the same time; what was read to decide no longer holds. */
+/** Another request saved defaults at the same time, so what this one read is out of date. */
 export function asDefaultsRace(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   if (thrown.code !== 'precondition_failed' && thrown.code !== 'already_exists') return thrown;

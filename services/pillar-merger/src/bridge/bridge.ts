@@ -93,7 +93,7 @@ export function createBridge(options: BridgeOptions): Bridge {
       if (waitedMs > options.backlogMs) throw new Error(`requests waited up to ${Math.round(waitedMs)} ms`);
       const fullMs = inFlight.fullMs();
       if (fullMs > options.backlogMs) throw new Error(`no room for a request for ${Math.round(fullMs)} ms`);
-      // All of that is what was seen last; a Redis that hangs is found by asking it.
+      // The checks above use the last known state. Only a ping finds a Redis that hangs.
       await commands.ping();
     },
     refreshMasters: () => session.refreshMasters(),

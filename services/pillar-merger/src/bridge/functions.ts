@@ -40,7 +40,7 @@ export async function forgetConsumer(
   return removed === 1;
 }
 
-/** What a master's stream was like that should not be: see bridge-functions.lua. */
+/** What was wrong with a master's stream: see bridge-functions.lua. */
 export type StreamFault = {
   master: string;
   kind: 'foreign_type' | 'exhausted' | 'too_long' | 'too_large';
@@ -51,7 +51,9 @@ export type StreamFault = {
 /** Clocks may be set back by so much, milliseconds, before a stream's ids count as made up. */
 const ID_AHEAD_MS = 60_000;
 
-/** Makes a master's stream and its group if they are missing, and puts right what only a hand-made command can do. */
+/**
+ * Creates a master's stream and its group if they are missing, and repairs damage that only a handmade command can do.
+ */
 export async function guardStream(redis: Redis, master: string): Promise<StreamFault | undefined> {
   const args = [BRIDGE_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, ID_AHEAD_MS];
   const answer = await redis.fcall(BRIDGE_FN_GUARD, 1, bridgeRequestKey(master), ...args);

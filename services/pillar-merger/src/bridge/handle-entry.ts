@@ -129,8 +129,8 @@ async function answerInTime(
 }
 
 /**
- * Milliseconds left of an entry. Its id may lie in the future: a master can choose it, and Redis goes on counting from
- * the newest one when its clock was set back. The time it asked for is the most it gets, or it would hold its place.
+ * The milliseconds that an entry has left, at most its own ttl. Its id may lie in the future: a master can choose it,
+ * and Redis counts on from the newest id after its clock was set back.
  */
 function leftOf(entry: Entry, ttlMs: number, nowMs: number): number {
   return Math.min(ttlMs, startOf(entry.id) + ttlMs - nowMs);
@@ -141,8 +141,8 @@ function outOfTime(): ColonnadeError {
 }
 
 /**
- * Puts a refusal on record. A denial is answered only then: when that fails, the caller learns that, and nothing else.
- * Other failures are answered at once, since what failed may be the very thing that records.
+ * Records a refusal. A denial is answered only after its record; if that fails, the caller gets only that error. Other
+ * failures are answered at once, since the audit itself may be what failed.
  */
 async function onRecord(
   error: ColonnadeError,

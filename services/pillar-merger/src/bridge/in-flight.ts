@@ -12,7 +12,10 @@ export type InFlight = {
   hasRoom(master: string, masters: number): boolean;
   /** How long there has been no room at all, milliseconds. */
   fullMs(): number;
-  /** How many may be taken over: also when all is busy, since those have waited longest. At most as many again. */
+  /**
+   * How many entries may be taken over, at most `limit` more. This holds even when all places are busy, since those
+   * entries have waited longest.
+   */
   roomForClaims(): number;
   /** Resolves once something is free, and what ends in the same moment has ended too. */
   whenFree(): Promise<void>;
@@ -25,7 +28,9 @@ export type InFlight = {
   readonly size: number;
 };
 
-/** Of the limit, what one of several masters may hold: while its requests hang, the others' are answered. */
+/**
+ * The share of the limit that one of several masters may hold, so that the others get answers while its requests hang.
+ */
 const SHARE = 0.75;
 
 /** @param handle answers one entry; must not throw */

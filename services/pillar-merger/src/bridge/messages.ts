@@ -84,8 +84,8 @@ export function successText(entryId: string, { clock, pillar }: MergeAnswer): st
 }
 
 /**
- * Values that are stored do not change and stand in many replies. An opened one is held by its reply alone, and its text
- * goes with it.
+ * Stored values never change and appear in many replies. An opened secret belongs to one reply, and its text is freed
+ * with it.
  */
 const texts = new WeakMap<object, string>();
 
@@ -99,7 +99,7 @@ function textOf(value: Value): string {
 /** The text of a pillar: names sorted, for they come from several scopes; each value with its keys in their order. */
 function pillarText(pillar: { readonly [name: string]: Value }): string {
   const names = Object.keys(pillar);
-  // Their order by code points is another one than that of sort().
+  // With surrogates, the order by code points differs from that of sort().
   if (names.some((name) => SURROGATE.test(name))) {
     const sorted = canonicalMembers({ ...pillar }).map(({ name, text }) => `${canonicalText(name)}:${text}`);
     return `{${sorted.join(',')}}`;
@@ -130,7 +130,7 @@ const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
   decrypt_failed: 'kms_refused',
 };
 
-/** Total: a code the bridge does not have becomes the nearest one, else `internal` without the original text. */
+/** Maps every error to a code of the bridge. An unknown one becomes `internal`, without its text. */
 export function toBridgeError(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
   const own = BRIDGE_ERROR_CODES.find((code) => code === error.code) ?? MEANT[error.code];
   if (own === undefined) return { code: 'internal', message: 'an unexpected fault' };

@@ -73,8 +73,8 @@ async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
 }
 
 /**
- * Reads the streams of those masters that have room. While some have none, it does not block on the others: one of its own that
- * ends makes room for its next at once.
+ * Reads the streams of the masters that have room. While a master has none, the read does not block, so that this
+ * master's next entry is read as soon as one of its own ends.
  */
 async function readFair(options: ReadLoopOptions): Promise<readonly Entry[]> {
   const { streams, inFlight } = options;
@@ -90,8 +90,8 @@ async function readOnce(
   masters: readonly string[],
   mayBlock: boolean,
 ): Promise<readonly Entry[]> {
-  // COUNT is per stream: an equal share for every master, no less than one, and so few that a stream of huge entries,
-  // which only a master that writes past the bridge's function can make, does not fill this process.
+  // COUNT applies to each stream. Every master gets an equal share, at least one. The share is small enough that huge
+  // entries, written past the bridge's function, cannot fill this process.
   const share = Math.floor(inFlight.free() / masters.length);
   const count = Math.min(Math.max(1, share), LIMITS.bridgeReadEntries);
   const reply = await within(

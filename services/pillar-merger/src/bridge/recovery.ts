@@ -73,9 +73,9 @@ async function takeOver(master: string, options: RecoveryOptions): Promise<void>
   const mayClaim = createOwnerCheck(master, options);
   const claim = async (pending: Pending): Promise<void> => {
     const { id, owner, deliveries } = pending;
-    // Handed to two already: the next one answers `internal`, so the owner has to be dead, and not late.
+    // Two mergers have had this entry, and a third would answer `internal`. So its owner must be dead, not only late.
     if (deliveries >= MAX_DELIVERIES && !(await mayClaim(owner))) return;
-    // One's own entry, whose delivery was lost with a connection, has killed nobody and does not count.
+    // Our own entry, whose delivery was lost with a connection, has crashed no merger and does not count.
     const isOwn = owner === consumer;
     const retryCount = isOwn ? ['RETRYCOUNT', deliveries] : [];
     // Only one of the mergers that see it gets it: the idle time is checked again by the claim.
@@ -98,8 +98,9 @@ function toPending(reply: unknown): readonly Pending[] {
 }
 
 /**
- * Whether an entry that was handed out twice may be taken: its owner is dead, so that it may be what kills mergers, or us. Two mergers that each stood still for
- * longer than the claim time, on a busy host, look the same for a moment. Consumers are asked for once at most.
+ * Whether an entry that was delivered twice may be taken. That is so if it is ours, or if its owner is dead, in which
+ * case it may be what crashes mergers. On a busy host, two stalled mergers look the same for a moment. The consumers
+ * are read at most once.
  */
 function createOwnerCheck(master: string, options: RecoveryOptions) {
   const { commands, consumer, claimIdleMs } = options;

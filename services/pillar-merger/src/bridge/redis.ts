@@ -6,7 +6,7 @@ import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { Redis, type RedisOptions } from 'ioredis';
 
 export type RedisAddress = {
-  /** Who knows where the Redis is; its host and port in `url` then count for nothing. */
+  /** The sentinels that know where Redis is. With them, the host and port in `url` are ignored. */
   sentinels?:
     | {
         hosts: readonly { host: string; port: number }[];
@@ -52,8 +52,8 @@ export function createRedis(address: RedisAddress, use: 'reader' | 'commands', n
       : {}),
     retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),
   });
-  // When the buffers of all clients are over their limit, Redis closes the largest. That is to be a flooding one, and
-  // not the merger that is reading what it sent.
+  // When all clients' buffers are over their limit, Redis closes the largest client. That should be the flooding
+  // master, not the merger that reads its entries.
   redis.on('ready', () => void redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {}));
   return redis;
 }
@@ -92,7 +92,7 @@ function readAnew(file: string): () => Buffer {
     try {
       last = readFileSync(file);
     } catch {
-      // The one before may still do.
+      // The previous content may still work.
     }
     return last;
   };

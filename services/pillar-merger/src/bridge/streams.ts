@@ -35,7 +35,7 @@ export function createStreams(
   const guard = async (redis: Redis): Promise<void> => {
     await Promise.all(known.map((master) => guardOne(redis, master)));
   };
-  /** Of those Redis knows, the ones to be read on. */
+  /** Keeps those of the masters in Redis that are still to be read. */
   const dropGone = async (redis: Redis, masters: readonly string[], before: readonly string[]) => {
     const isThere = new Set(masters);
     const gone = before.filter((master) => !isThere.has(master));

@@ -71,7 +71,7 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
     const { ca, cert, key, servername, rejectUnauthorized } = options;
     const tls = { ca, cert, key, servername, rejectUnauthorized };
     const sign = JSON.stringify(tls);
-    // A CA or certificate that was exchanged on disk: connections of before still stand for the old one.
+    // The CA or certificate was replaced on disk, and open connections still use the old one.
     if (access?.sign !== sign) access?.agent.destroy();
     const agent =
       access?.sign === sign ? access.agent : new https.Agent({ keepAlive: true, maxSockets: 64, ...tls });
@@ -184,7 +184,7 @@ function statusError(method: string, path: string, status: number, text: string)
   try {
     answer = JSON.parse(text) as KubeStatus;
   } catch {
-    // A balancer's own page: the status has to do.
+    // The body is a balancer's own page, so only the status is known.
   }
   return kubeError(`${method} ${path}`, status, answer);
 }

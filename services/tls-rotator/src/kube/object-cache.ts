@@ -21,9 +21,8 @@ type CopyOptions<T> = { keep: (object: KubeObject) => T; onChange: (key: string)
 type Entry<T> = { kept: T; version: string; ahead: boolean };
 
 /**
- * A copy in which an older state never takes the place of a newer one. List and watch tell in the order of versions; an
- * answer may come after the watch has told what somebody else did next, and would undo that here for good, since
- * nothing tells of it again.
+ * A copy in which an older state never replaces a newer one. List and watch come in the order of versions. But the
+ * answer to our write may come after the watch has shown a later change, and would undo that change here for good.
  */
 export function createCopy<T>({ keep, onChange }: CopyOptions<T>): Copy<T> {
   const store = new Map<string, Entry<T>>();
@@ -51,7 +50,7 @@ export function createCopy<T>({ keep, onChange }: CopyOptions<T>): Copy<T> {
       passed = version;
     },
     replace(objects, version) {
-      // Only what was written after the list stands above it: a store that was restored begins at lower versions again.
+      // Only our writes after the list outrank it, because a restored store begins at lower versions again.
       const stays = (key: string) => {
         const entry = store.get(key);
         return entry?.ahead === true && isNewer(entry.version, version);
@@ -76,7 +75,7 @@ function keyOf({ metadata }: KubeObject): string {
   return metadata.namespace === undefined ? metadata.name : `${metadata.namespace}/${metadata.name}`;
 }
 
-/** Versions of one resource are whole numbers that grow, as long as they like. */
+/** The versions of one resource are growing whole numbers of any length. */
 function isNewer(version: string, than: string): boolean {
   return version.length === than.length ? version > than : version.length > than.length;
 }

@@ -4,7 +4,7 @@
  */
 export type KeyedQueue = AsyncDisposable & {
   add(key: string): void;
-  /** Asks for a key later; an earlier wish stands. */
+  /** Asks for a key later. An earlier time for the same key wins. */
   addAfter(key: string, delayMs: number): void;
   /** Keys that wait or are worked on. */
   size(): number;

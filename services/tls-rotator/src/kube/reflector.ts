@@ -6,7 +6,7 @@ import { createCopy } from './object-cache.ts';
 
 export type ReflectorOptions<T> = {
   path: string;
-  /** Of one named object of every namespace: `metadata.name=ingress-tls`. */
+  /** Selects one named object in every namespace: `metadata.name=ingress-tls`. */
   fieldSelector?: string;
   /** What is kept of an object; what is not kept is not in memory. */
   keep: (object: KubeObject) => T;
@@ -40,7 +40,7 @@ export type Reflector<T> = AsyncDisposable & {
 
 const PAGE = '500';
 const WATCH_SECONDS = 290;
-/** The API server ends a watch before it can be taken for dead: where nothing happens it says nothing. */
+/** The API server must end a quiet watch before we take its silence for death. */
 const PART_OF_SILENCE = 0.8;
 const SHORT_MS = 1000;
 
@@ -169,7 +169,7 @@ async function watchFrom<T>(
       options.watcher.watchSilent(options.path);
       return;
     }
-    // One that ends at once and has said nothing, over and over: a balancer without an API server behind it.
+    // A watch that keeps ending at once without an event means a balancer with no API server behind it.
     short = version === began && performance.now() - startMs < SHORT_MS ? short + 1 : 0;
     if (short > 0) await pause(backoffMs(short, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
   }

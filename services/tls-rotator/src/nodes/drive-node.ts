@@ -44,8 +44,8 @@ export type DriveResult =
 const HELPER_TRIES = 3;
 
 /**
- * Works on one node until it is finished, has to wait for others, or cannot be helped. While its manifest is parked it
- * goes on whatever happens: only this node is asked, and neither the cluster's API nor the leadership.
+ * Works on one node until it is finished, has to wait for others, or needs a person. While its manifest is parked, the
+ * work goes on whatever happens: it needs only this node, not the cluster's API or the leadership.
  */
 export async function driveNode(job: DriveJob): Promise<DriveResult> {
   const failures = new Map<Action['do'], number>();
@@ -108,7 +108,7 @@ async function step(
     : undefined;
 }
 
-/** A look that fails says nothing of the node but that it cannot be reached; a step that fails is its own fault. */
+/** A failed look only means that the node cannot be reached. A failed step is the node's own fault. */
 function giveUp(error: ColonnadeError, action: Action, facts: NodeFacts | undefined): DriveResult {
   if (error.retryable || action.do === 'nothing') return { end: 'waiting', message: error.message };
   return {
@@ -128,14 +128,14 @@ async function decide(job: DriveJob, facts: NodeFacts): Promise<Action> {
   return nextAction(facts, job.plan, { ready, loaded, ...(await job.gate()) });
 }
 
-/** Only what waits for others is left; a node that is stopping or starting is stayed with. */
+/** The rotator leaves a node only while it waits for others, never while it is stopping or starting. */
 function mayLeave(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): boolean {
   return action.phase === 'Waiting' || !isUnfinished(facts);
 }
 
 /**
- * What this node waits for is not wanted any more: the next pass has what is. Not on the way back, whose end has to be
- * told of what it went back from.
+ * Whether the node waits for an outdated source or spec, which the next pass replaces. A rollback is never overtaken,
+ * because its end must report what it went back from.
  */
 function isOvertaken({ isOutdated }: DriveJob, { journal, manifest }: NodeFacts): boolean {
   return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
@@ -161,7 +161,7 @@ type Change = Exclude<Action, { do: 'nothing' | 'wait' | 'fail' }>;
 /** What is brought to a node. */
 type Payload = { bundle: string; key: string | undefined };
 
-/** Beyond every wait of ours: then the node helps itself. */
+/** Longer than any wait of ours. After it, the node restores its manifest by itself. */
 const RESTORE_SLACK_MS = 60_000;
 
 /** How long a manifest may be parked before the node brings it back by itself, milliseconds. */
@@ -169,7 +169,7 @@ export function restoreMs({ restart }: Pick<OidcSpec, 'restart'>): number {
   return (restart.minimumWaitSeconds + restart.stopTimeoutSeconds) * 1000 + RESTORE_SLACK_MS;
 }
 
-/** @throws ColonnadeError as the session's `run`; what was done shows the next look */
+/** @throws ColonnadeError as the session's `run`; the next look shows what was done */
 async function perform(
   session: NodeSession,
   access: Access,
@@ -199,7 +199,7 @@ function journalLine(journal: Journal): string {
   return `${JSON.stringify(journal)}\n`;
 }
 
-/** What a status calls a node that is about to do this. */
+/** The phase in the status of a node that is about to do this. */
 function phaseOf(action: Action, journal: Journal | undefined): NodePhase {
   if (action.do === 'nothing') return 'Done';
   if (action.do === 'fail') return 'Failed';

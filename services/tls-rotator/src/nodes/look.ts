@@ -105,7 +105,7 @@ export type NodeLook = ApiServerState & {
 
 type Seen = NodeSeen & ApiServerState & Pick<NodeLook, 'access' | 'loaded'>;
 
-/** Work that was begun is finished on the file it was begun with: what is kept beside the journal is of that one. */
+/** Begun work is finished on the file that it began with, because the copy beside the journal belongs to that file. */
 async function lookAt(
   session: NodeSession,
   asked: Access,
@@ -143,8 +143,8 @@ async function lookAt(
 }
 
 /**
- * What the node trusted when work on it was begun, and everything that is served is trusted by. What was brought since may
- * be the very thing that its API server refuses, and must not be handed on.
+ * What the node trusted before work on it began, which covers everything that is served. A CA that was added since may
+ * be what its API server refuses, and must not be passed on.
  */
 async function trustedBefore(
   session: NodeSession,

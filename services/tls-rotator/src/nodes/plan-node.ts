@@ -23,7 +23,7 @@ export type RollJob = {
   onProgress: (result: RollResult) => Promise<void>;
   /** Whether another source or spec is wanted by now than this one. */
   isOutdated: () => boolean;
-  /** The rotator is being ended: whoever comes next goes on. */
+  /** Aborted when the rotator stops. The next leader continues the work. */
   stop: AbortSignal;
 };
 
@@ -84,8 +84,8 @@ export type NodeSeen = {
 };
 
 /**
- * What a node is to become. Without a source, or where the spec has gone over to another file meanwhile, or where nothing
- * may be begun, it goes on to what it was begun with.
+ * What a node is to become. It finishes its begun work instead when there is no source, when the spec names another
+ * file by now, or when nothing may be begun.
  * @throws ColonnadeError `unprocessable`: its authentication configuration cannot be changed, and why
  */
 export function planFor(
@@ -138,7 +138,7 @@ export function retryOf({ metadata }: RollJob['ingress']): string {
   return `${metadata.generation} ${metadata.annotations?.[RETRY] ?? ''}`;
 }
 
-/** What a stop is about: as long as it is the same, no node is begun. */
+/** Identifies the source and spec of a stopped rollout. No node is begun while it stays the same. */
 export function stopSign({ source, ingress }: Pick<RollJob, 'source' | 'ingress'>): string {
   return `${hashOf(source?.facts.caBundle ?? '').slice(0, 16)} ${retryOf(ingress)}`;
 }

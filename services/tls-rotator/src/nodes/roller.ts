@@ -21,7 +21,7 @@ type RollerDeps = {
   telemetry: Telemetry;
   recorder: Recorder;
   isLeader: () => boolean;
-  /** Of the rotator. */
+  /** The rotator's own namespace. */
   namespace: string;
   pollMs: number;
   resyncMs: number;
@@ -32,7 +32,7 @@ type Memory = {
   sessions: Map<string, NodeSession>;
   /** See `findObstacle`. */
   downSince: Map<string, number>;
-  /** Everything was right at that time, for what the sign stands for. */
+  /** When everything was last right, and for which signature. */
   settled: { sign: string; atMs: number } | undefined;
 };
 
@@ -142,7 +142,7 @@ async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
   return waiting(deps, book, messageOf(look, result), result.end === 'waiting' && isUnfinished(look.facts));
 }
 
-/** It goes back from what is not wanted any more, or from what has been told and a person has said that it may go on. */
+/** Whether the node is rolling back from an outdated source, or from a reported failure that a person has cleared. */
 function wentBackBefore({ facts, plan }: NodeLook, { stopped }: Status): boolean {
   if (facts?.journal?.phase !== 'back') return false;
   return stopped !== undefined || facts.journal.target !== plan?.target;

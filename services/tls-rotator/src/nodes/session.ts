@@ -143,8 +143,8 @@ export function createNodeSession(node: NodeAddress): NodeSession {
   let ssh: Ssh | undefined;
   let sign = '';
   const connected = async (access: Access): Promise<Ssh> => {
-    // Another key or other pins: whoever was let in by the old ones is not kept.
-    // A corrected sshd_config holds only for new connections.
+    // A connection made with an older key or older pins is not kept. A corrected sshd_config holds only for new
+    // connections.
     const now = JSON.stringify(access.ssh);
     if (ssh?.isOpen() && sign === now && !ssh.refusesForwarding()) return ssh;
     await ssh?.[Symbol.asyncDispose]();

@@ -11,7 +11,9 @@ export type NodeBook = {
   note(name: string, phase: NodePhase, message: string, facts: NodeFacts): boolean;
 };
 
-/** Whether work on a node was begun and its end was not seen: `Unreachable` it may be, forgotten it must not be. */
+/**
+ * Whether work on a node began and its end was not seen. Such a node may be `Unreachable`, but must not be forgotten.
+ */
 export function isBegun({ startedAt, finishedAt }: NodeStatus): boolean {
   return startedAt !== undefined && (finishedAt === undefined || finishedAt < startedAt);
 }
@@ -50,7 +52,7 @@ function firstRow(before: readonly NodeStatus[], { node, facts, fault, fingerpri
     caHash: hashOnNode(facts),
     ...(fingerprint === undefined ? {} : { fingerprint }),
   };
-  // Whoever ended it was gone before it could be told.
+  // The rotator that finished the work ended before it could report that.
   return isBegun(row) && !isUnfinished(facts)
     ? { ...row, phase: 'Pending', finishedAt: nowInSeconds() }
     : row;

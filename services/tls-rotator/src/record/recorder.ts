@@ -30,7 +30,7 @@ export type RecorderDeps = {
   client: KubeClient;
   spool: Spool;
   auditor: AuditRecorder;
-  /** Who we are in records: as the API server knows us. */
+  /** Our name in records, as the API server knows us. */
   username: string;
   failed: (what: string, error: unknown) => void;
 };

@@ -10,7 +10,7 @@ export type SourceMaterial = {
   ca?: string | undefined;
   /** A CA bundle that nobody gets. It only shows whether the fullchain is complete, and is never refused. */
   unusedCa?: string | undefined;
-  /** Of `writeKey`. */
+  /** The private key that `writeKey` asks for. */
   extraKey?: string | undefined;
 };
 
@@ -140,7 +140,7 @@ function readKey(text: string, what: string): KeyObject | string {
   }
 }
 
-/** It becomes a file of root's on every node as it is: a key, and nothing that means something else there. */
+/** The text becomes a root-owned file on every node, so it must be a key and nothing else. */
 function extraKeyFaults(text: string | undefined): Fault[] {
   if (text === undefined) return [];
   const what = 'the key of writeKey';

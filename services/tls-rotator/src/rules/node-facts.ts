@@ -21,7 +21,7 @@ export type NodeFacts = {
 /** `id` is boot id, pid and start: no two processes share it, whatever the clock does. */
 export type NodeProcess = { id: string; ageMs: number };
 
-/** What stands on the node itself while work on it is not finished; whoever comes next goes on from it. */
+/** What is kept on the node while work on it is unfinished. The next rotator continues from it. */
 export type Journal = {
   version: 1;
   /** `back`: the old CA is being put back. */
@@ -44,7 +44,7 @@ export type Journal = {
 
 export const NO_FILE = 'none';
 
-/** @returns undefined for what is no journal: then the node's own facts have to do */
+/** @returns undefined for a text that is no journal; the node's own facts must then do */
 export function parseJournal(text: string): Journal | undefined {
   let found: unknown;
   try {

@@ -32,7 +32,7 @@ export type Surroundings = {
   ready: boolean;
   /** Why this API server must not go down now; undefined: it may. */
   gate: string | undefined;
-  /** Of a node that stays up: why its file must not change now. */
+  /** For a node that stays up: why its file must not change now. */
   gateReload?: string | undefined;
   /** SHA-256 of the configuration the API server says it runs with; undefined: it tells of none. */
   loaded?: string | undefined;
@@ -60,8 +60,8 @@ export type WaitPhase = 'Waiting' | 'Stopping' | 'Starting' | 'Reloading';
 const MAX_PARKS = 2;
 
 /**
- * The next step of a node, from what is seen there alone: whoever is killed between two steps leaves nothing that the
- * next look does not show.
+ * Decides a node's next step only from what is seen there. So a rotator that is killed between two steps leaves nothing
+ * that the next look does not show.
  */
 export function nextAction(facts: NodeFacts, plan: NodePlan, around: Surroundings): Action {
   const { journal, manifest } = facts;
@@ -122,7 +122,7 @@ function freshJournal(
   return file === undefined ? base : { ...base, file };
 }
 
-/** The API server is down: the only way is on, whatever else has changed meanwhile. */
+/** The API server is down, so the work must go on, whatever else has changed meanwhile. */
 function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action {
   const write = writeIfNeeded(facts, journal);
   if (write !== undefined) return write;
@@ -154,7 +154,10 @@ function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around
   return giveUp(facts, journal, { step: 'start', output });
 }
 
-/** It reads the file by itself, and says so; what it refuses it does not run with. */
+/**
+ * The API server reads the file by itself, and reports what it runs with. It keeps the old file if it refuses the new
+ * one.
+ */
 function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: Surroundings): Action {
   const wanted = journal.phase === 'forward' ? journal.target : journal.previous;
   if (around.ready && around.loaded === wanted)
@@ -175,14 +178,14 @@ const RELOAD_TIMEOUT_MS = 180_000;
 function restartNext(facts: NodeFacts, journal: Journal, around: Surroundings): Action {
   if (journal.parks >= MAX_PARKS)
     return giveUp(facts, journal, { step: 'stop', output: 'the old API server does not end' });
-  // On the way back the node is the broken one; it serves nobody that it could be taken from.
+  // During a rollback the node is already broken, so taking it down harms no client.
   if (around.gate !== undefined && (journal.phase === 'forward' || around.ready))
     return { do: 'wait', phase: 'Waiting', reason: around.gate };
   if (!facts.armed) return { do: 'arm' };
   return { do: 'park', journal: { ...journal, parks: journal.parks + 1 } };
 }
 
-/** Once back to the old CA, once more started with it; then a person has to look. */
+/** Rolls back to the old CA and restarts with it, once. Then a person has to look. */
 function giveUp(facts: NodeFacts, journal: Journal, failure: NonNullable<Journal['failure']>): Action {
   if (journal.phase === 'back') {
     const first = journal.failure;
@@ -200,7 +203,7 @@ function writeIfNeeded(facts: NodeFacts, journal: Journal): Action | undefined {
   return present === journal.target ? undefined : { do: 'write', which: 'target' };
 }
 
-/** A key file of an installation that wants one is read by nobody at run time: no restart for it. */
+/** No process reads the key file at run time, so a change needs no restart. */
 function isKeyRight(facts: NodeFacts, plan: NodePlan): boolean {
   return plan.keyTarget === undefined || facts.keyHash === plan.keyTarget;
 }

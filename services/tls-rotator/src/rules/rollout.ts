@@ -52,7 +52,7 @@ export type TrustFacts = {
   nowMs: number;
 };
 
-/** Whether old CAs may go: everything the ingress serves has been of the new one for long enough. */
+/** Whether old CAs may go: the ingress has served only certificates of the new CA for long enough. */
 export function mayDropOld(facts: TrustFacts): boolean {
   return facts.servedSinceMs !== undefined && facts.nowMs - facts.servedSinceMs >= facts.dropAfterMs;
 }

@@ -56,9 +56,8 @@ export function selectNamespaces(
 type Claim = Choice & { name: string; createdAtMs: number; secretName: string };
 
 /**
- * Of several IngressTLS that want the same Secret, the one made first has it; of two made in the same second the one
- * whose name comes first.
- * @returns whose the target is, undefined: nobody claims it
+ * When several IngressTLS want the same Secret, the oldest gets it. Within one second, the first name wins.
+ * @returns the owner of the target, or undefined if none claims it
  */
 export function ownerOf(
   claims: readonly Claim[],

@@ -51,7 +51,7 @@ const SHOWN_FAILURES = 20;
 
 /** What is remembered of a target between two passes of one IngressTLS. */
 type Memory = {
-  /** With whoever changes the Secret, and with whoever deletes it. */
+  /** Contests with other programs that change the Secret, and with those that delete it. */
   contests: { changed: Contest; deleted: Contest };
   written: string | undefined;
   failure: Attempt | undefined;
@@ -273,9 +273,10 @@ async function writeOne(client: KubeClient, job: SyncJob, watcher: SyncWatcher, 
   if (result.outcome !== 'updated' && result.outcome !== 'created') return;
   job.targets.note(result.secret);
   watcher.targetWritten({ namespace, secretName, outcome: result.outcome });
-  // It had our content already, and the source has not changed: somebody else did.
+  // The Secret had our content and the source is unchanged, so another program changed it.
   if (mine.written === wanted) {
-    // A deletion is a change too, but who only changes a Secret does not prevent that it is created again.
+    // A deletion counts as a change too. But a program that only changes a Secret does not keep it from being created
+    // again.
     for (const kind of seen === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
       if (isContested(mine.contests[kind], Date.now())) continue;
       const contest = noteFight(mine.contests[kind], Date.now());

@@ -14,7 +14,7 @@ import { hashOf } from '../rules/certificates.ts';
 export type TargetView = {
   uid: string;
   resourceVersion: string;
-  /** Of `tls.crt` and `tls.key`, as they stand in the object. */
+  /** The hash of `tls.crt` and `tls.key` as they stand in the object. */
   hash: string;
   immutable: boolean;
   /** Such as `kubernetes.io/tls`; it can never change. */
@@ -76,9 +76,9 @@ export type WriteResult =
 const TRIES = 4;
 
 /**
- * Brings one Secret to the source's fields. Of one that is there only `tls.crt` and `tls.key` change, and only
- * if nobody changed it since it was looked at. Never throws what one Secret alone is to blame for.
- * @throws ColonnadeError `unavailable`, `rate_limited`, `unauthorized`: the API server is to blame
+ * Brings one Secret to the source's fields. In an existing Secret, only `tls.crt` and `tls.key` change, and only if it
+ * is unchanged since it was read. A fault of that one Secret is never thrown.
+ * @throws ColonnadeError `unavailable`, `rate_limited`, `unauthorized`: a fault of the API server
  */
 export async function writeTarget(client: KubeClient, job: WriteJob): Promise<WriteResult> {
   const wanted = dataHash(job.data);

@@ -23,7 +23,7 @@ const ALGORITHMS: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = 
 };
 
 /**
- * Connects, to a host whose key is pinned and to no other; one that is known by the authority of its certificate alone
+ * Connects only to a host whose key is pinned. A host that is known only by the authority of its certificate is reached
  * through OpenSSH.
  * @throws ColonnadeError `forbidden`: no pinned key, or another one; `unauthorized`: the node refuses our key;
  * `unprocessable`: the key cannot be read; `unavailable`
@@ -69,7 +69,7 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
     throw new ColonnadeError('unprocessable', 'the SSH key cannot be read', { cause });
   }
   await promise;
-  // An error later closes the connection; whoever waits on it is told by that.
+  // A later error closes the connection, which its users notice.
   client.on('error', () => {});
   let isProhibited = false;
   return {

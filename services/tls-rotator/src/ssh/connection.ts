@@ -25,7 +25,7 @@ export type Ssh = AsyncDisposable & {
 
 const MAX_OUTPUT = 1024 * 1024;
 
-/** What a program says, as far as it is kept. A character may come in two parts, so text is made of the whole. */
+/** Collects a program's output, up to a limit. A character may come in two parts, so it is decoded at the end. */
 export function collect() {
   const parts: Buffer[] = [];
   let bytes = 0;

@@ -9,7 +9,7 @@ export type KnownHost = {
   hosts: string;
   /** Such as `ssh-ed25519`. */
   type: string;
-  /** The key as it travels. */
+  /** The key in SSH's wire format. */
   key: Buffer;
 };
 

@@ -49,12 +49,12 @@ export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promis
   const start = (args: readonly string[]) => startSsh(program, dir, target, args);
   try {
     await writeFiles(dir, target);
-    // It ends with us, however we end: then nothing comes through the pipe any more.
+    // The process ends with us, however we end, because its input pipe closes.
     const master = start(['-M', '-i', 'key', host, 'cat']);
     const ended = new Promise((resolve) => master.once('close', resolve)).then(clean);
     await entered(master, where, target);
     await Promise.all(['key', 'known_hosts'].map((name) => rm(path.join(dir, name), { force: true })));
-    // Without the one that holds the connection there is none, and no new one is made.
+    // These need the process that holds the connection, and never make a new one.
     const through = (args: readonly string[]) => start(['-o', 'ProxyCommand=false', ...args]);
     let isProhibited = false;
     master.stderr.on('data', (said: Buffer) => {
@@ -92,7 +92,7 @@ function startSsh(
   const all = ['-F', 'none', ...options, '-S', 'control', '-T', '-l', user, '-p', String(port), ...args];
   const env = { PATH: process.env.PATH ?? '', HOME: dir, LC_ALL: 'C' };
   const child = spawn(program, all, { cwd: dir, env });
-  // Whoever reads its end is told by that; a pipe that breaks says nothing more.
+  // The reader notices the end of the process. A broken pipe adds nothing to that.
   child.on('error', () => {});
   for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.on('error', () => {});
   return child;
@@ -173,7 +173,7 @@ async function runChild(
   clearTimeout(timer);
   if (isLate)
     throw new ColonnadeError('unavailable', `${where}: the command did not finish within ${timeoutMs} ms`);
-  // Without a code, which is below zero where it was not even started: nobody knows what was done.
+  // Without an exit code, the outcome is unknown. A negative code means that it did not even start.
   if (code === null || code < 0 || code === OWN_FAULT)
     throw new ColonnadeError('unavailable', `${where}: the connection broke off`);
   return { code, stdout: stdout.text(), stderr: stderr.text() };

@@ -24,7 +24,7 @@ const AUDIT_VIEWS = {
   all: 'Every request',
 };
 
-/** Who did what. New entries wait behind a button. */
+/** The screen of recent actions. New entries wait behind a button. */
 export function Activity() {
   const { show, user, name, since, until } = address.value.query;
   const filter = { show, user, name, since, until };
@@ -66,7 +66,7 @@ function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
     const timer = setTimeout(() => setSettledClock(latestClock.value), EAGER_FOR_MS);
     return () => clearTimeout(timer);
   }, [latestClock.value]);
-  // Among every request, each look would find the look before it.
+  // In the list of all requests, each poll would find the poll before it.
   const isWatched = shown !== undefined && filter.show !== 'all' && filter.until === undefined;
   const { data, isStale } = useLoad(
     (signal) =>

@@ -9,7 +9,7 @@ const PAGE = '50';
 const MAX_PILLARS = 500;
 const KINDS = ['change', 'reveal', 'refused', 'failed'] as const;
 
-/** One line of the activity: who did what to which object. */
+/** One line of the activity: a user, an action and its object. */
 export type Entry = {
   id: string;
   at: string;
@@ -19,7 +19,7 @@ export type Entry = {
   object: string;
   link?: string;
   place?: string;
-  /** Of a changed pillar. */
+  /** Set when a pillar was changed. */
   pid?: string;
   details: Record<string, string>;
 };

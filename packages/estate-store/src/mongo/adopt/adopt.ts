@@ -33,10 +33,11 @@ const WRITE_TIMEOUT_MS = 30_000;
 const TARGETS = 100;
 
 /**
- * Makes pillars of the estate out of what `planAdoption` found to fit, and the records they hang on; the estate is made
- * when there is none. In place, documents get the fields they lack and keep all they have. Each has its first version
- * then. One that is cut short is planned and confirmed again, and goes on.
- * @throws ColonnadeError `conflict` (not what was confirmed, or something does not fit) | `unavailable` | `misconfigured`
+ * Turns the documents that `planAdoption` found to fit into pillars, and creates their targets, and the estate if there
+ * is none. In place, a document keeps its fields and gets those that it lacks. Each gets its first version. An
+ * interrupted adoption goes on after a new plan and confirmation.
+ * @throws ColonnadeError `conflict` (not what was confirmed, or something does not fit) | `unavailable` |
+ * `misconfigured`
  */
 export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport> {
   await using connection = openConnection(options);

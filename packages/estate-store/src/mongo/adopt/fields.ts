@@ -45,7 +45,7 @@ export function mapFields(
   return Object.fromEntries(entries) as Record<keyof AdoptFields, unknown>;
 }
 
-/** The text by which a person finds the document again; of any other type than the usual ones as extended JSON. */
+/** The text by which a person finds the document again. An id of an unusual type is written as extended JSON. */
 export function idText(id: unknown): string {
   if (typeof id === 'string') return id;
   return id instanceof ObjectId ? id.toHexString() : BSON.EJSON.stringify(id, { relaxed: false });

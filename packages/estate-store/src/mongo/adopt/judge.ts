@@ -61,7 +61,7 @@ export type JudgeOptions = {
   fields: AdoptFields;
   /** The documents themselves become pillars, so nothing may stand where our fields will. */
   inPlace: boolean;
-  /** Who adopts, and when: for what a document does not tell. */
+  /** The user and time of the adoption. They stand in for what a document lacks. */
   by: string;
   atMs: number;
 };

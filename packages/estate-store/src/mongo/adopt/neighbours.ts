@@ -9,7 +9,7 @@ import { readClosedKids } from '../key-use.ts';
 import { shortHash } from './fields.ts';
 import type { Misfit } from './judge.ts';
 
-/** What pillars hang on, and an estate does not have yet. */
+/** The targets of pillars that the estate does not have yet. */
 export type MissingTargets = {
   masters: Set<string>;
   /** As `master/id`. */
@@ -25,8 +25,8 @@ export type Meeting = { misfits: readonly Misfit[]; isAdopted: boolean };
 export type Meet = (records: readonly PillarRecord[]) => Promise<Meeting[]>;
 
 /**
- * Compares records that fit by themselves with the estate and with each other: what they hang on, and what they would
- * collide with. What is missing for those that fit is added to `missing`.
+ * Compares valid records with the estate and with each other, for their targets and for collisions. The missing targets
+ * of those that fit are added to `missing`.
  */
 export function createMeet(connection: Connection, inPlace: boolean, missing: MissingTargets): Meet {
   const isTwin = createTwins();
@@ -110,8 +110,8 @@ async function readFleet(tables: Tables, records: readonly PillarRecord[]) {
 }
 
 /**
- * Records that the estate has under the same pid or the same key; of those, the ones that an earlier adoption, cut short
- * perhaps, has made of the very same document.
+ * Finds the estate's records with the same pid or the same key. It also tells which of them an earlier adoption,
+ * perhaps cut short, made from the same document.
  */
 async function findTaken(tables: Tables, records: readonly PillarRecord[], inPlace: boolean) {
   const [taken, adopted] = [new Set<PillarRecord>(), new Set<PillarRecord>()];

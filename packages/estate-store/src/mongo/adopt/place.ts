@@ -12,7 +12,7 @@ export type AdoptOptions = MongoOptions & {
   source?: { database?: string; collection?: string };
   /** Names of its fields that are not those of Salt.Box. */
   fields?: Partial<AdoptFields>;
-  /** Who adopts: stands where a document does not tell who made it. */
+  /** The user who adopts. It stands in where a document does not name its author. */
   by: string;
 };
 

@@ -22,7 +22,7 @@ export type AdoptionPlan = {
     /** The first of them; a person finds the others by mending these. */
     first: readonly { id: string; misfits: readonly Misfit[] }[];
   };
-  /** Records the pillars hang on that will be made: minions as `master/id`, collections with their owners. */
+  /** The targets that will be created: minions as `master/id`, and collections with their owners. */
   missing: {
     masters: readonly string[];
     minions: readonly string[];
@@ -32,7 +32,7 @@ export type AdoptionPlan = {
   kids: Readonly<Record<string, number>>;
   /** Root pillars that keep another `tgt_id` than `root`: it is part of what their secrets are sealed under. */
   otherRoots: number;
-  /** Of everything that was looked at; `adopt` wants it as the word that this plan is meant. */
+  /** A digest of everything that the plan read. `adopt` takes it as the confirmation of this plan. */
   confirm: string;
 };
 

@@ -56,7 +56,7 @@ export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
       const reader: Reader = { principal, stream, heard: [], told: -1, telling: Promise.resolve() };
       readers.add(reader);
       stream.body.once('close', () => readers.delete(reader));
-      // Heard from now on, and told after what was before: nothing falls in between.
+      // The reader listens from now on, and gets those changes after the earlier ones, so that it misses none.
       try {
         const leave = await feed.listen((change) => {
           if (reader.heard === undefined) tell(reader, change);

@@ -2,7 +2,10 @@ import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
 import { targetOfEnv } from '@colonnade/merge';
 import type { Target } from '../../auth/rights.ts';
 
-/** What changed up to a clock; `all`: too much, or in another life of the estate, so that all is to be read anew. */
+/**
+ * What changed up to a clock. `all`: everything must be read again, because too much changed or the estate was
+ * restored.
+ */
 export type Change = { clock: Clock; changed: readonly ChangeKey[] | 'all' };
 
 /** Tells listeners what changes in the estate, whichever process writes it. Asks the store only while somebody listens. */
@@ -55,8 +58,8 @@ export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
 }
 
 /**
- * What a change key is about, for the question who may hear of it. `tree`: that collections were made, moved or
- * renamed; it names none, so every reader is told. `estate`: for readers of the whole estate only.
+ * What a change key is about, which decides who may see it. `tree`: collections were made, moved or renamed; it names
+ * none, so every reader gets it. `estate`: only for readers of the whole estate.
  */
 export function subjectOfKey(key: ChangeKey): Target | 'tree' | 'estate' {
   if (key === 'collections') return 'tree';

@@ -7,13 +7,13 @@ export type EventStream = {
   body: Readable;
   send(event: { name: string; id: string; data: unknown }): void;
   beat(): void;
-  /** Says why, and ends; whoever cannot be told within five seconds is cut off. */
+  /** Sends the reason, and ends. A reader that does not take it within five seconds is cut off. */
   end(code: ErrorCode): void;
 };
 
 const LAST_WORD_MS = 5000;
 
-/** @param maxBytes what may wait for the reader; beyond that he is slow, and his stream ends with `overloaded` */
+/** @param maxBytes how much may wait for the reader; beyond that, its stream ends with `overloaded` */
 export function createEventStream(maxBytes: number): EventStream {
   const body = new Readable({ read() {} });
   let ended = false;
@@ -40,7 +40,7 @@ export function createEventStream(maxBytes: number): EventStream {
   };
 }
 
-/** `<incarnation>.<tick>`: after a restore nobody goes on from a place of the estate as it was before. */
+/** `<incarnation>.<tick>`, so that no reader resumes from a position before a restore. */
 export function writeEventId({ incarnation, tick }: Clock): string {
   return `${incarnation}.${tick}`;
 }

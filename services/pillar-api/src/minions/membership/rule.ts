@@ -13,9 +13,9 @@ import { canonicalText, parseValue, type Value, valuesEqual } from '@colonnade/v
 export type Candidate = { master: string; id: string; facts: InventoryFacts | undefined };
 
 /**
- * Whether a minion is a member by this rule; pure. A field that the inventory does not tell satisfies `absent` and nothing else, not
- * even `ne`. Without an inventory only conditions on the minion's id and its master can hold. Of a list any item may hold; for `ne` none
- * may be equal.
+ * Whether a minion is a member by this rule. A field that the inventory lacks satisfies only `absent`, not even `ne`.
+ * Without an inventory, only conditions on the minion's id and its master can hold. On a list, one matching item is
+ * enough; for `ne`, no item may be equal.
  */
 export function ruleHolds(rule: CollectionRule, candidate: Candidate): boolean {
   if ('all' in rule) return rule.all.every((part) => ruleHolds(part, candidate));

@@ -23,7 +23,7 @@ type Store = Pick<
 type Ruling = { rules: readonly { id: string; rule: CollectionRule }[]; mark: string };
 type Change = { minion: MinionRecord; facts: InventoryFacts | undefined; collections: readonly string[] };
 
-/** Each try is one more change by somebody else meanwhile. */
+/** Each further try means that another change came in between. */
 const TRIES = 20;
 
 /** The collections that a minion without memberships by name is a member of by rule, in the order of their ids. */
@@ -35,9 +35,9 @@ export async function findRuled(
 }
 
 /**
- * Makes a minion's memberships by rule what its inventory and the rules say now. Whoever changed either calls it afterwards; it looks again when it has
- * written, so that of two changes at once the later one's result stays.
- * @throws ColonnadeError `conflict`: it changed all the time
+ * Sets a minion's memberships by rule from its inventory and the rules. Call it after changing either. It checks again
+ * after writing, so that the later of two simultaneous changes wins.
+ * @throws ColonnadeError `conflict`: they kept changing
  */
 export async function settleMinion(estate: Estate, master: string, id: string, by: string): Promise<void> {
   let seen = '';
@@ -66,7 +66,7 @@ export async function settleAll(estate: Estate, by: string): Promise<number> {
     if (changes.length === 0) return changed;
     for (let at = 0; at < changes.length; at += LIMITS.batchPillars) {
       const some = changes.slice(at, at + LIMITS.batchPillars);
-      // One that changed meanwhile takes the others with it; the next round has them again.
+      // One minion that changed meanwhile fails its whole batch. The next round tries them again.
       if (await write(estate, some, by)) changed += some.length;
       else for (const one of some) await settleMinion(estate, one.minion.master, one.minion.id, by);
     }

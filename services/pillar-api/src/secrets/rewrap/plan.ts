@@ -21,7 +21,7 @@ export function activeKid({ versions }: Key): string | undefined {
   return versions.find(({ state }) => state === 'active')?.kid;
 }
 
-/** Versions that still open and seal no more, and under which something is stored. */
+/** The retired versions that still open, and under which values are stored. */
 export function kidsToLeave(key: Key, use: ReadonlyMap<string, number>): readonly string[] {
   return key.versions
     .filter(
@@ -45,8 +45,8 @@ export function barredKids(
 }
 
 /**
- * Whether a run is to be begun without being asked for: not again for what the last one could not rewrap.
- * @param left values under older versions now
+ * Whether a run starts by itself. It does not start again for values that the last run could not rewrap.
+ * @param left the values under older versions now
  */
 export function isDue(last: RewrapProgress | undefined, kid: string, left: number): boolean {
   if (left === 0) return false;

@@ -21,8 +21,8 @@ export type RunDeps = Round & {
 };
 
 /**
- * One walk over what stands under these keys. Whatever is rewrapped is found no more, so a walk that was cut short is simply
- * begun again.
+ * One pass over the values under these keys. A rewrapped value is not found again, so an interrupted pass simply starts
+ * over.
  * @returns how far it came
  * @throws ColonnadeError `conflict` when another process took over | `kms_unavailable` | `unavailable`
  */

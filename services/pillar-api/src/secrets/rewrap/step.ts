@@ -8,8 +8,8 @@ type Wrapping = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: stri
 export type Failed = { pid: string; code: ErrorCode };
 
 /**
- * Brings some stored values under the key that seals now: crypto-kms wraps their DEKs anew, and each value is swapped where it is
- * still what was read, and where the new one opens: rather left under its old key than lost under the new one.
+ * Brings some stored values under the key that seals now. crypto-kms wraps their DEKs again. A value is swapped only if
+ * it is unchanged and its new form opens, so none is lost.
  * @returns how many were swapped, and which do not open in their place
  * @throws ColonnadeError `kms_unavailable` | `unavailable`: nothing is lost, and the next try goes on
  */
@@ -52,7 +52,7 @@ export async function rewrapRows(
 }
 
 /**
- * Of what does not open as it was rewrapped: it must not open as it is stored either, or it is the rewrapping that is at fault.
+ * A value that does not open after the rewrap must not open as it is stored either. If it does, the rewrap is at fault.
  * @throws ColonnadeError `kms_unavailable`
  */
 async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], call: Call): Promise<void> {
@@ -68,7 +68,7 @@ async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], 
   );
 }
 
-/** Undefined for what crypto-kms cannot have sealed; what else is wrong with it, crypto-kms says. */
+/** Undefined for a value that crypto-kms cannot have sealed. crypto-kms reports all other faults. */
 function wrappingOf(value: Value): Wrapping | undefined {
   const enc = fieldsOf(fieldsOf(value)[ENC_MARKER]);
   const { kid, dek_wrap_nonce_b64, dek_wrapped_b64 } = enc;
