@@ -72,7 +72,7 @@ export async function startHosts(): Promise<Hosts> {
       ];
       init = await startChild({ command: 'sh', args, logFile: `${root}.log` });
       await waitFor(`sshd of ${address}`, async () => init?.exit ?? (await sh('echo up')), {
-        limitMs: 60_000,
+        limitMs: 120_000,
         everyMs: 250,
       });
       if (init.exit) throw new Error(await readFile(`${root}.log`, 'utf8'));
@@ -83,7 +83,7 @@ export async function startHosts(): Promise<Hosts> {
       await waitFor(
         'its processes to end',
         async () => (await run('ip', ['netns', 'pids', name])).stdout === '',
-        { limitMs: 60_000, everyMs: 250 },
+        { limitMs: 120_000, everyMs: 250 },
       );
       await run('sh', ['-c', REMOVE_CGROUP, name]);
       await rm(root, { recursive: true, force: true, maxRetries: 5 });

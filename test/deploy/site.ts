@@ -1,0 +1,116 @@
+// Three empty hosts, and an operator who has a release and a hook for them.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { skipWithoutNodes, skipWithoutSystemd } from '../support/kube-nodes/network.ts';
+import { skipWithoutMongod } from '../support/mongo.ts';
+import { startSpanCollector } from '../support/span-collector.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { type Host, startHosts } from './hosts.ts';
+import { checkout, compileInSalt, createOperator } from './operator.ts';
+import { skipWithoutProxy } from './programs.ts';
+
+/** Most looks start a program, and the hosts need the processor meanwhile. */
+export const PATIENTLY = { limitMs: 240_000, everyMs: 1000 };
+/** The hook adds a line for each changed pillar. */
+export const HOOK_LOG = '/var/lib/colonnade/hook-runner/ran';
+const AUDIT = '/var/lib/colonnade/audit-sink';
+
+export type Site = Awaited<ReturnType<typeof startSite>>;
+
+/** What a restore must bring back. */
+export type Contents = { estate: string; audit: string; hooks: string };
+
+/** Why the hosts cannot run here, or false. */
+export async function skipWithoutSite(): Promise<false | string> {
+  return skipWithoutNodes() || skipWithoutSystemd() || skipWithoutProxy() || (await skipWithoutMongod());
+}
+
+/** The whole audit log of a host. */
+export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT}/*.log`);
+
+/** Boots the hosts and builds `first.tar.gz`. Nothing is installed yet. */
+export async function startSite() {
+  await using started = new AsyncDisposableStack();
+  const operator = started.use(await createOperator());
+  const release = [`${checkout}/scripts/release.ts`, '--archive', operator.at('first.tar.gz')];
+  const built = promisify(execFile)(process.execPath, release);
+  built.catch(() => {});
+  const hosts = started.use(await startHosts());
+  const collector = started.use(await startSpanCollector(hosts.gateway));
+  await built;
+  await operator.run(`mkdir -p hooks.d/pillar-changed; cd hooks.d/pillar-changed
+printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
+
+  const untilRuns = (line: string) => waitFor(line, async () => `${await operator.run(line)}\n`, PATIENTLY);
+
+  async function untilSaltGets(password: string): Promise<void> {
+    const hasArrived = async () => {
+      const pillar = await compileInSalt(operator, 'salt-east', 'web-1');
+      assert.equal(pillar.password, password, JSON.stringify(pillar));
+      return true;
+    };
+    await waitFor('the secret in Salt', hasArrived, PATIENTLY);
+  }
+
+  async function readEstate(): Promise<string> {
+    const text = await operator.run(
+      'colonnade pillar list --json; colonnade history password --root --json; colonnade master list --json',
+    );
+    // A restored store has new ETags, so that no client writes over what it has not seen.
+    return text.replaceAll(/"etag":"[^,}]+/gu, '');
+  }
+
+  async function assertRestored(first: Host, backedUp: Contents, password: string): Promise<void> {
+    assert.equal(await readEstate(), backedUp.estate);
+    // One host has no Sentinels, so the configuration of Salt differs.
+    await operator.run('colonnade deploy master salt-east');
+    await untilSaltGets(password);
+    const audit = new Set((await auditOf(first)).split('\n'));
+    assert.deepEqual(
+      backedUp.audit.split('\n').filter((line) => !audit.has(line)),
+      [],
+    );
+    assert.equal(await first.sh(`cat ${HOOK_LOG}`), backedUp.hooks, 'no hook runs again');
+    assert.match(await operator.run('colonnade hooks history --event pillar-changed --json'), /10-note/u);
+    await untilRuns(`rm -rf log; mkdir log; ssh ${hosts.ssh.join(' ')} ${first.address} tar -c -C ${AUDIT} . | tar -x -C log
+colonnade audit verify --log log/audit.log`);
+    assert.match(await untilRuns('colonnade doctor'), /^ok +proven backup +the last one .* 0 days old/mu);
+  }
+
+  /** A change after a restore runs its hook once on the first of these hosts, and is in the audit log of each. */
+  async function assertGoesOn(sinks: readonly [Host, ...Host[]], backedUp: Contents): Promise<void> {
+    await operator.run('colonnade pillar create afterwards --root --value 1');
+    const hasRunOnce = async () => (await sinks[0].sh(`cat ${HOOK_LOG}`)) === `${backedUp.hooks}ran\n`;
+    await waitFor('its hook', hasRunOnce, PATIENTLY);
+    for (const host of sinks)
+      await waitFor('its audit record', async () => (await auditOf(host)).includes('afterwards'), PATIENTLY);
+  }
+
+  const kept = started.move();
+  return {
+    operator,
+    hosts,
+    collector,
+    untilRuns,
+    untilSaltGets,
+    assertRestored,
+    assertGoesOn,
+    /** Writes `colonnade.yaml`, by default for all three hosts. */
+    describeAs: (changes: object = {}) =>
+      operator.describe({
+        hosts: hosts.all.map(({ address }) => address),
+        release: 'first.tar.gz',
+        url: `https://${hosts.all[1].address}:8443`,
+        ssh: hosts.ssh,
+        settings: { 'pillar-merger': collector.env, 'crypto-kms': collector.env },
+        ...changes,
+      }),
+    readContents: async (first: Host): Promise<Contents> => ({
+      estate: await readEstate(),
+      audit: await auditOf(first),
+      hooks: await first.sh(`cat ${HOOK_LOG}`),
+    }),
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
