@@ -14,13 +14,13 @@ import { createOperator, type Operator, signAgain } from './operator.ts';
 
 const skip =
   skipWithoutImage() || skipWithoutNodes() || (await skipWithoutMongod()) || (await skipWithoutKube());
-const PATIENTLY = { limitMs: 150_000, everyMs: 500 };
+const PATIENTLY = { limitMs: 240_000, everyMs: 1500 };
 /** These keep nothing that a backup has. */
 const IDLE = /^(redis|sentinel|pillar-merger|crypto-kms-[12])/u;
 const IN_NINE_DAYS = '--import=data:text/javascript,Date.now=(now=>()=>now()+9*864e5)(Date.now)';
 const HOOK_LOG = 'state-hook-runner-0/hook-runner/ran';
 
-describe('an installation in Kubernetes', { skip, timeout: 900_000 }, () => {
+describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
   const started = new AsyncDisposableStack();
   let operator: Operator;
   let api: string;

@@ -90,7 +90,7 @@ describe('the image', { skip }, () => {
     const until = (line: string) =>
       waitFor(line, () => operator.run(`${login}; ${line} || { tail -n 3 *.log; false; }`), {
         limitMs: 120_000,
-        everyMs: 250,
+        everyMs: 1000,
       });
     await until(
       '{ printf s3cret | colonnade pillar create password --root --secret || true; } && colonnade pillar reveal password --root | grep s3cret',

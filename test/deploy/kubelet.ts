@@ -47,6 +47,8 @@ export type Node = {
 };
 
 const USER = 10001;
+/** All pods share the code that Node.js has compiled, which halves the time of a start. */
+const COMPILED = '/opt/compiled';
 
 /** Runs all pods of the API server until the result is disposed of. */
 export function startKubelet(node: Node): AsyncDisposable {
@@ -62,7 +64,7 @@ export function startKubelet(node: Node): AsyncDisposable {
         wanted.add(uid);
         if (!runs.has(uid)) runs.set(uid, runPod(node, pod, () => wanted.has(uid)).catch(console.error));
       }
-      await sleep(250);
+      await sleep(500);
     }
   })();
   return {
@@ -129,7 +131,10 @@ async function answers({ network }: Node, pod: Pod): Promise<boolean> {
 async function prepare(node: Node, pod: Pod): Promise<() => Promise<Child>> {
   const [container] = pod.spec.containers;
   const base = baseOf(node, pod);
-  const mounts = { ...node.programs };
+  const mounts: Record<string, string> = {
+    ...node.programs,
+    [COMPILED]: await makeWritable(path.join(node.dir, 'compiled')),
+  };
   for (const { name, mountPath } of container.volumeMounts)
     mounts[mountPath] = await fill(node, pod, pod.spec.volumes.find((one) => one.name === name) as Volume);
   if (pod.spec.serviceAccountName)
@@ -138,6 +143,7 @@ async function prepare(node: Node, pod: Pod): Promise<() => Promise<Child>> {
   const env = {
     ...Object.fromEntries((container.env ?? []).map(({ name, value }) => [name, value ?? pod.metadata.name])),
     PATH: '/usr/local/bin:/opt/bin:/usr/bin',
+    NODE_COMPILE_CACHE: COMPILED,
     KUBERNETES_SERVICE_HOST: server.hostname,
     KUBERNETES_SERVICE_PORT: server.port,
   };
@@ -149,15 +155,21 @@ async function prepare(node: Node, pod: Pod): Promise<() => Promise<Child>> {
     startChild({ command: 'sh', args: [`${base}.exec`, ...container.command], logFile: `${base}.log` });
 }
 
+/** Makes a folder in which pods may write. */
+async function makeWritable(dir: string): Promise<string> {
+  await mkdir(dir, { recursive: true });
+  await chown(dir, 0, USER);
+  await chmod(dir, 0o2770);
+  return dir;
+}
+
 async function fill(node: Node, { metadata }: Pod, volume: Volume): Promise<string> {
   const { name, secret, persistentVolumeClaim: claim } = volume;
   const dir = path.join(node.dir, metadata.namespace, claim?.claimName ?? `${metadata.uid}/${name}`);
   const get = <T>(what: string) => call<T>(node, 'GET', `/api/v1/namespaces/${metadata.namespace}/${what}`);
   if (claim && (await get<{ kind: string }>(`persistentvolumeclaims/${claim.claimName}`)).kind === 'Status')
     throw new Error(`there is no claim ${claim.claimName}`);
-  await mkdir(dir, { recursive: true });
-  await chown(dir, 0, USER);
-  await chmod(dir, 0o2770);
+  await makeWritable(dir);
   if (secret === undefined) return dir;
   const { data } = await waitFor(secret.secretName, async () => {
     const found = await get<{ data?: Record<string, string> }>(`secrets/${secret.secretName}`);

@@ -3,13 +3,16 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const MASTER = 'east';
 /** More than are compiled with one request, so that several batches are under way at once. */
 const MINIONS = Array.from({ length: 200 }, (_, i) => `m-${i}`);
-const LONG = { limitMs: 60_000, everyMs: 50 };
+/** hook-runner is killed when the minion at this place has its new policies: in a batch, between two, or at the end. */
+const PLACES = isSoakTest ? [0, 100] : [40, 199];
+const LONG = { limitMs: 120_000, everyMs: 200 };
 
 describe('policies that come into force in batches', () => {
   const owned = new AsyncDisposableStack();
@@ -41,8 +44,7 @@ describe('policies that come into force in batches', () => {
     return (toPlain(value ?? fromPlain({})) as { items: Generation[] }).items[0];
   };
 
-  // The place of the minion after whose new policies the runner is killed: in the first batch, between batches, at the end.
-  for (const [round, place] of [0, 40, 100, 199].entries()) {
+  for (const [round, place] of PLACES.entries()) {
     test(`killed when ${MINIONS[place]} has its new ones: all get them once, and one generation tells of all`, async () => {
       const [before, value] = [`value ${round}`, `value ${round + 1}`];
       const last = (await newest())?.id ?? '';

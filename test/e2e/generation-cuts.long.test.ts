@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { bridgeRefreshKey } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -26,7 +27,13 @@ const STEPS = [
 ] as const;
 const VICTIMS = ['leader', 'mergers', 'nats'] as const;
 
-describe('a generation cut at each step', () => {
+/** The long run has one victim at each step, and each victim twice. The soak run has all other pairs. */
+function victimsAt(step: (typeof STEPS)[number]): (typeof VICTIMS)[number][] {
+  const ofLongRun = VICTIMS[STEPS.indexOf(step) % VICTIMS.length];
+  return VICTIMS.filter((victim) => (isSoakTest ? victim !== ofLongRun : victim === ofLongRun));
+}
+
+describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let estate: ReturnType<typeof writeEstate>;
@@ -114,7 +121,7 @@ describe('a generation cut at each step', () => {
         // The second answer is asked for when the first has come: who leads then and led before is one.
         const [first, second] = runners as [ServiceProcess, ServiceProcess];
         if ((await leads(first)) && (await leads(second)) && (await leads(first))) faults.push('two lead');
-        await sleep(20);
+        await sleep(100);
       }
     })();
     return {
@@ -151,7 +158,7 @@ describe('a generation cut at each step', () => {
   };
 
   for (const step of STEPS) {
-    for (const victim of VICTIMS) {
+    for (const victim of victimsAt(step)) {
       test(`at ${step}, ${victim} killed`, async () => {
         const reached = path.join(world.stack.dir, 'reached');
         const go = path.join(world.stack.dir, 'go');

@@ -7,13 +7,17 @@ import { type BridgeClient, type ServiceProcess, startService } from '@colonnade
 import { type EstateReader, openSqliteReader } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { callOffDeath, mortalEnv, orderDeath } from '../support/die-at.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const SECRETS = 150;
-/** At which change of what it keeps a process is killed, in each life of a key; `keyring-steps.long.test.ts` and `rewrap-steps.long.test.ts` try all. */
-const STEPS = [1, 4, 7];
+/**
+ * One life of a key for each entry, in which processes are killed at that change to their files.
+ * `keyring-steps.long.test.ts` and `rewrap-steps.long.test.ts` try every change.
+ */
+const STEPS = isSoakTest ? [1, 4, 7] : [1];
 const KMS_ENV = { KMS_KEY_PREPUBLISH_S: '1', KMS_KEY_UNDO_S: '3600' };
 const KMS = ['crypto-kms', 'crypto-kms-2'];
 /** What a merge may be told while a process it needs is killed; anything else is a secret that cannot be read. */
@@ -128,7 +132,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
       merges += 1;
       if (fault === '') passing += 1;
       else if (fault !== undefined) faults.push(fault);
-      // Who is refused does not ask again at once, and processes that start anew need the machine too.
+      // A refused client pauses longer, because the restarting processes need the machine too.
       await delay(fault === '' ? 50 : 10);
     }
   }
@@ -217,7 +221,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     (await versions()).find((one) => one.version === version)?.state ?? 'none';
   const left = async () => ((await get('/keys/pillars/rewrap')) as { left: number }).left;
 
-  test('three lives of a key', { timeout: 300_000 }, async () => {
+  test('each key is made, replaced, barred, destroyed and taken back', { timeout: 300_000 }, async () => {
     const busy = [mergeAllTheTime(), sealAllTheTime()];
     for (const [life, step] of STEPS.entries()) {
       const [before, next] = [life + 1, life + 2];

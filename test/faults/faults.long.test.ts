@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { before, describe, test } from 'node:test';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { skipWithoutGo } from '../support/go.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { seed } from '../support/seed.ts';
@@ -18,31 +19,39 @@ import { type Outcome, runFaults } from './run.ts';
 import { planFaults } from './schedule.ts';
 import type { StoreKind } from './system.ts';
 
-const FAULTS = 12;
+const FAULTS: Record<StoreKind, number> = { sqlite: isSoakTest ? 200 : 12, mongo: 40 };
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
 
 async function run(store: StoreKind): Promise<Outcome> {
-  const lines: string[] = [];
-  const report = (text: string) => void lines.push(text);
-  const outcome = await runFaults({ seed, faults: FAULTS, store, limitMs: 150_000, report });
-  const again = `npm run faults -- --seed ${seed} --faults ${FAULTS} --store ${store}`;
-  assert.deepEqual(outcome.violations, [], `again: ${again}\n${lines.join('\n')}`);
-  assert.ok(outcome.faults > 0 && outcome.operations.ok > 50 && outcome.operations.merges > 50, again);
+  const faults = FAULTS[store];
+  // The runner shows these lines if the file fails.
+  const outcome = await runFaults({
+    seed,
+    faults,
+    store,
+    limitMs: Number.POSITIVE_INFINITY,
+    report: console.error,
+  });
+  const again = `again: npm run faults -- --seed ${seed} --faults ${faults} --store ${store}`;
+  assert.deepEqual(outcome.violations, [], again);
+  assert.equal(outcome.faults, faults);
+  assert.ok(outcome.operations.ok > 50 && outcome.operations.merges > 50, again);
   return outcome;
 }
 
-describe(`faults of seed ${seed}`, { skip }, () => {
+describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
   let outcome: Outcome;
-  before(() => buildChecker(), { timeout: 200_000 });
+  before(() => buildChecker());
 
   test('no promise is broken on SQLite', async () => {
     outcome = await run('sqlite');
   });
 
-  test('no promise is broken on MongoDB', { skip: skipMongo }, async () => {
-    await run('mongo');
-  });
+  if (isSoakTest)
+    test('no promise is broken on MongoDB', { skip: skipMongo }, async () => {
+      await run('mongo');
+    });
 
   describe('what was recorded, with something wrong put into it, is found out:', () => {
     /** The kinds of violations of an altered copy. */

@@ -3,7 +3,7 @@ import type { Report } from '@colonnade/embedded/servers';
 import { findKube } from '../support/find-kube.ts';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { isLong } from './select-files.ts';
+import { isLong, isSoak } from './select-files.ts';
 
 /** Folders of long tests, and of the Go program they need. */
 const goPrograms = [
@@ -43,8 +43,8 @@ async function prepareGo(root: string, files: readonly string[], report: Report)
 async function prepareSalt(root: string, files: readonly string[], report: Report): Promise<void> {
   const users = files.filter((file) => /^test\/(?:salt|conformance\/yaml)\//u.test(file));
   if (users.length === 0) return;
-  // Older versions are for the long tests.
-  const versions = users.some(isLong) ? ['3008', '3007', '3006'] : ['3008'];
+  // Only the soak run has older versions.
+  const versions = users.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];
   for (const version of versions) {
     const requirements = path.join(root, 'test', 'salt', `requirements-${version}.txt`);
     await ensureVenv(`salt-${version}`, await readRequirements(requirements)).catch((error: Error) =>

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { isLongTest } from '../support/generated-cases.ts';
 import { findPython } from '../support/python.ts';
 import type { SaltOptions } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';
@@ -18,6 +17,7 @@ import {
   checkGuard,
   checkLogs,
   checkLook,
+  checkOrchestration,
   checkPart,
   checkShowPillar,
   MINION,
@@ -32,10 +32,18 @@ import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
 const MASTER = 'm1';
 
+type SaltRun = Pick<SaltOptions, 'version' | 'install'> & {
+  /** `basics`: a pillar arrives, and a run without it is refused. `others`: runners, syncs, more outages, the guard. */
+  cases: readonly ('basics' | 'others')[];
+};
+
 /** A real Salt of one version, on a whole Colonnade. */
-export async function describeSalt(salt: Pick<SaltOptions, 'version' | 'install'>): Promise<void> {
+export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
   const skip = await reasonToSkip();
-  describe(`Salt ${salt.version} on Colonnade, installed as ${salt.install}`, { skip }, () => {
+  describe(`Salt ${salt.version} on Colonnade, installed as ${salt.install}`, {
+    skip,
+    timeout: 1_200_000,
+  }, () => {
     let stack: TestStack;
     let scene: Scene;
     let bridge: BridgeDescription;
@@ -49,29 +57,35 @@ export async function describeSalt(salt: Pick<SaltOptions, 'version' | 'install'
       await scene?.stop();
       await stack?.[Symbol.asyncDispose]();
     });
-    test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
-    test('looking at a pillar registers no minion', () =>
-      checkLook(scene, async () => {
-        const { value = null } = await stack.api.call('GET', `/masters/${MASTER}/minions`);
-        return (toPlain(value) as { items: { id: string }[] }).items.map(({ id }) => id);
-      }));
-    if (isLongTest) test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
-    test('a state renders a secret into a file', () => checkApply(scene));
-    test('the runner previews an export, or says that single files cannot', () => checkExportPreview(scene));
-    test('the module is still there after Salt has synced its modules and cleared its caches', () =>
-      checkSync(scene, () => checkShowPillar(scene)));
-    test('so it is on a minion without a master', () => checkSyncWithoutMaster(scene));
-    test('the runner explains where each key came from', () => checkExplain(scene));
-    test('a foreign scope gives nothing and is on record', async () => {
-      await checkForeignScope(scene, MASTER);
-      await waitFor('the refusal in the audit log', () => isOnRecord(stack));
-    });
-    test('the runner says when the pillar cannot be compiled', () =>
-      checkExplainWithout(scene, partOf('kms', stack, scene)));
-    for (const name of ['merger', 'kms', 'redis', 'library'] as const) {
-      test(`no run without the ${name}`, () => checkPart(scene, partOf(name, stack, scene)));
+    const listMinions = async () => {
+      const { value = null } = await stack.api.call('GET', `/masters/${MASTER}/minions`);
+      return (toPlain(value) as { items: { id: string }[] }).items.map(({ id }) => id);
+    };
+
+    if (cases.includes('basics')) {
+      test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
+      test('looking at a pillar registers no minion', () => checkLook(scene, listMinions));
+      test('a state renders a secret into a file', () => checkApply(scene));
+      test('a foreign scope gives nothing and is on record', async () => {
+        await checkForeignScope(scene, MASTER);
+        await waitFor('the refusal in the audit log', () => isOnRecord(stack), { limitMs: 60_000 });
+      });
+      test('no run without the kms', () => checkPart(scene, partOf('kms', stack, scene)));
     }
-    test('the guard stops a run whose external pillar was skipped', () => checkGuard(scene));
+    if (cases.includes('others')) {
+      test('an orchestration registers no minion', () => checkOrchestration(scene, listMinions));
+      test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
+      test('the module is still there after Salt has synced its modules and cleared its caches', () =>
+        checkSync(scene, () => checkShowPillar(scene)));
+      test('so it is on a minion without a master', () => checkSyncWithoutMaster(scene));
+      test('the runner explains where each key came from', () => checkExplain(scene));
+      test('the runner says when the pillar cannot be compiled', () =>
+        checkExplainWithout(scene, partOf('kms', stack, scene)));
+      for (const name of ['merger', 'redis', 'library'] as const)
+        test(`no run without the ${name}`, () => checkPart(scene, partOf(name, stack, scene)));
+      test('the guard stops a run whose external pillar was skipped', () => checkGuard(scene));
+    }
+    test('the runner previews an export, or says that single files cannot', () => checkExportPreview(scene));
     test("Salt's logs hold no secret", () =>
       checkLogs(scene, [SECRET, OTHER_SECRET, bridge.password, bridge.token]));
   });

@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { BridgeClient } from '@colonnade/embedded';
 import { parseValue, toPlain } from '@colonnade/value';
+import { writeCli } from '../support/bundles.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { stackForTests, type TestStack } from '../support/stack.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
@@ -18,17 +19,22 @@ const root = path.join(import.meta.dirname, '..', '..');
 const MASTER = 'salt-a';
 const TREE = path.join(root, 'docs', 'examples', 'pillar');
 
-/** What Salt gives a minion from a pillar root. Later releases mask what they print. */
+/** What Salt gives a minion from a pillar root. */
 async function saltPillar(dir: string, tree: string, minion: string): Promise<unknown> {
-  const requirements = await readRequirements(path.join(import.meta.dirname, 'requirements-3006.txt'));
-  const python = await ensureVenv('salt-3006', requirements);
+  const requirements = await readRequirements(path.join(import.meta.dirname, 'requirements-3008.txt'));
+  const python = await ensureVenv('salt-3008', requirements);
   await mkdir(path.join(dir, 'salt'), { recursive: true });
-  const places = { root_dir: path.join(dir, 'salt'), log_level: 'error', file_client: 'local' };
+  const places = {
+    root_dir: path.join(dir, 'salt'),
+    log_level: 'error',
+    file_client: 'local',
+    enable_fqdns_grains: false,
+  };
   await writeFile(path.join(dir, 'salt', 'minion'), JSON.stringify(places));
   const args = ['-c', path.join(dir, 'salt'), '--local', `--pillar-root=${tree}`, `--id=${minion}`];
   const env = { ...process.env, PYTHONWARNINGS: 'ignore' };
   const program = path.join(path.dirname(python), 'salt-call');
-  const { stdout } = await run(program, [...args, 'pillar.items', '--out=json'], { env });
+  const { stdout } = await run(program, [...args, 'pillar.items', 'unmask=True', '--out=json'], { env });
   const { local } = toPlain(parseValue(stdout)) as { local: Record<string, unknown> };
   assert.equal(local._errors, undefined, JSON.stringify(local._errors));
   return local;
@@ -45,7 +51,7 @@ describe('moving a pillar tree', () => {
     world = await stackForTests();
     bridge = world.bridge(await world.addMaster(MASTER));
     bundle = path.join(dir.path, 'colonnade.cjs');
-    await run(process.execPath, [path.join(root, 'scripts', 'bundle-cli.ts'), bundle]);
+    await writeCli(bundle);
     env = {
       PATH: process.env.PATH ?? '',
       HOME: dir.path,

@@ -14,9 +14,13 @@ import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
 
 const version = process.env.SALT_VERSION === '3006' ? '3006' : '3008';
+const PATIENTLY = { limitMs: 90_000, everyMs: 250 };
 const read = (...parts: string[]) => readFile(path.resolve(import.meta.dirname, ...parts), 'utf8');
 
-describe(`policies and shared files on Salt ${version}`, { skip: await reasonToSkip() }, () => {
+describe(`policies and shared files on Salt ${version}`, {
+  skip: await reasonToSkip(),
+  timeout: 1_200_000,
+}, () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let salt: Salt;
@@ -117,10 +121,14 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
     );
 
     await put('shop', 'directive/A2', { technique: 'A/1', parameters: { changed: true } });
-    await waitFor('the generation', async () => {
-      const { value = null } = await world.api.call('GET', '/masters/m1/minions/web-1/policies');
-      return orderedText(value).includes('"waiting":[]');
-    });
+    await waitFor(
+      'the generation',
+      async () => {
+        const { value = null } = await world.api.call('GET', '/masters/m1/minions/web-1/policies');
+        return orderedText(value).includes('"waiting":[]');
+      },
+      PATIENTLY,
+    );
     await writeFile(path.join(home, 'run.json'), JSON.stringify(run.value));
     const report = await sh('colonnade minion compliance m1 web-1 --returns run.json', 8);
     assert.match(report, /base\/welcome +failed .*lacks the loaded version of .*resource\/header/);
@@ -132,8 +140,10 @@ describe(`policies and shared files on Salt ${version}`, { skip: await reasonToS
   test('a reloaded resource arrives, also from a master that serves generations', async () => {
     await sh(`colonnade master set m1 --serve generation
       cd policies; git commit -qam header; colonnade technique reload --yes`);
-    await waitFor('the generation', async () =>
-      /nothing waits/.test(await sh('colonnade explain web-1 --master m1')),
+    await waitFor(
+      'the generation',
+      async () => /nothing waits/.test(await sh('colonnade explain web-1 --master m1')),
+      PATIENTLY,
     );
     const { text } = await salt.salt('state.apply');
     assert.equal(await read(home, 'issue'), 'Not loaded\n', text);

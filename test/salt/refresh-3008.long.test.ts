@@ -9,15 +9,19 @@ import { enrolMaster } from '../support/shared-files.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
+import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
 const MASTER = 'm1';
 const WEB = 'web-1';
 const DB = 'db-1';
 
-/** A file of the master that both minions' pillar takes in: who refreshes holds its newest text, who does not the one before. */
+/** A pillar file of both minions. A minion that has refreshed holds its newest text. */
 const witness = (text: string) => `witness: ${text}\n`;
 
-describe('the engines refresh pillars and deliver tokens', { skip: await reasonToSkip() }, () => {
+describe('the engines refresh pillars and deliver tokens', {
+  skip: await reasonToSkip(),
+  timeout: 1_200_000,
+}, () => {
   let world: TestStack;
   let estate: ReturnType<typeof writeEstate>;
   let salt: Salt;
@@ -73,8 +77,8 @@ describe('the engines refresh pillars and deliver tokens', { skip: await reasonT
   };
   const holds = (minion: string, name: string, wanted: string) =>
     waitFor(`${name} of ${minion} to be ${wanted}`, async () => (await held(minion, name)) === wanted, {
-      limitMs: 60_000,
-      everyMs: 200,
+      limitMs: 180_000,
+      everyMs: 1000,
     });
   const setWitness = (text: string) => writeFile(path.join(salt.dir, 'pillars', 'app.sls'), witness(text));
   const ofMinion = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
@@ -119,7 +123,7 @@ describe('the engines refresh pillars and deliver tokens', { skip: await reasonT
 
   test('the token of a task is a private file on its minion, is renewed, and goes when the task ends', async () => {
     const until = <T>(what: string, look: () => Promise<T>) =>
-      waitFor(what, look, { limitMs: 90_000, everyMs: 200 }).catch(async (cause) => {
+      waitFor(what, look, { limitMs: 180_000, everyMs: 200 }).catch(async (cause) => {
         throw new Error((await readSaltLogs(salt)).match(/.*\[ERROR.*/gu)?.join('\n'), { cause });
       });
     await salt.salt('saltutil.sync_modules');
@@ -158,5 +162,12 @@ describe('the engines refresh pillars and deliver tokens', { skip: await reasonT
     const { text } = await salt.saltRun('jobs.list_jobs', 'search_function=colonnade_tasks.sync');
     assert.deepEqual([text.includes(`"${WEB}"`), text.includes(`"${DB}"`)], [true, false]);
     assert.ok(!`${text}${await readSaltLogs(salt)}`.includes(String(first)));
+  });
+
+  test('the package outlasts a sync, on the master and on a minion without one', async () => {
+    await checkSync(salt, async () => {
+      assert.match((await salt.saltCall('pillar.get', 'own')).text, /of web/u);
+    });
+    await checkSyncWithoutMaster(salt);
   });
 });

@@ -1,3 +1,3 @@
 import { describeSalt } from './full-stack.ts';
 
-await describeSalt({ version: '3008', install: 'package' });
+await describeSalt({ version: '3008', install: 'package', cases: ['basics'] });

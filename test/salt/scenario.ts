@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { isLongTest } from '../support/generated-cases.ts';
 import {
   breakFile,
   readSaltLogs,
@@ -111,10 +110,16 @@ export async function checkLook({ saltRun }: Scene, listMinions: () => Promise<s
   const { motd, colonnade } = object(value, text);
   assert.equal(motd, 'of the root', text);
   assert.equal(object(colonnade, text).bridge, 'ok');
-  if (isLongTest) {
-    const orchestrated = await saltRun('state.orchestrate', 'look');
-    assert.match(orchestrated.text, /"name": "of the root"/u);
-  }
+  assert.deepEqual(await listMinions(), [OTHER_MINION, MINION]);
+}
+
+/** An orchestration gets the pillar that all minions get, and leaves no minion behind either. */
+export async function checkOrchestration(
+  { saltRun }: Scene,
+  listMinions: () => Promise<string[]>,
+): Promise<void> {
+  const { text } = await saltRun('state.orchestrate', 'look');
+  assert.match(text, /"name": "of the root"/u);
   assert.deepEqual(await listMinions(), [OTHER_MINION, MINION]);
 }
 
@@ -161,7 +166,7 @@ export async function checkPart(scene: Scene, part: Part): Promise<void> {
     await part.bringBack();
   }
   await waitFor('the run to work again', () => checkApply(scene, scene.saltCall).then(() => true), {
-    limitMs: 60_000,
+    limitMs: 180_000,
     everyMs: 500,
   });
 }

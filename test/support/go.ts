@@ -9,8 +9,8 @@ export function skipWithoutGo(): false | string {
 }
 
 /**
- * Builds the Go program in a folder, once for each state of its sources, into the tools cache. Of several who ask at once
- * one builds and the others wait. The first build compiles its dependencies, for a minute or two, politely.
+ * Builds the Go program in a folder, once for each state of its sources, into the tools cache.
+ * Callers at the same time wait for one build. The first build compiles its dependencies, for a minute or two.
  * @returns the program's path
  * @throws ColonnadeError `unavailable` with the compiler's last lines
  */
@@ -18,15 +18,17 @@ export async function buildGo(dir: string): Promise<string> {
   const name = path.basename(dir);
   const folder = `go-${name}-${await hashSources(dir)}-${process.platform}-${process.arch}`;
   const target = path.join(toolsCache(process.env), folder);
+  // The runner ends a file that stays silent for minutes.
+  using _progress = setInterval(() => console.error(`colonnade: still building ${name}`), 60_000);
   await installOnce(target, (partial) => compile(dir, path.join(partial, name)));
   return path.join(target, name);
 }
 
 async function compile(dir: string, program: string): Promise<void> {
   const flags = ['-trimpath', '-ldflags=-s -w', '-mod=readonly', '-buildvcs=false'];
-  await runCommand('nice', ['-n', '19', 'go', 'build', ...flags, '-o', program, '.'], {
+  await runCommand('go', ['build', ...flags, '-o', program, '.'], {
     cwd: dir,
-    env: { ...process.env, GOFLAGS: '-p=1', CGO_ENABLED: '0' },
+    env: { ...process.env, GOFLAGS: '', CGO_ENABLED: '0' },
   });
 }
 

@@ -1,11 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import https from 'node:https';
-import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
 import { type Child, startChild } from '@colonnade/embedded/servers';
 import { parseValue, type Value } from '@colonnade/value';
 import { findKube } from './find-kube.ts';
+import { freePort } from './free-port.ts';
 import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
@@ -37,7 +37,7 @@ export type Kube = AsyncDisposable & {
   restartApiserver(): Promise<void>;
 };
 
-const READY_LIMIT_MS = 90_000;
+const READY_LIMIT_MS = 180_000;
 
 /**
  * A real kube-apiserver with its etcd, for one test: free ports, fresh state, RBAC, `admin-token` for everything. No
@@ -48,10 +48,10 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
   const programs = await findKube();
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('kube')).path;
-  const [etcdPort, peerPort, port] = await freePorts(3);
-  started.use(await startEtcd(programs.etcd, dir, etcdPort as number, peerPort as number));
+  const [etcdPort, peerPort, port] = [await freePort(), await freePort(), await freePort()];
+  started.use(await startEtcd(programs.etcd, dir, etcdPort, peerPort));
   const auditLog = path.join(dir, 'audit.log');
-  const args = await apiserverFlags(dir, etcdPort as number, port as number, auditLog, options);
+  const args = await apiserverFlags(dir, etcdPort, port, auditLog, options);
   const launch = () =>
     startChild({ command: programs.apiserver, args, logFile: path.join(dir, 'apiserver.log') });
   let apiserver = await launch();
@@ -67,7 +67,7 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
         if (apiserver.exit !== undefined) throw new Error(`it ended: ${await endOfLog(dir)}`);
         return (await call('GET', '/readyz')).status === 200;
       },
-      { limitMs: READY_LIMIT_MS, everyMs: 100 },
+      { limitMs: READY_LIMIT_MS, everyMs: 200 },
     );
   await untilReady();
   const owned = started.move();
@@ -197,18 +197,4 @@ function bigintAsNumber(_key: string, value: unknown): unknown {
 async function endOfLog(dir: string): Promise<string> {
   const text = await readFile(path.join(dir, 'apiserver.log'), 'utf8').catch(() => '');
   return text.trim().split('\n').slice(-5).join('\n');
-}
-
-/** Ports nobody listens on now; asked for together, so that they differ. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', () => resolve()));
-      return server;
-    }),
-  );
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

@@ -1,10 +1,11 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { type Child, startChild } from '@colonnade/embedded/servers';
+import { freePort } from './free-port.ts';
 import { ensureVenv, readRequirements } from './python.ts';
 import { writeConfig } from './salt-config.ts';
 import { tempDir } from './temp.ts';
@@ -181,7 +182,9 @@ async function startMaster(dir: string, places: Places, library: boolean): Promi
   });
   try {
     const over = () => child.exit !== undefined;
-    await waitFor('salt-master', async () => over() || (await listens(places.ports[1])), { limitMs: 60_000 });
+    await waitFor('salt-master', async () => over() || (await listens(places.ports[1])), {
+      limitMs: 180_000,
+    });
     if (!over()) return child;
     throw new Error('salt-master ended');
   } catch (error) {
@@ -246,17 +249,6 @@ function readJson(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  const { promise, resolve, reject } = Promise.withResolvers<number>();
-  server.on('error', reject);
-  server.listen(0, '127.0.0.1', () => {
-    const address = server.address();
-    server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-  });
-  return await promise;
 }
 
 /** What Salt's daemons have logged, all of it. */

@@ -3,21 +3,22 @@ import path from 'node:path';
 import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
 import { CHECKOUT } from '../faults/cluster/replicas.ts';
 
-/** The commit of the last release. */
-const RELEASE = '6d49384';
+/** The commits of the releases from which an upgrade must work. */
+export const LAST_RELEASE = 'daa8fcdb';
+export const OLDEST_RELEASE = '6d49384';
 
 /**
- * Installs the last release from this repository's history into the tools cache, once.
+ * Installs a release from this repository's history into the tools cache, once.
  * @returns its folder
  * @throws Error when the history lacks the commit, or its packages cannot be installed
  */
-export async function installRelease(): Promise<string> {
+export async function installRelease(commit: string): Promise<string> {
   const cache = toolsCache(process.env);
-  const target = path.join(cache, `release-${RELEASE}`);
+  const target = path.join(cache, `release-${commit}`);
   await installOnce(target, async (cwd) => {
     const archive = path.join(cwd, 'release.tar');
-    await runCommand('git', ['archive', '--output', archive, RELEASE], { cwd: CHECKOUT }).catch((cause) => {
-      throw new Error(`This test needs a clone with commit ${RELEASE}: git fetch --unshallow`, { cause });
+    await runCommand('git', ['archive', '--output', archive, commit], { cwd: CHECKOUT }).catch((cause) => {
+      throw new Error(`This test needs a clone with commit ${commit}: git fetch --unshallow`, { cause });
     });
     await runCommand('tar', ['-xf', archive], { cwd });
     await rm(archive);

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { makeAuthority } from '../../../test/support/certificates.ts';
 import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
 import { createRandom } from '../../../test/support/random.ts';
 import { seed } from '../../../test/support/seed.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 import { createReloadingPoster } from '../src/reloading-poster.ts';
 
 const FILES = 300;
@@ -17,19 +17,14 @@ const STRICTER = /a key its certificate|are not a certificate in PEM and its key
 
 type Fields = Record<string, unknown>;
 
-describe(`a webhook's kubeconfig against client-go, seed ${seed}`, { skip: skipWithoutGo() }, () => {
-  let [clientGo, dir]: [string, TempDir | undefined] = ['', undefined];
-  before(
-    async () => {
-      dir = await tempDir('webhook-kubeconfig');
-      clientGo = await buildGo(path.join(import.meta.dirname, 'client-go'));
-    },
-    { timeout: 280_000 },
-  );
-  after(() => dir?.[Symbol.asyncDispose]());
+const skip = skipWithoutGo();
+// The build is outside the test, because a slow machine needs more time for it than a test has.
+const clientGo = skip ? '' : await buildGo(path.join(import.meta.dirname, 'client-go'));
 
+describe(`a webhook's kubeconfig against client-go, seed ${seed}`, { skip }, () => {
   test(`${FILES} files: what a kube-apiserver refuses is refused, and little else`, async () => {
-    const { path: folder } = dir as TempDir;
+    await using dir = await tempDir('webhook-kubeconfig');
+    const folder = dir.path;
     const { pick } = createRandom(seed);
     const values = await valuesIn(folder);
     const someOf = (fields: Readonly<Record<string, readonly unknown[]>>): Fields =>

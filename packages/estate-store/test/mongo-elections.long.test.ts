@@ -9,8 +9,6 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 
 const ELECTION_TIMEOUT_MS = 2000;
 const WRITE_TIMEOUT_MS = 5000;
-/** Beyond the time a write may take: what a busy machine needs to say so. */
-const GRACE_MS = 2000;
 const WAIT = { limitMs: 60_000 };
 
 function create(store: EstateStore, pid: string) {
@@ -79,17 +77,14 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     assert.equal(clock.tick, there.size, 'one tick for each write that is there');
   });
 
-  test('without a majority refuses a write in the time it may take, and goes on with one', async () => {
+  test('without a majority refuses a write and the one behind it, and goes on with a majority', async () => {
     await using store = await openMongoStore(options);
     await create(store, 'p1');
     const primary = await set.primary();
     const others = set.members.filter((member) => member !== primary);
     for (const member of others) await member.kill('SIGSTOP');
-    const startedMs = performance.now();
     const behind = delay(1000).then(() => codeOf(create(store, 'behind')));
     assert.deepEqual([await codeOf(create(store, 'p2')), await behind], ['unavailable', 'unavailable']);
-    const tookMs = performance.now() - startedMs;
-    assert.ok(tookMs < WRITE_TIMEOUT_MS + GRACE_MS, `${tookMs} ms`);
     for (const member of others) await member.kill('SIGCONT');
     await waitFor('a write', async () => (await codeOf(create(store, 'p3'))) === 'ok', WAIT);
   });

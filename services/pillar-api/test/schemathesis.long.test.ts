@@ -6,6 +6,7 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { OPERATIONS } from '@colonnade/contracts';
+import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { ensureVenv } from '../../../test/support/python.ts';
 import { enrolMaster, provisionSharedFiles } from '../../../test/support/shared-files.ts';
 import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
@@ -17,7 +18,11 @@ const SEED = '4';
 /** Counts, not times, bound a run: a slow host sends as many requests as a fast one. */
 const THOROUGH = ['--phases', 'examples,coverage,fuzzing', '--max-examples', '6'];
 const BRIEF = ['--phases', 'examples,fuzzing', '--max-examples', '2'];
-const LIMIT = { timeout: 320_000 };
+const EXAMPLES = ['--phases', 'examples'];
+/** The admin and the identities get past the check of rights, so they get more requests than callers with few rights. */
+const [DEEP, SHALLOW] = isSoakTest ? [THOROUGH, BRIEF] : [BRIEF, EXAMPLES];
+const FEWEST_ADMITTED = isSoakTest ? 3000 : 400;
+const LIMIT = { timeout: 900_000 };
 
 /**
  * What an answer may not be. Left out: `positive_data_acceptance` (whether a collection exists is no matter of schemas),
@@ -38,7 +43,7 @@ const HOOKS = path.join(import.meta.dirname, 'schemathesis_hooks.py');
 
 const authorize = (token: unknown) => `headers = { Authorization = "Bearer ${token}" }\n`;
 
-describe('requests that schemathesis makes up from the document', { timeout: 1_200_000 }, () => {
+describe('requests that schemathesis makes up from the document', { timeout: 1_800_000 }, () => {
   const owned = new AsyncDisposableStack();
   let stack: TestStack;
   let python: string;
@@ -89,6 +94,8 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_2
     ];
     const env = { ...process.env, SCHEMATHESIS_HOOKS: HOOKS, ANSWERS_FILE: at('answers'), TOKEN_ID: tokenId };
     const options = { cwd: stack.stack.dir, env, timeout: LIMIT.timeout, maxBuffer: 64 * 1024 * 1024 };
+    // The runner ends a file that stays silent for minutes.
+    using _progress = setInterval(() => console.error('schemathesis is still running'), 60_000);
     await promisify(execFile)(python, [...args, ...more], options).catch(({ stdout, stderr }) =>
       assert.fail(`${stdout}${stderr}`.slice(-20_000)),
     );
@@ -112,7 +119,7 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_2
       ([paths, token]) => `[[operations]]\ninclude-path-regex = "${paths}"\n${authorize(token)}`,
     );
     await fuzz(authorize(identity) + credentials.join(''), [
-      ...THOROUGH,
+      ...DEEP,
       '--include-path-regex',
       '^/(identity|events|shared-files)',
     ]);
@@ -120,9 +127,9 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_2
 
   // The admin comes last, because it deletes tokens and bars keys.
   for (const [who, rights, depth] of [
-    ['a reader of secrets', { roles: ['viewer', 'secret-reader'] }, BRIEF],
-    ['an editor of one collection', { scoped_roles: [{ role: 'editor', collections: ['web'] }] }, BRIEF],
-    ['an admin', { roles: ['admin'] }, THOROUGH],
+    ['a reader of secrets', { roles: ['viewer', 'secret-reader'] }, SHALLOW],
+    ['an editor of one collection', { scoped_roles: [{ role: 'editor', collections: ['web'] }] }, SHALLOW],
+    ['an admin', { roles: ['admin'] }, DEEP],
   ] as const) {
     test(`${who} gets only documented answers`, LIMIT, async () => {
       const { token, id } = await create('/tokens', { sub: 'schema', ...rights });
@@ -130,7 +137,7 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_2
     });
   }
 
-  test('3,000 requests got past the check of rights, and they cover all operations', async (t) => {
+  test(`${FEWEST_ADMITTED} requests got past the check of rights, and they cover all operations`, async (t) => {
     const answers = (await readFile(at('answers'), 'utf8')).trimEnd().split('\n');
     const admitted = answers.filter((line) => !/^40[135] /u.test(line));
     t.diagnostic(`${answers.length} requests, ${admitted.length} admitted, ${OPERATIONS.length} operations`);
@@ -139,7 +146,7 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_2
       OPERATIONS.map(({ name }) => name).filter((name) => !reached.has(name)),
       [],
     );
-    assert.ok(admitted.length >= 3000, `only ${admitted.length}`);
+    assert.ok(admitted.length >= FEWEST_ADMITTED, `only ${admitted.length}`);
     assert.equal((await fetch(new URL('/readyz', stack.stack.api.url))).status, 200);
   });
 });

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { sendToKube } from '../../../test/support/kube.ts';
+import { type Kube, sendToKube, startKube } from '../../../test/support/kube.ts';
 import { startBalancer } from '../../../test/support/kube-nodes/balancer.ts';
 import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
 import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc-issuer.ts';
@@ -39,13 +39,15 @@ export type ControlPlane = AsyncDisposable & {
   caOn(node: TestNode): Promise<string>;
 };
 
-const LIMIT = { limitMs: 60_000, everyMs: 200 };
+const LIMIT = { limitMs: 120_000, everyMs: 200 };
 
 export type PlaneOptions = {
   count?: number;
   graceSeconds?: number;
   /** The API servers know the issuer by an AuthenticationConfiguration instead of flags. */
   reload?: boolean;
+  /** The nodes run stand-ins, which restart cheaply. One real API server beside the nodes holds the objects. */
+  standIn?: boolean;
 };
 
 /** Where the nodes of such a control plane have it. */
@@ -71,7 +73,17 @@ export async function startControlPlane(options: PlaneOptions = {}): Promise<Con
       },
     }),
   );
-  return await finish(started, { plane, dir, issuer: issuer as unknown as OidcIssuer, authority });
+  const caFile = path.join(dir, 'cluster-ca.crt');
+  await writeFile(caFile, plane.ca);
+  const api = options.standIn ? started.use(await startKube()) : await balanceNodes(plane, caFile, started);
+  return await finish(started, {
+    plane,
+    dir,
+    issuer: issuer as unknown as OidcIssuer,
+    authority,
+    api,
+    caFile,
+  });
 }
 
 function oidcFlags(issuer: string): string[] {
@@ -98,26 +110,43 @@ jwt:
 `;
 }
 
-type Parts = { plane: TestNodes; dir: string; issuer: OidcIssuer; authority: Authority };
+type ClusterApi = Pick<Kube, 'url' | 'ca' | 'call'>;
 
-async function finish(
-  started: AsyncDisposableStack,
-  { plane, dir, issuer, authority }: Parts,
-): Promise<ControlPlane> {
-  const caFile = path.join(dir, 'cluster-ca.crt');
-  await writeFile(caFile, plane.ca);
+/** Puts one address in front of the API servers of all nodes. */
+async function balanceNodes(
+  plane: TestNodes,
+  caFile: string,
+  owner: AsyncDisposableStack,
+): Promise<ClusterApi> {
   const targets = plane.nodes.map(({ address }) => ({ host: address, port: 6443 }));
-  const balancer = started.use(await startBalancer(targets));
-  const url = `https://127.0.0.1:${balancer.port}`;
+  const url = `https://127.0.0.1:${owner.use(await startBalancer(targets)).port}`;
   // An API server on its way down still takes connections, and drops them.
   const call: Call = (method, where, how = {}) =>
     waitFor(`${method} ${where}`, () => sendToKube(`${url}${where}`, caFile, method, how), LIMIT);
+  return { url, ca: plane.ca, call };
+}
+
+type Parts = {
+  plane: TestNodes;
+  dir: string;
+  issuer: OidcIssuer;
+  authority: Authority;
+  api: ClusterApi;
+  /** The authority of the nodes' API servers. */
+  caFile: string;
+};
+
+async function finish(
+  started: AsyncDisposableStack,
+  { plane, dir, issuer, authority, api, caFile }: Parts,
+): Promise<ControlPlane> {
+  const { call } = api;
   const direct = (node: TestNode, where: string, token: string | null) =>
     sendToKube(`https://${node.address}:6443${where}`, caFile, 'GET', { token });
   const isReady = async (node: TestNode) =>
     (await direct(node, '/readyz', null).catch(() => undefined))?.status === 200;
   for (const node of plane.nodes)
-    await waitFor(`${node.name} to be ready`, () => isReady(node), { limitMs: 120_000, everyMs: 200 });
+    await waitFor(`${node.name} to be ready`, () => isReady(node), { ...LIMIT, limitMs: 240_000 });
   const cluster = createCluster(call);
   await applyManifests(call);
   const materialOf = (ca: Authority): Material => {
@@ -128,7 +157,8 @@ async function finish(
   const first = materialOf(authority);
   await setUp(cluster, call, plane, first);
   started.use(followIngress(cluster, issuer, first));
-  const kubeconfig = await restrictedKubeconfig({ call, url, ca: plane.ca }, dir);
+  // tls-rotator checks the nodes' API servers with the authorities of its kubeconfig too.
+  const kubeconfig = await restrictedKubeconfig({ ...api, ca: api.ca + plane.ca }, dir);
   const owned = started.move();
   return {
     plane,
@@ -208,7 +238,7 @@ function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): A
         served = now['tls.crt'];
         serve(now as Material);
       }
-      await new Promise((resolve) => setTimeout(resolve, 200));
+      await new Promise((resolve) => setTimeout(resolve, 500));
     }
   })();
   return {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
@@ -11,7 +11,7 @@ import { type ControlPlane, startControlPlane } from './control-plane.ts';
 import { runTool } from './pki.ts';
 import { type Rotator, startRotator } from './support.ts';
 
-const LIMIT = { limitMs: 200_000, everyMs: 200 };
+const LIMIT = { limitMs: 200_000, everyMs: 400 };
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 
 describe('what goes wrong on nodes', {
@@ -23,7 +23,7 @@ describe('what goes wrong on nodes', {
   let one: TestNode;
   let two: TestNode;
   before(async () => {
-    plane = await startControlPlane({ count: 2 });
+    plane = await startControlPlane({ count: 2, standIn: true });
     [one, two] = plane.plane.nodes as [TestNode, TestNode];
     rotator = await startRotator(plane.kubeconfig, plane.env);
   });
@@ -50,6 +50,13 @@ describe('what goes wrong on nodes', {
   const retry = (why: string) => plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': why });
   const setHosts = (text: string) =>
     plane.cluster.setSecret('colonnade', { known_hosts: text }, 'tls-rotator-known-hosts');
+  /** Returns when the API server runs from the new manifest. */
+  const replaceManifest = async (node: TestNode, text: string) => {
+    const before = await pids(node);
+    await writeFile(node.file('/etc/kubernetes/draft'), text);
+    await rename(node.file('/etc/kubernetes/draft'), node.file(MANIFEST));
+    await waitFor('another process', async () => (await pids(node)) !== before && plane.isReady(node), LIMIT);
+  };
 
   test('a node whose host key is not pinned, changed or revoked is not spoken to', async () => {
     const good = plane.plane.knownHosts;
@@ -154,8 +161,7 @@ describe('what goes wrong on nodes', {
   test('an API server that does not start with the new CA gets the old one back, and no other is touched', async () => {
     const next = plane.newMaterial('fourth');
     const before = await pids(two);
-    const file = one.file(MANIFEST);
-    const text = await readFile(file, 'utf8');
+    const text = await readFile(one.file(MANIFEST), 'utf8');
     const pod = JSON.parse(text) as { spec: { containers: { command: string[] }[] } };
     const line = next['ca.crt'].split('\n')[3] ?? '';
     const script = 'case "$(cat /etc/kubernetes/pki/ingress-ca.crt)" in *"$0"*) exit 1;; esac; exec "$@"';
@@ -164,9 +170,7 @@ describe('what goes wrong on nodes', {
       ...pod.spec.containers[0],
       command: ['/bin/sh', '-c', script, line, ...command],
     };
-    await writeFile(file, JSON.stringify(pod));
-    await waitFor('it to run that way', async () => !(await plane.isReady(one)), LIMIT);
-    await waitFor('it to be back', () => plane.isReady(one), LIMIT);
+    await replaceManifest(one, JSON.stringify(pod));
     await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 15 } } });
     await plane.cluster.setSecret('ingress', next);
     await untilMessage('Degraded', 'True RolloutStopped', /node-1: start: no kube-apiserver runs/u);
@@ -174,32 +178,24 @@ describe('what goes wrong on nodes', {
     assert.ok(await plane.isReady(one));
     assert.equal(await pids(two), before);
     assert.equal((await plane.cluster.status('common')).nodes?.[0]?.phase, 'RolledBack');
-    await writeFile(file, text);
-    await waitFor(
-      'the plain one',
-      async () => (await plane.isReady(one)) && !(await one.exec('ps', 'ax')).includes('-c case'),
-      LIMIT,
-    );
+    await replaceManifest(one, text);
     await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } } });
     await retry('mended');
     await rotated();
   });
 
   test('one that comes back with neither CA is left to a person, and no other is touched', async () => {
-    const file = one.file(MANIFEST);
-    const text = await readFile(file, 'utf8');
+    const text = await readFile(one.file(MANIFEST), 'utf8');
     const pod = JSON.parse(text) as { spec: { containers: { command: string[] }[] } };
     const command = pod.spec.containers[0]?.command ?? [];
     const script = '[ ! -e /etc/kubernetes/broken ] || exit 1; exec "$@"';
     const wrapped = ['/bin/sh', '-c', script, 'kube-apiserver', ...command];
     pod.spec.containers[0] = { ...pod.spec.containers[0], command: wrapped };
-    const [ca, before] = [await plane.caOn(one), await pids(one)];
-    await writeFile(file, JSON.stringify(pod));
-    await waitFor('it to run that way', async () => (await pids(one).catch(() => before)) !== before, LIMIT);
-    await waitFor('it to be back', () => plane.isReady(one), LIMIT);
+    const ca = await plane.caOn(one);
+    await replaceManifest(one, JSON.stringify(pod));
     const [other, otherCa] = [await pids(two), await plane.caOn(two)];
     await writeFile(one.file('/etc/kubernetes/broken'), '');
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 10 } } });
+    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
     await plane.cluster.setSecret('ingress', plane.newMaterial('fifth'));
     await untilMessage(
       'Degraded',
@@ -216,12 +212,7 @@ describe('what goes wrong on nodes', {
     await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } } });
     await retry('mended again');
     await rotated();
-    await writeFile(file, text);
-    await waitFor(
-      'the plain one',
-      async () => (await plane.isReady(one)) && !(await one.exec('ps', 'ax')).includes('broken'),
-      LIMIT,
-    );
+    await replaceManifest(one, text);
   });
 
   test('a node that is down from the start holds up every other, and all are rotated once it is there', async () => {

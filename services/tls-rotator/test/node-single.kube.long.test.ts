@@ -11,7 +11,7 @@ import { type ControlPlane, startControlPlane } from './control-plane.ts';
 import { runTool } from './pki.ts';
 import { type Rotator, startRotator } from './support.ts';
 
-const LIMIT = { limitMs: 200_000, everyMs: 200 };
+const LIMIT = { limitMs: 200_000, everyMs: 400 };
 
 describe('a control plane of one API server, which is the one the rotator talks to', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),

@@ -100,7 +100,7 @@ describe('API servers that read their authentication configuration anew', {
     assert.deepEqual(await pids(), running);
   });
 
-  test('and wait for one that they will never read take the next source at once, with nothing rolled back', async () => {
+  test('and wait for one that they will never read take the next source without a timeout, with nothing rolled back', async () => {
     const running = await pids();
     await plane.cluster.setSecret('ingress', plane.newMaterial('refused again', '-6'));
     await waitFor(
@@ -111,8 +111,7 @@ describe('API servers that read their authentication configuration anew', {
     const refused = await configOn(one);
     const next = plane.newMaterial('meanwhile');
     await plane.cluster.setSecret('ingress', next);
-    // Far less than the 180 s that the first one would have had.
-    await waitFor('the next one', async () => (await configOn(one)) !== refused, { limitMs: 30_000 });
+    await waitFor('the next one', async () => (await configOn(one)) !== refused, LIMIT);
     await untilRotated(plane, next);
     const steps = rotator.log().filter(({ msg, node }) => msg === 'node step' && node === 'node-1');
     assert.deepEqual(

@@ -1,2 +1,177 @@
-// The rotation of the everyday test, and then the second round of restarts, which drops the old CA.
-import './rotation.kube.test.ts';
+import assert from 'node:assert/strict';
+import { readFile, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
+import { startRealBus } from '../../../test/support/real-bus.ts';
+import { runInPipe } from '../../../test/support/terminal.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import {
+  allTakeFreshTokens,
+  type ControlPlane,
+  type Material,
+  rotateTo,
+  startControlPlane,
+} from './control-plane.ts';
+import { fingerprintOf } from './pki.ts';
+import { startRotator } from './support.ts';
+
+const CLI = path.join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+const LIMIT = { limitMs: 240_000, everyMs: 200 };
+
+describe('a control plane of three API servers', {
+  skip: (await skipWithoutKube()) || skipWithoutNodes(),
+  timeout: 1_200_000,
+}, () => {
+  const owned = new AsyncDisposableStack();
+  let plane: ControlPlane;
+  let operator: Record<string, string>;
+  before(async () => {
+    plane = owned.use(await startControlPlane());
+    const { nats, nkeySeedOf } = owned.use(await startRealBus());
+    const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: nkeySeedOf('tls-rotator') };
+    owned.use(await startRotator(plane.kubeconfig, { ...plane.env, ...bus }));
+    const dir = path.dirname(plane.kubeconfig);
+    const nkeyFile = path.join(dir, 'operator.nk');
+    await writeFile(nkeyFile, nkeySeedOf('operator'), { mode: 0o600 });
+    operator = { COLONNADE_NATS_URL: nats.url, COLONNADE_NATS_NKEY_FILE: nkeyFile, XDG_CONFIG_HOME: dir };
+  });
+  after(() => owned.disposeAsync());
+
+  const tls = async (command: string) =>
+    (
+      await runInPipe([process.execPath, CLI, 'tls', command, 'common'], {
+        env: operator,
+        cwd: import.meta.dirname,
+      })
+    ).stdout;
+  const serve = (material: Partial<Material> = {}) =>
+    plane.issuer.serve({ cert: material['tls.crt'] ?? '', key: material['tls.key'] ?? '' });
+  const nodes = () => plane.plane.nodes;
+  const until = (type: string, expected: string) => plane.cluster.until('common', type, expected);
+  const processesOf = async () =>
+    Promise.all(
+      nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver').then((text) => text.trim())),
+    );
+
+  test('that trusts the source already is left alone', async () => {
+    await allTakeFreshTokens(plane);
+    const before = await processesOf();
+    const { hostname, port } = new URL(plane.issuer.url);
+    const verify = { hosts: [hostname], port: Number(port) };
+    await plane.cluster.apply('common', { ...plane.spec(), verify, apiServerOIDC: { enabled: true } });
+    await until('Ready', 'True Rotated');
+    await plane.cluster.change('common', { apiServerOIDC: { restart: { minimumWaitSeconds: 1 } } });
+    await until('Ready', 'True Rotated');
+    assert.deepEqual(await processesOf(), before);
+    for (const node of nodes()) assert.equal(await plane.caOn(node), plane.first['ca.crt']);
+  });
+
+  test('gets a new CA one node at a time, never with fewer than two that answer, and Secrets only afterwards', async () => {
+    const next = plane.newMaterial('second');
+    const before = await processesOf();
+    let down: Set<string> = new Set();
+    let most = 0;
+    let secretsBeforeNodes = false;
+    let over = false;
+    const watching = (async () => {
+      while (!over) {
+        const answers = await Promise.all(
+          nodes().map(async (node) => ({ node, ready: await plane.isReady(node) })),
+        );
+        down = new Set(answers.filter(({ ready }) => !ready).map(({ node }) => node.name));
+        most = Math.max(most, down.size);
+        const [served, cas] = await Promise.all([
+          plane.cluster.textsOf('dex').catch(() => undefined),
+          Promise.all(nodes().map((node) => plane.caOn(node))),
+        ]);
+        const trusting = cas.every((ca) => ca.includes(next['ca.crt'].trim()));
+        if (served?.['tls.crt'] === next['tls.crt'] && !trusting) secretsBeforeNodes = true;
+        await new Promise((resolve) => setTimeout(resolve, 300));
+      }
+    })();
+    await rotateTo(plane, next);
+    over = true;
+    await watching;
+    assert.equal(most, 1, 'one at a time, and every one of them');
+    assert.equal(secretsBeforeNodes, false);
+    const cas = await Promise.all(nodes().map((node) => plane.caOn(node)));
+    for (const ca of cas) assert.equal(ca, `${next['ca.crt'].trim()}\n${plane.first['ca.crt'].trim()}\n`);
+    const now = await processesOf();
+    assert.ok(
+      now.every((pid, i) => pid !== before[i]),
+      'every API server is another process',
+    );
+    await allTakeFreshTokens(plane);
+    const status = await plane.cluster.status('common');
+    assert.deepEqual(
+      status.nodes?.map(({ phase }) => phase),
+      ['Done', 'Done', 'Done'],
+    );
+    assert.ok(status.nodes?.every((n) => n.startedAt !== undefined && n.finishedAt !== undefined));
+    assert.ok(status.trust?.dropOldAt);
+    const first = nodes()[0];
+    assert.equal(
+      ((await stat(first?.file('etc/kubernetes/pki/ingress-ca.crt') ?? '')).mode & 0o777).toString(8),
+      '644',
+    );
+  });
+
+  test('shows the certificate that each API server and the ingress serve', async () => {
+    await until('Served', 'True Served');
+    const status = await plane.cluster.status('common');
+    const files = await Promise.all(
+      nodes().map((node) => readFile(node.file('etc/kubernetes/pki/apiserver.crt'), 'utf8')),
+    );
+    assert.deepEqual(
+      status.nodes?.map(({ fingerprint }) => fingerprint),
+      files.map(fingerprintOf),
+    );
+    assert.equal(
+      status.served?.hosts[0]?.fingerprint,
+      fingerprintOf((await plane.cluster.textsOf('ingress'))?.['tls.crt'] ?? ''),
+    );
+    const shown = await tls('status');
+    for (const [index, file] of files.entries())
+      assert.match(
+        shown,
+        new RegExp(`^node-${index + 1} .* Done .* ${fingerprintOf(file).slice(0, 12)}$`, 'mu'),
+      );
+  });
+
+  test('keeps the old CA beyond its time while the ingress serves the old certificate', async () => {
+    serve(plane.first);
+    await plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': 'now' });
+    await until('Served', 'False OtherCertificate');
+    await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
+    await until('Ready', 'True Rotated');
+    for (const node of nodes()) assert.ok((await plane.caOn(node)).includes(plane.first['ca.crt'].trim()));
+    assert.match(await tls('plan'), /1 +old-ca .* not while a host serves another certificate/u);
+  });
+
+  test('drops the old CA once the ingress serves the source, and still takes tokens', async () => {
+    const pem = await plane.caOn(nodes()[0] as never);
+    serve(await plane.cluster.textsOf('dex'));
+    await waitFor(
+      'the old CA to go',
+      async () => {
+        const cas = await Promise.all(nodes().map((node) => plane.caOn(node)));
+        return cas.every((ca) => ca.split('BEGIN').length === 2 && pem.startsWith(ca));
+      },
+      LIMIT,
+    );
+    await until('Ready', 'True Rotated');
+    await allTakeFreshTokens(plane);
+    assert.equal((await plane.cluster.status('common')).trust?.dropOldAt, undefined);
+  });
+
+  test('leaves nothing behind on a node but the copy of what was there before', async () => {
+    for (const node of nodes()) {
+      const left = (await node.exec('ls', '/etc/kubernetes/colonnade-tls')).trim().split('\n');
+      assert.deepEqual(left, ['deadline', 'next-ca', 'previous-ca', 'restore.sh']);
+      assert.equal((await node.exec('ls', '-A', '/etc/cron.d')).trim(), '');
+      assert.equal((await node.exec('ls', '-A', '/etc/kubernetes/manifests')).trim(), 'kube-apiserver.yaml');
+    }
+  });
+});

@@ -138,7 +138,8 @@ function rotatorEnv(kubeconfigFile: string, spoolDir: string): Record<string, st
     NATS_NKEY_SEED: 'none',
     OPS_PORT: '0',
     LEASE_MS: '2000',
-    NODE_POLL_MS: '100',
+    // Each look at a node starts dozens of processes there.
+    NODE_POLL_MS: '400',
   };
 }
 

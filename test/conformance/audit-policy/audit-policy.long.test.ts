@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { before, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { type AuditAttributes, compilePolicy, loadPolicy } from '@colonnade/audit';
 import { ColonnadeError } from '@colonnade/contracts';
 import { buildGo, skipWithoutGo } from '../../support/go.ts';
@@ -22,15 +22,11 @@ type Answer = {
   results: readonly { level: string; omitStages: readonly string[]; omitManagedFields: boolean }[];
 };
 
-describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip: skipWithoutGo() }, () => {
-  let oracle = '';
-  before(
-    async () => {
-      oracle = await buildGo(import.meta.dirname);
-    },
-    { timeout: 280_000 },
-  );
+const skip = skipWithoutGo();
+// The build is outside the tests, because a slow machine needs more time for it than a test has.
+const oracle = skip ? '' : await buildGo(import.meta.dirname);
 
+describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, () => {
   function ask(cases: readonly Case[]): Answer[] {
     const input = cases.map(toLine).join('\n');
     const { stdout, stderr, status } = spawnSync(oracle, { input, maxBuffer: 2 ** 28 });

@@ -27,7 +27,8 @@ export async function makeNodeFiles(dir: string, authorizedKey: string): Promise
   const keys: string[] = [];
   for (const type of ['ed25519', 'ecdsa', 'rsa']) {
     const file = path.join(dir, `host_${type}`);
-    await run('ssh-keygen', ['-q', '-t', type, '-N', '', '-f', file]);
+    const size = type === 'rsa' ? ['-b', '2048'] : [];
+    await run('ssh-keygen', ['-q', '-t', type, ...size, '-N', '', '-f', file]);
     keys.push((await readFile(`${file}.pub`, 'utf8')).split(' ').slice(0, 2).join(' '));
   }
   await writeFile(path.join(dir, 'sshd_config'), sshdConfig(dir));

@@ -51,20 +51,21 @@ export type NodesOptions = {
   /** Files below /etc/kubernetes/pki of every node. */
   pki?: Readonly<Record<string, string>> | ((given: string) => Readonly<Record<string, string>>);
   graceSeconds?: number;
+  /** The static pod is `api-server.ts`, which answers probes and serves no Kubernetes API. */
+  standIn?: boolean;
   /** What starts everything else on a node: a script, with cron; or systemd (see `skipWithoutSystemd`). */
   init?: 'plain' | 'systemd';
 };
 
 /**
- * Machines with sshd, cron and a stand-in for the kubelet, which runs a real kube-apiserver from its manifest; one etcd
- * for all of them.
+ * Machines with sshd, cron and a stand-in for the kubelet, which runs kube-apiserver from its manifest.
  * @throws Error when the programs are missing (`skipWithoutKube`, `skipWithoutNodes`)
  */
 export async function startNodes(options: NodesOptions = {}): Promise<TestNodes> {
-  const programs = await findKube();
   const {
     count = 3,
     graceSeconds = 2,
+    standIn = false,
     init = 'plain',
     pki = {},
     flags = () => [],
@@ -73,10 +74,9 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
   await using started = new AsyncDisposableStack();
   const temp: TempDir = started.use(await tempDir('nodes'));
   const network = started.use(await startNetwork(count));
-  const etcd = `http://${network.gateway}:2379`;
-  const logFile = path.join(temp.path, 'etcd.log');
-  const args = etcdFlags(path.join(temp.path, 'etcd'), etcd, network.gateway);
-  started.use(await startChild({ command: programs.etcd, args, logFile }));
+  const apiServer = standIn
+    ? [process.execPath, path.join(import.meta.dirname, 'api-server.ts')]
+    : await prepareRealApiServer(temp.path, network.gateway, started);
   const shared = await makeShared(temp.path);
   const given = await before(network.gateway);
   const nodes: TestNode[] = [];
@@ -86,7 +86,7 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
     const address = network.address(number);
     const more = typeof pki === 'function' ? pki(given) : pki;
     await copyPki(dir, shared, { name: `node-${number}`, address, more });
-    const command = [programs.apiserver, ...apiserverFlags(etcd, address), ...flags(given)];
+    const command = [...apiServer, ...apiserverFlags(address), ...flags(given)];
     await writeManifest(path.join(dir, 'etc', 'kubernetes', 'manifests'), command, graceSeconds);
     const node = createNode({
       name: `node-${number}`,
@@ -113,14 +113,14 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
   };
 }
 
-/** systemd rules the hierarchy it is in: each has a part of its own. In the old layout, the new one, and the one between. */
+/** Each systemd needs a control group of its own. These are the roots of the legacy, hybrid and unified layouts. */
 const CGROUPS = '/sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup';
 export const IN_OWN_CGROUP = `for root in ${CGROUPS}; do
   [ -e $root/cgroup.procs ] || continue
   mkdir -p $root/$0 && echo $$ >$root/$0/cgroup.procs
 done
 exec "$@"`;
-/** Its processes are killed, and may take a moment. */
+/** Removes that control group. Its killed processes may take a moment to end. */
 export const REMOVE_CGROUP = `for root in ${CGROUPS}; do
   tries=0
   while [ -d $root/$0 ] && [ $tries -lt 50 ]; do
@@ -242,10 +242,9 @@ async function writeManifest(
   await rename(draft, path.join(folder, 'kube-apiserver.yaml'));
 }
 
-function apiserverFlags(etcd: string, address: string): string[] {
+function apiserverFlags(address: string): string[] {
   const pki = '/etc/kubernetes/pki';
   return [
-    `--etcd-servers=${etcd}`,
     '--bind-address=0.0.0.0',
     `--advertise-address=${address}`,
     `--secure-port=${PORT}`,
@@ -260,6 +259,20 @@ function apiserverFlags(etcd: string, address: string): string[] {
     '--authorization-mode=RBAC',
     '--disable-admission-plugins=ServiceAccount',
   ];
+}
+
+/** Starts one etcd for all nodes. @returns the command of a kube-apiserver that uses it */
+async function prepareRealApiServer(
+  dir: string,
+  host: string,
+  owner: AsyncDisposableStack,
+): Promise<string[]> {
+  const { etcd, apiserver } = await findKube();
+  // The address is this network's own, so the usual ports are free.
+  const url = `http://${host}:2379`;
+  const args = etcdFlags(path.join(dir, 'etcd'), url, host);
+  owner.use(await startChild({ command: etcd, args, logFile: path.join(dir, 'etcd.log') }));
+  return [apiserver, `--etcd-servers=${url}`];
 }
 
 function etcdFlags(dataDir: string, client: string, host: string): string[] {

@@ -4,9 +4,12 @@ import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { orderedText } from '@colonnade/value';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, startSalt } from '../support/salt.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { reasonToSkip } from './full-stack.ts';
+
+const version = isSoakTest ? '3007' : '3008';
 
 /** Grains by minion. These minions run only during a call, so the export finds their grains in the master's cache. */
 const MINIONS = {
@@ -83,7 +86,7 @@ async function start(): Promise<void> {
   const { redisUser: username, redisPassword: password, token } = await world.addMaster('m1');
   const { api, redis, secrets } = world.stack;
   salt = await startSalt({
-    version: '3007',
+    version,
     install: 'package',
     minion: RUNNING,
     states: {},
@@ -114,7 +117,10 @@ async function start(): Promise<void> {
   }
 }
 
-describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, () => {
+describe(`a pillar tree moves from Salt ${version}`, {
+  skip: await reasonToSkip(),
+  timeout: 1_200_000,
+}, () => {
   before(start);
   after(async () => {
     if (salt) inKeyring('gpgconf', ['--kill', 'gpg-agent']);

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes, skipWithoutSystemd } from '../../../test/support/kube-nodes/network.ts';
 import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -11,11 +10,13 @@ import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
-const LIMIT = { limitMs: 60_000, everyMs: 100 };
+const LIMIT = { limitMs: 120_000, everyMs: 250 };
 const JOURNAL = { version: 1, phase: 'forward', target: 'x', previous: NO_FILE, oldProcesses: [], parks: 1 };
+/** Arming and parking must each end within this time, also on a slow machine. */
+const RESTORE_MS = 10_000;
 
 describe('a node with systemd', {
-  skip: (await skipWithoutKube()) || skipWithoutNodes() || skipWithoutSystemd(),
+  skip: skipWithoutNodes() || skipWithoutSystemd(),
   timeout: 600_000,
 }, () => {
   let plane: TestNodes;
@@ -23,7 +24,12 @@ describe('a node with systemd', {
   let session: NodeSession;
   let access: Access;
   before(async () => {
-    plane = await startNodes({ count: 1, init: 'systemd', pki: { 'ingress-ca.crt': 'first\n' } });
+    plane = await startNodes({
+      count: 1,
+      standIn: true,
+      init: 'systemd',
+      pki: { 'ingress-ca.crt': 'first\n' },
+    });
     [node] = plane.nodes as [TestNode];
     const knownHosts = parseKnownHosts(plane.knownHosts);
     access = {
@@ -50,7 +56,7 @@ describe('a node with systemd', {
   const inPlace = async () => (await session.look(access)).manifest.where === 'in-place';
 
   test('runs the restorer in a unit of its own, which outlives sshd and everything it has started', async () => {
-    await park(4000);
+    await park(RESTORE_MS);
     const [, , pid] = (await readFile(node.file('etc/kubernetes/colonnade-tls/deadline'), 'utf8'))
       .trim()
       .split(' ');

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -14,10 +13,12 @@ import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
-const LIMIT = { limitMs: 120_000, everyMs: 100 };
+const LIMIT = { limitMs: 120_000, everyMs: 250 };
+/** Arming and parking must each end within this time, also on a slow machine. */
+const RESTORE_MS = 10_000;
 
 describe('a node whose rotator dies', {
-  skip: (await skipWithoutKube()) || skipWithoutNodes(),
+  skip: skipWithoutNodes(),
   timeout: 1_200_000,
 }, () => {
   let plane: TestNodes;
@@ -25,7 +26,7 @@ describe('a node whose rotator dies', {
   let session: NodeSession;
   let access: Access;
   before(async () => {
-    plane = await startNodes({ count: 1, pki: { 'ingress-ca.crt': 'first\n' } });
+    plane = await startNodes({ count: 1, standIn: true, pki: { 'ingress-ca.crt': 'first\n' } });
     [node] = plane.nodes as [TestNode];
     access = {
       ssh: {
@@ -46,8 +47,11 @@ describe('a node whose rotator dies', {
   });
 
   const faults: string[] = [];
-  /** @param dies after so many changes of the node */
-  const drive = (bundle: string, dies = Number.POSITIVE_INFINITY): Promise<DriveResult> => {
+  /** @param options.dies after so many changes of the node */
+  const drive = (
+    bundle: string,
+    { dies = Number.POSITIVE_INFINITY, minWaitMs = 0 } = {},
+  ): Promise<DriveResult> => {
     let changes = 0;
     const restart = { minimumWaitSeconds: 0, stopTimeoutSeconds: 30, readyTimeoutSeconds: 90 };
     const mortal: NodeSession = {
@@ -62,7 +66,7 @@ describe('a node whose rotator dies', {
     return driveNode({
       session: mortal,
       access,
-      pollMs: 100,
+      pollMs: 200,
       stop: stop.signal,
       mayBegin: () => true,
       isOutdated: () => false,
@@ -70,7 +74,7 @@ describe('a node whose rotator dies', {
       plan: {
         target: hashOf(bundle),
         keyTarget: undefined,
-        minWaitMs: 0,
+        minWaitMs,
         goneTimeoutMs: 30_000,
         readyTimeoutMs: 90_000,
       },
@@ -78,7 +82,7 @@ describe('a node whose rotator dies', {
       gate: async () => ({ gate: undefined }),
       onPhase: async () => {},
       onStep: async () => {},
-      // Whoever is dead tries nothing again.
+      // A dead rotator tries nothing again.
       onStepFailed: async (_, { message }) => {
         faults.push(message);
         stop.abort();
@@ -92,7 +96,7 @@ describe('a node whose rotator dies', {
     test(`after ${dies} steps is finished by the next one, with one restart`, async () => {
       const bundle = `bundle ${dies}\n`;
       const before = await started();
-      assert.notEqual((await drive(bundle, dies)).end, 'done');
+      assert.notEqual((await drive(bundle, { dies })).end, 'done');
       assert.deepEqual(await drive(bundle), { end: 'done' });
       assert.equal(await present(), bundle);
       const { journal, processes, armed } = await session.look(access);
@@ -108,7 +112,7 @@ describe('a node whose rotator dies', {
   }
 
   const park = async (bundle: string, restoreMs: number) => {
-    await drive(bundle, 3);
+    await drive(bundle, { dies: 3 });
     const { journal } = await session.look(access);
     await session.run(access, { verb: 'arm', args: [String(restoreMs)] });
     await session.run(access, {
@@ -121,7 +125,7 @@ describe('a node whose rotator dies', {
   const inPlace = async () => (await session.look(access)).manifest.where === 'in-place';
 
   test('for good gets its manifest back by itself', async () => {
-    await park('left alone\n', 4000);
+    await park('left alone\n', RESTORE_MS);
     await waitFor('the manifest', inPlace, LIMIT);
     await waitFor('the API server', () => session.ready(access), LIMIT);
     assert.deepEqual(await drive('left alone\n'), { end: 'done' });
@@ -139,14 +143,17 @@ describe('a node whose rotator dies', {
   });
 
   test('loses nothing when its connection drops in the middle of a command', async () => {
-    const running = drive('dropped\n');
-    await waitFor(
-      'the manifest to be parked',
-      async () => (await session.look(access)).manifest.where === 'parked',
-      LIMIT,
-    );
-    await node.exec('pkill', '-f', 'sshd: root@notty');
-    await running;
+    // The manifest stays parked until the connection drops.
+    const running = drive('dropped\n', { minWaitMs: 3_600_000 });
+    await waitFor('the manifest to be parked', async () => !(await inPlace()), LIMIT);
+    let hasEnded = false;
+    const ended = running.finally(() => {
+      hasEnded = true;
+    });
+    // A drop between two commands goes unnoticed, because the session connects again.
+    const drop = () => node.exec('pkill', '-f', 'sshd: root@notty').then(() => false);
+    await waitFor('a command to be cut', () => hasEnded || drop(), { ...LIMIT, everyMs: 70 });
+    assert.equal((await ended).end, 'waiting');
     assert.deepEqual(await drive('dropped\n'), { end: 'done' });
     assert.equal(await present(), 'dropped\n');
   });

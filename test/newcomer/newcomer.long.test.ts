@@ -35,6 +35,8 @@ type Ended = { code: number | null; stdout: string; stderr: string };
 
 async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
   const child = spawn('npm', ['start', '--', '--once'], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  // The runner ends a file that stays silent for minutes.
+  using _progress = setInterval(() => console.error('npm start is still running'), 60_000);
   const [stdout, stderr, code] = await Promise.all([
     child.stdout.setEncoding('utf8').toArray(),
     child.stderr.setEncoding('utf8').toArray(),
@@ -43,7 +45,7 @@ async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
   return { code, stdout: stdout.join(''), stderr: stderr.join('') };
 }
 
-describe("the newcomer's path", () => {
+describe("the newcomer's path", { timeout: 1_200_000 }, () => {
   it('leads from nothing to a merged pillar, also twice at once, and again without a network', async () => {
     await using dir = await tempDir('newcomer');
     const at = (name: string) => path.join(dir.path, name);

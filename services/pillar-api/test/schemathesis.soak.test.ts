@@ -1,0 +1,2 @@
+// The same callers, with the boundary values of every field and more random requests.
+import './schemathesis.long.test.ts';

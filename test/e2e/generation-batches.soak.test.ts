@@ -1,0 +1,2 @@
+// Kills at the places that the long run leaves out.
+import './generation-batches.long.test.ts';

@@ -1,3 +1,0 @@
-import { describeSalt } from './full-stack.ts';
-
-await describeSalt({ version: '3006', install: 'files' });

@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
+import { checkRun } from '../faults/checks/check-run.ts';
+import { CHECKOUT, untilReady } from '../faults/cluster/replicas.ts';
+import { createHistory, type History } from '../faults/history.ts';
+import { startClients } from '../faults/run.ts';
+import type { StoreKind } from '../faults/system.ts';
+import { canaryOf } from '../faults/workload/estate.ts';
+import { skipWithoutGo } from '../support/go.ts';
+import { skipWithoutMongod } from '../support/mongo.ts';
+import { startReplicaSet } from '../support/replica-set.ts';
+import { skipWithout } from '../support/servers.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { startInstallation } from './installation.ts';
+import { installRelease } from './release.ts';
+import { askDuring, generate, runTask, tour } from './tour.ts';
+
+const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
+const skipMongo = skip || (await skipWithoutMongod());
+/** Thirty processes start one after the other. */
+const timeout = 900_000;
+/** The operators work on the same pillars, so they get these from each other. */
+const RACES = /^http: (?:404|409|412) /u;
+
+/** Adds the test of a rolling upgrade from a release to this checkout, and back. */
+export function testRollingUpgrade(commit: string, store: StoreKind): void {
+  const options = { skip: store === 'mongo' ? skipMongo : skip, timeout };
+  test(`no request fails in a rolling upgrade from ${commit} on ${store}, and back`, options, () =>
+    upgradeAndGoBack(commit, store),
+  );
+}
+
+async function upgradeAndGoBack(commit: string, store: StoreKind): Promise<void> {
+  await using owner = new AsyncDisposableStack();
+  const release = await installRelease(commit);
+  const dir = owner.use(await tempDir('upgrade')).path;
+  const mongo = store === 'mongo' ? owner.use(await startReplicaSet({ members: 1 })) : undefined;
+  const storeUrl = mongo?.url.replace('/?', '/colonnade?') ?? `sqlite://${dir}/estate/estate.sqlite`;
+  const { system, replicas, balancer, clientOf, upgradeNats, select } = await startInstallation(
+    { dir, release, storeUrl },
+    owner,
+  );
+  const [history, canary] = [createHistory(), canaryOf(1)];
+  const clients = await startClients(system, history, {
+    seed: 1,
+    canary,
+    ttlMs: LIMITS.bridgeTtlMaxMs,
+    pauseMs: 400,
+  });
+  owner.defer(clients.stop);
+  const bridge = await system.addMaster('m3');
+  const useAll = async () => {
+    await runTask(system.directApi, bridge, 'm3');
+    await generate(system.directApi);
+  };
+  await useAll();
+  await upgradeNats();
+  const ways = [
+    { version: CHECKOUT, order: [...replicas] },
+    { version: release, order: [...replicas].reverse() },
+  ];
+  for (const { version, order } of ways) {
+    await select(version);
+    for (const [id, replica] of order) {
+      process.stderr.write(`starting ${id} from ${version}\n`);
+      const replacing = balancer.without(id, async () => {
+        await replica.restart();
+        await untilReady([...replicas.values()]);
+      });
+      await (replica.name === 'hook-runner' ? askDuring(replacing, system.directApi) : replacing);
+      const apis = [clientOf('pillar-api-1'), clientOf('pillar-api-2')] as const;
+      await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), checkLoad(history)]);
+      // When both processes of a service are replaced.
+      if (version === CHECKOUT && id.endsWith('-2')) await useAll();
+    }
+  }
+  await useAll();
+  await clients.stop();
+  await checkRun(system, history, { canary, report: () => {} });
+  assertNoFailure(history);
+}
+
+/** Waits until operators and masters have worked with the processes that run now. */
+async function checkLoad(history: History): Promise<void> {
+  const [operations, merges] = [history.operations.length + 8, history.merges.length + 8];
+  const hasWorked = () => history.operations.length >= operations && history.merges.length >= merges;
+  await waitFor('requests and merges', hasWorked, { limitMs: 60_000 }).finally(() =>
+    assertNoFailure(history),
+  );
+}
+
+function assertNoFailure({ refusals, violations }: History): void {
+  assert.deepEqual([...violations, ...[...refusals].filter(([kind]) => !RACES.test(kind))], []);
+}
