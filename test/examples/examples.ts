@@ -1,11 +1,17 @@
-// The examples in the help of all commands, grouped by what they need.
+// The examples in the help of the commands, grouped by what they need.
 import { COMMANDS } from '../../packages/cli/src/index.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 
 function groupOf(example: string) {
   if (/^(?:colonnade )?(?:deploy|doctor|backup)\b/u.test(example)) return 'onHosts';
   return /^(?:colonnade )?tls |tls-rotator/u.test(example) ? 'withKubernetes' : 'onOneStack';
 }
 
-const all = COMMANDS.flatMap(({ examples }) => examples.map(([line]) => line));
+/** On a stack, the long run takes the first example of each command. The soak run takes them all. */
+const chosen = COMMANDS.flatMap(({ examples }) =>
+  examples
+    .map(([line]) => line)
+    .filter((line, index) => isSoakTest || index === 0 || groupOf(line) !== 'onOneStack'),
+);
 
-export const { onHosts = [], withKubernetes = [], onOneStack = [] } = Object.groupBy(all, groupOf);
+export const { onHosts = [], withKubernetes = [], onOneStack = [] } = Object.groupBy(chosen, groupOf);

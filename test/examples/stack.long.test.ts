@@ -17,7 +17,7 @@ import { addKubernetes, startServers } from './servers.ts';
 
 const withoutKube = await skipWithoutKube();
 
-describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 1_200_000 }, () => {
+describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
   const owned = new AsyncDisposableStack();
   let cli: Cli;
   let world: TestStack;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -91,7 +92,8 @@ describe('the npm package of the command', { timeout: 900_000 }, () => {
     assert.match(await run(repository, ['npx', '.', '--version']), VERSION);
   });
 
-  test('installs from git+file', async () => {
+  // npm builds the package in the same way as for git+https.
+  if (isSoakTest) test('installs from git+file', async () => {
     await install('file', `git+file://${repository}`);
   });
 

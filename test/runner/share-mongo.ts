@@ -3,7 +3,7 @@ import path from 'node:path';
 import process from 'node:process';
 import type { Report } from '@colonnade/embedded/servers';
 import { startReplicaSet } from '../support/replica-set.ts';
-import { isLong } from './select-files.ts';
+import { isSoak } from './select-files.ts';
 
 /**
  * Starts a replica set for all test files that share a MongoDB, if there are any, and names it in MONGODB_URL. Where it
@@ -18,8 +18,8 @@ export async function shareMongo(
   const texts = await Promise.all(files.map((file) => readFile(path.join(root, file), 'utf8')));
   if (!texts.some((text) => text.includes('mongoForTests('))) return undefined;
   try {
-    // Three members do each write three times. The long tests run the same store on three.
-    const set = await startReplicaSet({ members: files.some(isLong) ? 3 : 1 });
+    // Three members do each write three times. The soak run has three.
+    const set = await startReplicaSet({ members: files.some(isSoak) ? 3 : 1 });
     process.env.MONGODB_URL = set.url;
     return set;
   } catch (error) {

@@ -51,6 +51,12 @@ async function callAs(id: string, grains: object, ...args: string[]): Promise<st
   return JSON.stringify(value) ?? text;
 }
 
+/** The pillar that a minion gets when it starts. A template shows it, because Salt 3008 masks `pillar.raw`. */
+async function firstPillarOf(id: string, grains: object): Promise<string> {
+  await writeFile(fileOf('pillar.jinja'), '#!jinja|json\n{{ pillar | json(sort_keys=False) }}');
+  return await callAs(id, grains, 'slsutil.renderer', fileOf('pillar.jinja'));
+}
+
 async function run(command: 'export' | 'compare', ...args: string[]) {
   const token = command === 'export' ? [fileOf('secrets', 'api')] : [];
   const { code, value, text } = await salt.saltRun(`colonnade.${command}`, ...token, 'workers=2', ...args);
@@ -208,16 +214,15 @@ describe(`a pillar tree moves from Salt ${version}`, {
     await salt.restartMaster({ library: true });
     for (const [id, grains] of Object.entries(MINIONS))
       assert.equal(await callAs(id, grains, 'state.show_highstate'), highstates.get(id));
-    const { local } = JSON.parse(await callAs('db-1', MINIONS['db-1'], 'pillar.raw'));
+    const { local } = JSON.parse(await firstPillarOf('db-1', MINIONS['db-1']));
     const opened = [local.direct, local.imported.one, local.included.licence, local.late];
     assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
   });
 
   test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {
     const grains = MINIONS['web-2'];
-    // pillar.raw shows the pillar that the minion got when it started.
     const pillarOf = async (id: string) =>
-      (await callAs(id, grains, 'pillar.raw')).replace(/"clock":\d+/u, '');
+      (await firstPillarOf(id, grains)).replace(/"clock":\d+/u, '');
     const first = await pillarOf('web-3');
     assert.match(first, /"Port":2222/u);
     assert.equal(first, await pillarOf('web-2'));

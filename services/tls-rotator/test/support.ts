@@ -156,7 +156,8 @@ export async function startRotatorProcess(
 ): Promise<RotatorProcess> {
   const logFile = path.join(dir, `rotator-${randomUUID().slice(0, 8)}.log`);
   const main = new URL('../src/main.ts', import.meta.url).pathname;
-  const own = { PATH: process.env.PATH ?? '', ...rotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
+  const { PATH = '', NODE_COMPILE_CACHE = path.join(dir, 'compiled') } = process.env;
+  const own = { PATH, NODE_COMPILE_CACHE, ...rotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
   const child = await startChild({
     command: process.execPath,
     args: [main],

@@ -1,0 +1,2 @@
+// Adds the installation from git+file.
+import './package.long.test.ts';
