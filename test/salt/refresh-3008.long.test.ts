@@ -166,7 +166,7 @@ describe('the engines refresh pillars and deliver tokens', {
 
   test('the package outlasts a sync, on the master and on a minion without one', async () => {
     await checkSync(salt, async () => {
-      assert.match((await salt.saltCall('pillar.get', 'own')).text, /of web/u);
+      assert.match((await salt.saltCall('pillar.get', 'own', 'unmask=True')).text, /of web/u);
     });
     await checkSyncWithoutMaster(salt);
   });
