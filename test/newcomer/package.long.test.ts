@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { isSoakTest } from '../support/generated-cases.ts';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -11,6 +10,7 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
@@ -93,9 +93,10 @@ describe('the npm package of the command', { timeout: 900_000 }, () => {
   });
 
   // npm builds the package in the same way as for git+https.
-  if (isSoakTest) test('installs from git+file', async () => {
-    await install('file', `git+file://${repository}`);
-  });
+  if (isSoakTest)
+    test('installs from git+file', async () => {
+      await install('file', `git+file://${repository}`);
+    });
 
   test('installs from git+https', async () => {
     const authority = await makeAuthority(dir, 'ca');

@@ -221,8 +221,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
 
   test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {
     const grains = MINIONS['web-2'];
-    const pillarOf = async (id: string) =>
-      (await firstPillarOf(id, grains)).replace(/"clock":\d+/u, '');
+    const pillarOf = async (id: string) => (await firstPillarOf(id, grains)).replace(/"clock":\d+/u, '');
     const first = await pillarOf('web-3');
     assert.match(first, /"Port":2222/u);
     assert.equal(first, await pillarOf('web-2'));
