@@ -1,5 +1,5 @@
 import { canonicalText } from '@colonnade/value';
-import { type Collection, type Document, Long, ObjectId } from 'mongodb';
+import { type ClientSession, type Collection, type Document, Long, ObjectId } from 'mongodb';
 import type { PillarRecord } from '../records/pillars.ts';
 import {
   FIELDS,
@@ -173,7 +173,11 @@ export function collectionOf(tables: Tables, table: Table): Collection<Document>
 export async function* readPages<T extends Table>(
   { tables, use }: Pick<Connection, 'tables' | 'use'>,
   table: T,
-  { filter = {}, key = ownIndex(table), ...options }: { filter?: Document; key?: Keys; batchSize: number },
+  {
+    filter = {},
+    key = ownIndex(table),
+    ...options
+  }: { filter?: Document; key?: Keys; batchSize: number; session?: ClientSession },
 ): AsyncGenerator<RowOf[T][]> {
   const cursor = collectionOf(tables, table).find(filter, { ...options, hint: key, sort: key });
   try {
