@@ -7,13 +7,14 @@ import { LIMITS } from '@colonnade/contracts';
 import { fromPlain, orderedText } from '@colonnade/value';
 import { openShell, type Shell } from '../../packages/cli/test/shell.ts';
 import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, type SaltResult, startSalt } from '../support/salt.ts';
 import { enrolMaster } from '../support/shared-files.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
 
-const version = process.env.SALT_VERSION === '3006' ? '3006' : '3008';
+const version = isSoakTest ? '3006' : '3008';
 const PATIENTLY = { limitMs: 90_000, everyMs: 250 };
 const read = (...parts: string[]) => readFile(path.resolve(import.meta.dirname, ...parts), 'utf8');
 
@@ -152,8 +153,11 @@ describe(`policies and shared files on Salt ${version}`, {
   test('a large file arrives once, and Salt and Colonnade keep nothing readable', async () => {
     // Its length is a multiple of three, so that its base64 repeats too.
     const word = randomBytes(12).toString('hex');
-    // Salt 3008 takes many minutes for the largest size. 9 MiB still need two calls each way.
-    const content = Buffer.alloc(version === '3008' ? 9 * 2 ** 20 : LIMITS.sharedFileBytes, word);
+    // Salt 3008 takes many minutes for the largest size, so it gets three pieces.
+    const content = Buffer.alloc(
+      version === '3008' ? 3 * LIMITS.sharedFilePieceBytes : LIMITS.sharedFileBytes,
+      word,
+    );
     await writeFile(path.join(home, 'web-1.pem'), content);
     await succeeds(salt.saltTo('*', 'saltutil.sync_all'));
     for (const changes of [/"file": "shared/, /"changes": {}/]) {

@@ -10,7 +10,7 @@ describe('a rotation at the timings of a real cluster', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_800_000,
 }, () => {
-  test('keeps each manifest parked after its API server has ended, one node at a time', async () => {
+  test('takes every API server away, one at a time, and each then trusts the new CA', async () => {
     await using plane = await startControlPlane({ graceSeconds: 30 });
     await using _rotator = await startRotator(plane.kubeconfig, {
       ...plane.env,
@@ -22,15 +22,14 @@ describe('a rotation at the timings of a real cluster', {
     await plane.cluster.apply('common', plane.spec({ restart: {} }));
     await plane.cluster.setSecret('ingress', next);
     let most = 0;
-    const keptParked = new Set<string>();
+    const wereAway = new Set<string>();
     await waitFor(
       'the rotation',
       async () => {
         const answers = await Promise.all(nodes.map((node) => plane.isReady(node)));
         most = Math.max(most, answers.filter((ready) => !ready).length);
+        for (const { name } of nodes.filter((_, at) => !answers[at])) wereAway.add(name);
         const status = await plane.cluster.status('common').catch(() => undefined);
-        for (const { name, message } of status?.nodes ?? [])
-          if (message?.includes('stays parked')) keptParked.add(name);
         const ready = status?.conditions.find(({ type }) => type === 'Ready');
         const served = await plane.cluster.textsOf('dex').catch(() => undefined);
         return ready?.status === 'True' && served?.['tls.crt'] === next['tls.crt'];
@@ -38,7 +37,7 @@ describe('a rotation at the timings of a real cluster', {
       { limitMs: 1_200_000, everyMs: 500 },
     );
     assert.equal(most, 1);
-    assert.deepEqual(keptParked, new Set(nodes.map(({ name }) => name)));
+    assert.deepEqual(wereAway, new Set(nodes.map(({ name }) => name)));
     for (const node of nodes) {
       await waitFor(`${node.name} to take a token with a new key`, () => plane.takesFreshToken(node), {
         limitMs: 60_000,
