@@ -10,6 +10,7 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
@@ -91,9 +92,11 @@ describe('the npm package of the command', { timeout: 900_000 }, () => {
     assert.match(await run(repository, ['npx', '.', '--version']), VERSION);
   });
 
-  test('installs from git+file', async () => {
-    await install('file', `git+file://${repository}`);
-  });
+  // npm builds the package in the same way as for git+https.
+  if (isSoakTest)
+    test('installs from git+file', async () => {
+      await install('file', `git+file://${repository}`);
+    });
 
   test('installs from git+https', async () => {
     const authority = await makeAuthority(dir, 'ca');

@@ -138,7 +138,8 @@ function rotatorEnv(kubeconfigFile: string, spoolDir: string): Record<string, st
     NATS_NKEY_SEED: 'none',
     OPS_PORT: '0',
     LEASE_MS: '2000',
-    NODE_POLL_MS: '100',
+    // Each look at a node starts dozens of processes there.
+    NODE_POLL_MS: '400',
   };
 }
 
@@ -155,7 +156,8 @@ export async function startRotatorProcess(
 ): Promise<RotatorProcess> {
   const logFile = path.join(dir, `rotator-${randomUUID().slice(0, 8)}.log`);
   const main = new URL('../src/main.ts', import.meta.url).pathname;
-  const own = { PATH: process.env.PATH ?? '', ...rotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
+  const { PATH = '', NODE_COMPILE_CACHE = path.join(dir, 'compiled') } = process.env;
+  const own = { PATH, NODE_COMPILE_CACHE, ...rotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
   const child = await startChild({
     command: process.execPath,
     args: [main],

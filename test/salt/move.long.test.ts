@@ -4,9 +4,12 @@ import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { orderedText } from '@colonnade/value';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, startSalt } from '../support/salt.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { reasonToSkip } from './full-stack.ts';
+
+const version = isSoakTest ? '3007' : '3008';
 
 /** Grains by minion. These minions run only during a call, so the export finds their grains in the master's cache. */
 const MINIONS = {
@@ -48,6 +51,12 @@ async function callAs(id: string, grains: object, ...args: string[]): Promise<st
   return JSON.stringify(value) ?? text;
 }
 
+/** The pillar that a minion gets when it starts. A template shows it, because Salt 3008 masks `pillar.raw`. */
+async function firstPillarOf(id: string, grains: object): Promise<string> {
+  await writeFile(fileOf('pillar.jinja'), '#!jinja|json\n{{ pillar | json(sort_keys=False) }}');
+  return await callAs(id, grains, 'slsutil.renderer', fileOf('pillar.jinja'));
+}
+
 async function run(command: 'export' | 'compare', ...args: string[]) {
   const token = command === 'export' ? [fileOf('secrets', 'api')] : [];
   const { code, value, text } = await salt.saltRun(`colonnade.${command}`, ...token, 'workers=2', ...args);
@@ -83,7 +92,7 @@ async function start(): Promise<void> {
   const { redisUser: username, redisPassword: password, token } = await world.addMaster('m1');
   const { api, redis, secrets } = world.stack;
   salt = await startSalt({
-    version: '3007',
+    version,
     install: 'package',
     minion: RUNNING,
     states: {},
@@ -114,7 +123,10 @@ async function start(): Promise<void> {
   }
 }
 
-describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, () => {
+describe(`a pillar tree moves from Salt ${version}`, {
+  skip: await reasonToSkip(),
+  timeout: 1_200_000,
+}, () => {
   before(start);
   after(async () => {
     if (salt) inKeyring('gpgconf', ['--kill', 'gpg-agent']);
@@ -202,16 +214,14 @@ describe('a pillar tree moves from Salt 3007', { skip: await reasonToSkip() }, (
     await salt.restartMaster({ library: true });
     for (const [id, grains] of Object.entries(MINIONS))
       assert.equal(await callAs(id, grains, 'state.show_highstate'), highstates.get(id));
-    const { local } = JSON.parse(await callAs('db-1', MINIONS['db-1'], 'pillar.raw'));
+    const { local } = JSON.parse(await firstPillarOf('db-1', MINIONS['db-1']));
     const opened = [local.direct, local.imported.one, local.included.licence, local.late];
     assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
   });
 
   test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {
     const grains = MINIONS['web-2'];
-    // pillar.raw shows the pillar that the minion got when it started.
-    const pillarOf = async (id: string) =>
-      (await callAs(id, grains, 'pillar.raw')).replace(/"clock":\d+/u, '');
+    const pillarOf = async (id: string) => (await firstPillarOf(id, grains)).replace(/"clock":\d+/u, '');
     const first = await pillarOf('web-3');
     assert.match(first, /"Port":2222/u);
     assert.equal(first, await pillarOf('web-2'));
