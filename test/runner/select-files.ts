@@ -10,7 +10,7 @@ const everything = ['packages', 'test', 'services', 'infra', 'scripts'];
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
 
 /** A test that needs more time than each change can give it: many faults, every version, real waiting times. */
-const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
+export const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
 
 /** A file that generates cases imports a seed or a number of cases. */
 const GENERATES_CASES = /\/support\/(?:seed|property|fuzz)\.ts'|\bgeneratedCases\(/u;

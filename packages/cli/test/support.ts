@@ -5,7 +5,6 @@ import { before, describe, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { parseValue, toPlain } from '@colonnade/value';
 import { writeCli } from '../../../test/support/bundles.ts';
-import { isLongTest } from '../../../test/support/generated-cases.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type Ended, runInPipe, runInTerminal, type TerminalEnded } from '../../../test/support/terminal.ts';
@@ -13,8 +12,8 @@ import { runInProcess } from './in-process.ts';
 
 /** How a command is run: `pipe` with JSON where it changes something, and both ways where it only reads. */
 export type Mode = 'pipe' | 'terminal';
-/** On a terminal every command runs in `commands.long.test.ts` alone. */
-export const MODES: readonly Mode[] = isLongTest ? ['terminal'] : ['pipe'];
+/** A test file with `.terminal.` in its name runs its steps on a terminal. */
+export const MODES: readonly Mode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
 
 /** What a step may use: names of its own mode, and what earlier steps have kept. */
 export type Memory = {

@@ -7,4 +7,3 @@ import './commands-operate.test.ts';
 import './commands-pillar.test.ts';
 import './commands-policies.test.ts';
 import './commands-tasks.test.ts';
-import './commands-tls.kube.test.ts';
