@@ -118,8 +118,8 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
           const seen = await motdOf(minion).catch((error: Error) => `unreadable: ${error.message}`);
           if (seen !== undefined && !values.includes(seen)) faults.push(`${minion} has ${seen}`);
         }
-        // The second runner is asked after the first has answered, so a runner that led at both times is the only
-        // leader.
+        // The answers come one after the other. Two runners lead only if the first leads both before and after the
+        // second.
         const [first, second] = runners as [ServiceProcess, ServiceProcess];
         if ((await leads(first)) && (await leads(second)) && (await leads(first))) faults.push('two lead');
         await sleep(100);

@@ -4,7 +4,10 @@ import type { ChainPoint, Fault, Verification } from './verification.ts';
 
 /** Remembers which anchors a walk has met, and says at its end which ones it missed. */
 export type AnchorCheck = {
-  /** @param opening the place belongs to the previous file, so a different head there is no fault */
+  /**
+   * @param opening the place opens a file or follows a gap. An anchor there may belong to what came before, so a
+   * different head is no fault
+   */
   pass(place: ChainPoint, at: { file: string; line: number }, opening?: boolean): void;
   /** This is the very first log, and its first record says that earlier records are elsewhere. */
   beginsAfter(place: ChainPoint): void;

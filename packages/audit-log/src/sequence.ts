@@ -45,7 +45,9 @@ export function goesOn(
   return line === undefined || namesGap(line, seq > before ? { from: before + 1, to: seq } : undefined);
 }
 
-/** @param range what the record must name; a record about the file itself names another range */
+/**
+ * @param range the range that the record must name; undefined for a record about the file itself, which may name any
+ */
 function namesGap(line: string, range: { from: number; to: number } | undefined): boolean {
   const read = readEvent(Buffer.from(line));
   // The legacy text does not hold the range.

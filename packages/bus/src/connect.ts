@@ -54,7 +54,7 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
   }
 }
 
-/** Tells a server that hangs from one that refuses and from none at all, because each needs another mend. */
+/** Says whether the server hangs, refuses or is absent, because each needs a different fix. */
 function whyNot(thrown: unknown, { servers, user }: BusOptions, limitMs: number): string {
   if (thrown instanceof errors.TimeoutError) return `NATS at ${servers} does not answer within ${limitMs} ms`;
   const message = thrown instanceof Error ? thrown.message : String(thrown);

@@ -94,10 +94,7 @@ const CONNECT_MS = 5000;
 const SILENT_MS = 3000;
 const READ_AT_ONCE = 64;
 const NS_PER_MS = 1e6;
-/**
- * A reader looks absent between two pulls. So an absent reader is checked this often within the time that services
- * have.
- */
+/** A reader looks absent between two pulls. So the consumers are checked up to this many times, all within WAIT_MS. */
 const LOOKS = 10;
 const LOOK_AGAIN_MS = 80;
 

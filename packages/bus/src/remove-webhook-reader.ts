@@ -37,7 +37,7 @@ export async function removeWebhookReader(
   await manager.consumers.delete(stream, durable);
   const { state: after } = await manager.streams.info(stream);
   if (!isSaid) return untilThereIsRoom(() => record({ ...first, to: after.last_seq }));
-  // The records between the two reads, including the first gap record.
+  // Counts the records that came between the two reads, without the first gap record, which is among them.
   const count = after.last_seq - first.to - (first.count === 0 ? 0 : 1);
   if (count > 0) await record({ from: first.to + 1, to: after.last_seq, count });
 }

@@ -100,7 +100,7 @@ describe('the table of commands', () => {
         const secret =
           /token|password|secret|key/u.test(name) &&
           'value' in spec &&
-          // These complete a file or names.
+          // An option that takes a file, a glob of names or a fixed choice holds no secret.
           spec.value !== 'FILE' &&
           spec.value !== 'GLOB' &&
           spec.choices === undefined;

@@ -30,8 +30,8 @@ export const JWKS_MAX_AGE_MS = 15_000;
  */
 export const JWKS_TRUST_MS = 5 * 60_000;
 /**
- * How long a client may cache the keys that it read over HTTP, in seconds. A new key is published for longer than both
- * times before it signs.
+ * How long a client may cache the keys that it read over HTTP, in seconds. Before a new key signs, it is published for
+ * longer than clients and services cache keys.
  */
 export const JWKS_KEEP_S = 30;
 

@@ -4,7 +4,7 @@ import type { Report } from './servers/tools.ts';
 
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
-/** After running this long, a process counts as started well, and its restarts begin without a pause again. */
+/** After running this long, a process counts as started well, and its next restart has the shortest pause again. */
 const SETTLED_MS = 60_000;
 
 /**

@@ -93,7 +93,7 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /**
- * Maps every error: a passing one to `kms_unavailable`, any other to `kms_refused`. The message keeps the code of the
+ * Maps every error: a transient one to `kms_unavailable`, any other to `kms_refused`. The message keeps the code of the
  * KMS.
  */
 export function kmsError(error: ColonnadeError): ColonnadeError {

@@ -68,7 +68,7 @@ async function readPreview(session: Session, body: Restore): Promise<Part> {
   return all;
 }
 
-/** The bytes that were already read come first, since a pipe gives them only once. */
+/** Restores part by part, each with the ETag of the part before. After a fault, it says how to continue and rethrows. */
 async function restoreParts(session: Session, body: Restore, preview: Part): Promise<Part> {
   using progress = createProgress();
   const total = countOf(preview);

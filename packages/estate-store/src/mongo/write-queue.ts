@@ -208,7 +208,7 @@ async function runAlone(connection: Connection, group: Group, jobs: readonly Wai
   }
 }
 
-/** Retries after passing errors, until the deadline. */
+/** Retries after transient errors, until the deadline. */
 async function retry<T>(
   { deadlineMs, long }: { deadlineMs: number; long: boolean },
   unblock: () => Promise<void>,

@@ -191,7 +191,7 @@ type WorkloadOpenDeps = {
 
 /**
  * Opens a workload's secrets under its own token, without trusting pillar-api. An unknown or ended task opens nothing.
- * Nothing opens while the states of tasks are unknown.
+ * No task opens anything while the states of tasks are unknown.
  */
 export function openForWorkloadRoute({
   keys,

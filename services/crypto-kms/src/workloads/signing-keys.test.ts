@@ -81,7 +81,7 @@ test('a line of tokens that began with a barred key ends with it, whatever key s
       .setProtectedHeader({ ...decodeProtectedHeader(first.token), alg: 'EdDSA' })
       .sign(old.privateKey);
   };
-  // A thief of the key can claim any line. An older token names no line at all.
+  // A thief of the key can claim any `gen`. An older token has no `gen` at all.
   const lines = [first.token, await forge({}), await forge({ gen: 99 }), await forge({ gen: undefined })];
   const renewed = await Promise.all(lines.map(renew));
   const again = await Promise.all(renewed.map(renew));

@@ -28,7 +28,7 @@ export type IssueOptions = {
   /** For Colonnade itself unless given. */
   audience?: string | undefined;
   algorithm?: WorkloadAlgorithm | undefined;
-  /** The key version of the token that is renewed. Default: the version that signs now. */
+  /** The `gen` of the token that is renewed. Default: the key version that signs now. */
   gen?: number | undefined;
 };
 

@@ -15,7 +15,7 @@ type Known = { clock: Clock; floor: HistoryFloor; marks: readonly VersionMark[] 
 
 /**
  * Scopes as they were, all at the same clock. A purged pillar appears at no clock.
- * @param pillarenvs a time means the last clock before any of these scopes changed after it
+ * @param pillarenvs the scopes that turn a time into a clock: the tick before their first change after that time
  * @throws ColonnadeError `unprocessable` (the future, too many versions) | `conflict` (the retention has removed those
  * versions; names the oldest clock) | `unavailable`
  */

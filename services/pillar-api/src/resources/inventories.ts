@@ -91,8 +91,8 @@ const FAULTS_OF_INVENTORY: ReadonlySet<string> = new Set([
 const REASON_CHARACTERS = 1024;
 
 /**
- * Hooks may want to see a refused inventory, whatever the reason. A caller with a scoped role must not make others'
- * hooks run, and a body that is no inventory must not fill the stream.
+ * Publishes an event for an inventory that is refused for its content, since hooks may want to see it. A caller with
+ * only a scoped role must not make others' hooks run. A rate limit keeps refused inventories from filling the stream.
  */
 function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
   const perMinute = LIMITS.failedInventoriesPerMinute;

@@ -175,8 +175,8 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       });
       return unseal({ ...input, permission: 'pillar:write' });
     }),
-    // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route, and PUT keeps its
-    // rule.
+    // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route, and PUT still refuses
+    // to change a secret, as it does there.
     implement(
       'POST /pillars/:pid/replace',
       pillars.change(async (pillar, input) => {

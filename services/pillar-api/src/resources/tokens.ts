@@ -166,8 +166,8 @@ async function deleteToken(
 }
 
 /**
- * The present time would not do. Another request may have read its clock a moment earlier, or on a host whose clock is
- * behind, and would find the token still valid.
+ * Ends a token at its time of creation, not now. Another request may have read its clock a moment earlier, or on a host
+ * whose clock is behind, and would find the token still valid.
  */
 function endOf({ createdAtMs, expiresAtMs }: ApiTokenRecord): number {
   return Math.min(expiresAtMs ?? Number.POSITIVE_INFINITY, createdAtMs);

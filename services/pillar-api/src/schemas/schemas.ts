@@ -43,7 +43,10 @@ const LIMITS_MS: SchemaLimits = { timeLimitMs: 1000, waitLimitMs: 5000 };
 const MAX_WAITING = 64;
 const MAX_WAITING_OF_ONE = 16;
 const MAX_REMEMBERED = 256;
-/** Not for ever, because the machine may only have been busy. */
+/**
+ * How long a validation that went over a limit is remembered. Not for ever, because the machine may only have been
+ * busy.
+ */
 const REMEMBERED_MS = 600_000;
 
 type Waiting = { job: SchemaJob; done: PromiseWithResolvers<SchemaAnswer>; timer: NodeJS.Timeout };

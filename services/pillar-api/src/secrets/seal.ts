@@ -11,7 +11,7 @@ type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /**
  * Seals a secret's value for the store. A value that is already sealed is not sealed again, but must open under exactly
- * this pillar's AAD. Its sender must be allowed to read secrets, or it could move sealed values to places that it can
+ * this pillar's AAD. Its sender must be allowed to read the secret, or it could store sealed values that it cannot
  * read.
  * @throws ColonnadeError `value_invalid` | `forbidden` | key_not_configured | kms_unavailable
  */

@@ -150,7 +150,8 @@ async function putLive(
   { id, expiresAtMs }: Pick<TaskRecord, 'id' | 'expiresAtMs'>,
 ): Promise<void> {
   const entry = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: expiresAtMs ?? null });
-  // The entry expires by itself, a little after the task, since clocks differ.
+  // The entry of a task with an expiry expires by itself: ENDED_KEEP_S after the task, plus a minute since clocks
+  // differ.
   const ttlS =
     expiresAtMs === undefined
       ? {}

@@ -35,7 +35,10 @@ export function createStreams(
   const guard = async (redis: Redis): Promise<void> => {
     await Promise.all(known.map((master) => guardOne(redis, master)));
   };
-  /** Keeps those of the masters in Redis that are still to be read. */
+  /**
+   * Removes deleted masters from Redis once `goneKeepMs` has passed and their stream is empty. Returns the deleted
+   * masters that must still be read.
+   */
   const dropGone = async (redis: Redis, masters: readonly string[], before: readonly string[]) => {
     const isThere = new Set(masters);
     const gone = before.filter((master) => !isThere.has(master));

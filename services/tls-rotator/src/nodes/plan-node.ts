@@ -138,7 +138,9 @@ export function retryOf({ metadata }: RollJob['ingress']): string {
   return `${metadata.generation} ${metadata.annotations?.[RETRY] ?? ''}`;
 }
 
-/** Identifies the source and spec of a stopped rollout. No node is begun while it stays the same. */
+/**
+ * Identifies the CA bundle, spec and retry annotation of a stopped rollout. No node is begun while it stays the same.
+ */
 export function stopSign({ source, ingress }: Pick<RollJob, 'source' | 'ingress'>): string {
   return `${hashOf(source?.facts.caBundle ?? '').slice(0, 16)} ${retryOf(ingress)}`;
 }

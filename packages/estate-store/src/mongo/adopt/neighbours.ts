@@ -110,8 +110,8 @@ async function readFleet(tables: Tables, records: readonly PillarRecord[]) {
 }
 
 /**
- * Finds the estate's records with the same pid or the same key. It also tells which of them an earlier adoption,
- * perhaps cut short, made from the same document.
+ * Finds the given records whose pid or key the estate already has. `adopted`: an earlier adoption, perhaps cut short,
+ * stored the same document. `taken`: all others.
  */
 async function findTaken(tables: Tables, records: readonly PillarRecord[], inPlace: boolean) {
   const [taken, adopted] = [new Set<PillarRecord>(), new Set<PillarRecord>()];

@@ -66,7 +66,7 @@ export async function settleAll(estate: Estate, by: string): Promise<number> {
     if (changes.length === 0) return changed;
     for (let at = 0; at < changes.length; at += LIMITS.batchPillars) {
       const some = changes.slice(at, at + LIMITS.batchPillars);
-      // One minion that changed meanwhile fails its whole batch. The next round tries them again.
+      // One minion that changed meanwhile fails its whole batch. The batch's minions are then settled one by one.
       if (await write(estate, some, by)) changed += some.length;
       else for (const one of some) await settleMinion(estate, one.minion.master, one.minion.id, by);
     }
