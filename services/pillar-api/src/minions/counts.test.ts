@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  collectionTarget,
+  MERGE_OPTIONS,
+  minionTarget,
+  type ResolvedTarget,
+  rootTarget,
+} from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { measureImpact } from './counts.ts';
+
+const WEB = collectionTarget('web', 'ann');
+
+function putMinion(id: string, collections: string[]): Mutation {
+  return {
+    kind: 'minion.put',
+    expect: 'absent',
+    record: { master: 'm1', id, collections, registeredBy: 'ann' },
+  };
+}
+
+function createPillar(target: ResolvedTarget, name: string, value: Value = {}): Mutation {
+  const pid = `${target.tgtId}-${name}`;
+  return { kind: 'pillar.create', record: { pid, ...target, name, value, isSecret: false } };
+}
+
+test('a later scope overrides a pillar unless it is merged, and a policy definition is never merged', async () => {
+  await using dir = await tempDir('impact');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const mutations: Mutation[] = [
+    {
+      kind: 'master.put',
+      expect: 'absent',
+      record: { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'refuse' },
+    },
+    {
+      kind: 'collection.put',
+      expect: 'absent',
+      record: { id: 'web', name: 'Web', parentId: undefined, owner: 'ann' },
+    },
+    putMinion('db-1', []),
+    putMinion('web-1', ['web']),
+    putMinion('web-2', ['web']),
+    ...['motd', 'nginx', 'directive/ntp'].flatMap((name) => [
+      createPillar(rootTarget, name),
+      createPillar(WEB, name),
+    ]),
+    createPillar(rootTarget, MERGE_OPTIONS, { nginx: 'deep', 'directive/ntp': 'deep' }),
+    createPillar(minionTarget('web-2', 'm1'), MERGE_OPTIONS, { nginx: 'whole' }),
+  ];
+  await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
+
+  const overriddenFor = async (name: string) => {
+    const pillar = await store.getPillar(`root-${name}`);
+    assert.ok(pillar !== undefined);
+    const { overrides } = await measureImpact(store, pillar);
+    return overrides.map(({ minion_id }) => minion_id);
+  };
+  assert.deepEqual(await overriddenFor('motd'), ['web-1', 'web-2']);
+  assert.deepEqual(await overriddenFor('nginx'), ['web-2']);
+  assert.deepEqual(await overriddenFor('directive/ntp'), ['web-1', 'web-2']);
+});
