@@ -45,7 +45,7 @@ _reserved = []
 def free_port():
     """A port that stays ours until we end. As in packages/embedded, the UDP port of the same number reserves it."""
     while True:
-        port = random.SystemRandom().randrange(28_100, 32_700)
+        port = random.SystemRandom().randrange(28_100, 30_000)
         reservation = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         try:
             reservation.bind(("127.0.0.1", port))

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
 import { holdPort } from './hold-port.ts';
 
-/** Below the ports that Linux and macOS hand out by themselves. */
-const [FIRST_PORT, LAST_PORT] = [28_100, 32_700];
+/** Above the ports of MongoDB. Below the node ports of Kubernetes, and the ports that the system hands out. */
+const [FIRST_PORT, LAST_PORT] = [28_100, 30_000];
 const TRIES = 1000;
 const HOST = '127.0.0.1';
 
