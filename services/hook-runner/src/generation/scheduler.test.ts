@@ -32,7 +32,12 @@ async function startWorld(
   });
   let nowMs = Date.now();
   const file = path.join(dir, 'hooks.sqlite');
-  const store = spoil(owned.use(openRunStore(file, { nowMs: () => nowMs })).generations);
+  let tickMs = 0;
+  const readClock = (): number => {
+    nowMs += tickMs;
+    return nowMs - tickMs;
+  };
+  const store = spoil(owned.use(openRunStore(file, { nowMs: readClock })).generations);
   const estate = { nodes: 1, counted: 0, logged: [] as unknown[], whileDebouncing() {} };
   const compiled: string[] = [];
   const request = (async (
@@ -76,6 +81,10 @@ async function startWorld(
   };
   return {
     run,
+    /** From now on, each look of the store at the clock takes a millisecond. */
+    letClockRun() {
+      tickMs = 1;
+    },
     touch(id?: string, how: { gone?: boolean } = {}) {
       store.touch([id === undefined ? { kind: 'all' } : { kind: 'minion', master: 'east', id }], how);
       scheduler.noteChange();
@@ -119,6 +128,15 @@ test('what no merger could compile is tried again after five seconds, then ten, 
   answer = fine;
   assert.equal(await world.run(pauseMs), 60_000);
   assert.deepEqual([world.count(), world.left(), world.dueInMs()], [5, undefined, undefined]);
+});
+
+test('a retry is not missed when the timer fires a millisecond early', async () => {
+  await using world = await startWorld(away);
+  world.touch();
+  const pauseMs = await world.run();
+  world.letClockRun();
+  await world.run(pauseMs - 1);
+  assert.equal(world.count(), 2);
 });
 
 test('a change of another minion does not wait for one that fails, and does not have it tried before its time', async () => {

@@ -52,9 +52,11 @@ export function createScheduler(
     }
     const waitMs = retry === undefined ? 0 : (changes > 0 ? retry.earliestMs : retry.latestMs) - nowMs();
     if (waitMs > 0) return { pauseMs: waitMs };
+    // Read first: in the other order, a retry that becomes due between the two reads would be in neither.
+    const dueInMs = store.dueInMs() ?? LOOK_EVERY_MS;
     if (store.pending() === undefined) {
       takeChanges();
-      return { pauseMs: Math.min(store.dueInMs() ?? LOOK_EVERY_MS, LOOK_EVERY_MS) };
+      return { pauseMs: Math.min(dueInMs, LOOK_EVERY_MS) };
     }
     // The totals are counted during the wait. They hold unless another change comes.
     const changesBefore = changes;
