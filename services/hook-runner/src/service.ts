@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { addAbortListener } from 'node:events';
 import { openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, type Route, route, type ServedService } from '@colonnade/bus';
 import { hooksGenerate, hooksProgress, hooksRun } from '@colonnade/contracts';
@@ -99,6 +100,8 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
   await using jobs = startJobs(
     leaderJobs({ config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: stop.hooks }),
   );
+  // `serve` below may wait for NATS, and no job may take more work meanwhile.
+  using _stopping = addAbortListener(stop.taking, () => void jobs[Symbol.asyncDispose]());
   const routes = [
     route(hooksRun, createRunAnswerer(runner, stop.hooks, randomUUID)),
     route(hooksGenerate, async ({ all }, { user = 'a user' }) => {
