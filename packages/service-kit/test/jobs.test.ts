@@ -110,6 +110,17 @@ describe('a job', () => {
     assert.equal(job.logged.length, 7);
   });
 
+  test('may log each outage once, also one that follows a long one', async (t) => {
+    const pass = fakeClock(t);
+    await using job = observe({
+      everyMs: 100,
+      logsOnce: true,
+      run: () => (Date.now() === 1000 ? undefined : fail()),
+    });
+    await pass(2000);
+    assert.deepEqual(job.logged, [0, 1100]);
+  });
+
   test('survives a throw in its condition, its log and its finish', async (t) => {
     const pass = fakeClock(t);
     const job = observe({

@@ -49,9 +49,8 @@ export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, t
     publishAlerts: {
       run: alerts.publish,
       backoff: { firstMs: 1000 },
-      logFailure(error, { inARow }) {
-        if (inARow === 1) telemetry.alertUnpublished(error);
-      },
+      logFailure: telemetry.alertUnpublished,
+      logsOnce: true,
       stopsLast: true,
     },
   } satisfies JobTable;

@@ -35,9 +35,8 @@ export function keyJobs(config: KmsConfig, key: KeyParts, telemetry: Telemetry) 
       everyMs: 1000,
       run: key.publishEvents,
       countFailure: telemetry.countKeyEventFault,
-      logFailure(error, { inARow }) {
-        if (inARow === 1) telemetry.keyEventFault(key.name, error);
-      },
+      logFailure: (error) => telemetry.keyEventFault(key.name, error),
+      logsOnce: true,
     },
   } satisfies JobTable;
 }

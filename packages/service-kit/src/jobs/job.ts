@@ -19,6 +19,8 @@ export type Job = {
   backoff?: Backoff;
   /** Writes the log line of a round that threw. It is called for five failures, and then twice a minute. */
   logFailure(error: unknown, failure: Failure): void;
+  /** Of several failures in a row, only one is logged. */
+  logsOnce?: boolean;
   /** Called for every round that threw, to count it in a metric. */
   countFailure?(error: unknown): void;
   /** Runs once after the last round, to flush what is left or to give something back. */
@@ -134,10 +136,14 @@ async function runRound(job: Job, signal: AbortSignal): Promise<NextRound> {
 
 function createReporter(job: Job): (error: unknown, failure: Failure) => void {
   const lines = createRateLimiter(LOGGED_FAILURES);
+  let isRowLogged = false;
   return (error, failure) => {
     try {
+      if (failure.inARow === 1) isRowLogged = false;
       job.countFailure?.(error);
-      if (lines.take('log').allowed) job.logFailure(error, failure);
+      if ((job.logsOnce && isRowLogged) || !lines.take('log').allowed) return;
+      isRowLogged = true;
+      job.logFailure(error, failure);
     } catch {
       // A failure that cannot be reported must not end the job.
     }
