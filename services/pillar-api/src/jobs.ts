@@ -9,6 +9,7 @@ import type { Changes } from './estate/changes/changes.ts';
 import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
+import type { DenialLimit } from './http/denials.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import {
   createWorkers,
@@ -40,6 +41,7 @@ export type JobParts = {
   retention: HistoryRetention;
   rewrap: Rewrap;
   subscriptions: Subscriptions;
+  denials: DenialLimit;
   events: Events;
   /** Wakes the job `deliverEvents`. */
   wakeDelivery(): void;
@@ -108,6 +110,8 @@ export function pillarApiJobs(parts: JobParts) {
       run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
       ...reportDelivery(events.delivery),
     },
+    // The report logs its own failure, with the number of denials.
+    recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver(), logFailure: ignoreFailure },
     measureOutbox: { everyMs: 1000, run: () => measureOutbox(store, events), logFailure: ignoreFailure },
     measureTokenEnds: {
       everyMs: 300_000,

@@ -94,6 +94,15 @@ export async function createPillarApi(
   const subscriptions = stack.use(
     createSubscriptions(config, { store, bus, kms, schemas, rates, eventRates, events, health, logger }),
   );
+  const denials = stack.use(
+    createDenialLimit({
+      perMinute: config.denialsPerMinute,
+      report: (what) =>
+        recordSuppressed(auditor, SERVICE.name, what).catch((error) =>
+          events.suppressedUnrecorded({ total: what.total, error }),
+        ),
+    }),
+  );
   const wakeDelivery = (): void => jobs.deliverEvents.wake();
   const jobs = stack.use(
     startJobs(
@@ -106,6 +115,7 @@ export async function createPillarApi(
         retention,
         rewrap,
         subscriptions,
+        denials,
         events,
         wakeDelivery,
       }),
@@ -127,15 +137,6 @@ export async function createPillarApi(
   stack.use(await serveBus(bus, [register, listTouchedRoute(store), totalsRoute(store)], events));
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config);
-  const denials = stack.use(
-    createDenialLimit({
-      perMinute: config.denialsPerMinute,
-      report: (what) =>
-        recordSuppressed(auditor, SERVICE.name, what).catch((error) =>
-          events.suppressedUnrecorded({ total: what.total, error }),
-        ),
-    }),
-  );
   const idempotency = createIdempotency(store, kms);
   const routes = allRoutes({
     estate,

@@ -44,6 +44,18 @@ test('what was suppressed is told once a minute, and at the end', async () => {
   assert.deepEqual(reports, [first, { total: 1, sources: new Map([['a', 1]]) }]);
 });
 
+test('a minute is reported when it is over, also if no further denial comes', async () => {
+  const { clock, reports, limit, tries } = setUp(1);
+  tries('a', 2);
+  clock.nowMs += 59_999;
+  await limit.closeIfOver();
+  assert.equal(reports.length, 0);
+  clock.nowMs += 1;
+  await limit.closeIfOver();
+  await limit.closeIfOver();
+  assert.deepEqual(reports, [{ total: 1, sources: new Map([['a', 1]]) }]);
+});
+
 test('no number of sources makes it grow for ever', async () => {
   const { limit } = setUp(1);
   for (let i = 0; i < 10_000; i += 1) assert.equal(limit.count(`address ${i}`), undefined);

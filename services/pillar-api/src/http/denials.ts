@@ -11,6 +11,8 @@ import { PROBLEMS } from './problem.ts';
 export type DenialLimit = AsyncDisposable & {
   /** Counts one denial more. @returns undefined, or the seconds to wait when the source has had its share of this minute */
   count(source: string): number | undefined;
+  /** Reports the last minute if it is over. A job calls it, because no further denial may come. */
+  closeIfOver(): Promise<void>;
 };
 
 /** What was denied without a record in one minute. */
@@ -30,11 +32,8 @@ export function createDenialLimit(options: {
   const { perMinute, report, nowMs = () => performance.now() } = options;
   let counts = new Map<string, number>();
   let windowEndsMs = 0;
-  let timer: NodeJS.Timeout | undefined;
 
   const close = async () => {
-    clearTimeout(timer);
-    timer = undefined;
     const over = [...counts].filter(([, count]) => count > perMinute);
     counts = new Map();
     const sources = new Map(over.map(([source, count]) => [source, count - perMinute]));
@@ -52,8 +51,10 @@ export function createDenialLimit(options: {
       const count = (counts.get(key) ?? 0) + 1;
       counts.set(key, count);
       if (count <= perMinute) return undefined;
-      timer ??= setTimeout(close, windowEndsMs - now).unref();
       return Math.max(1, Math.ceil((windowEndsMs - now) / 1000));
+    },
+    async closeIfOver() {
+      if (nowMs() >= windowEndsMs) await close();
     },
     [Symbol.asyncDispose]: close,
   };
