@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdir, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { type TestContext, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
@@ -79,14 +80,28 @@ test('a file that cannot be read keeps the proof, and a missing one loses it', n
   assert.equal(isProven(), false);
 });
 
-test('a corrupt estate loses its proof', needsNats, async (t) => {
-  const { site, dir, isProven } = await prepare(t, (estate) => truncate(estate, 8192));
-  await assert.rejects(drillBackup(site, dir), {
-    code: 'unprocessable',
-    message: /failed the check of the estate/u,
+function runSql(estate: string, sql: string): void {
+  using database = new DatabaseSync(estate);
+  database.exec(sql);
+}
+
+const SPOILED_ESTATES: Record<string, (estate: string) => Promise<void>> = {
+  'is cut off': (estate) => truncate(estate, 8192),
+  'is empty': (estate) => truncate(estate, 0),
+  'lacks a table': async (estate) => runSql(estate, 'DROP TABLE pillars'),
+  'lacks its clock': async (estate) => runSql(estate, 'DELETE FROM meta'),
+};
+
+for (const [what, spoil] of Object.entries(SPOILED_ESTATES)) {
+  test(`an estate that ${what} loses its proof`, needsNats, async (t) => {
+    const { site, dir, isProven } = await prepare(t, spoil);
+    await assert.rejects(drillBackup(site, dir), {
+      code: 'unprocessable',
+      message: /failed the check of the estate/u,
+    });
+    assert.equal(isProven(), false);
   });
-  assert.equal(isProven(), false);
-});
+}
 
 test('a backup without keys loses its proof', needsNats, async (t) => {
   const { site, dir, isProven } = await prepare(t);

@@ -1,4 +1,4 @@
-import { createReadStream, existsSync } from 'node:fs';
+import { createReadStream, existsSync, statSync } from 'node:fs';
 import { chmod, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -57,8 +57,11 @@ export async function loadEstate(site: Installation, dir: string): Promise<void>
   await copyFromBackup(dir, mongodbEstate(site));
 }
 
-/** Copies the estate of a backup into a folder of this machine. @returns its rows @throws ColonnadeError `unprocessable` for other counts than the backup recorded; what the store throws */
+/** Copies the estate of a backup into a folder of this machine. @returns its rows @throws ColonnadeError `unprocessable` for no estate, or other counts than the backup recorded; what the store throws */
 export async function rehearseEstate(dir: string, into: string): Promise<number> {
+  // SQLite would take an empty file for a new database.
+  if (!statSync(sqlite(dir).path, { throwIfNoEntry: false })?.size)
+    throw damage(`${ESTATE} is missing or empty`);
   const found = rowsOf(await copyFromBackup(dir, sqlite(into)));
   const file = path.join(dir, ROWS);
   const recorded = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : {};

@@ -104,7 +104,7 @@ export async function verifyFiles(dir: string, manifest: Manifest): Promise<void
   const damaged: string[] = [];
   for (const [name, hash] of Object.entries(manifest.files)) {
     const found = await hashFile(path.join(dir, name)).catch((thrown: NodeJS.ErrnoException) => {
-      if (thrown.code === 'ENOENT') return undefined;
+      if (['ENOENT', 'EISDIR', 'ENOTDIR'].includes(thrown.code ?? '')) return undefined;
       throw new ColonnadeError(
         'unavailable',
         `this machine could not read ${name} of ${dir}: ${messageOf(thrown)}`,
