@@ -15,7 +15,7 @@ import {
   startNats,
   startRedis,
 } from './servers/index.ts';
-import { tellNowAndThen } from './servers/supervise.ts';
+import { createProgressReporter } from './servers/supervise.ts';
 import type { Report } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
 
@@ -88,7 +88,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   report(`nats-server on ${nats.url}`);
   const redis = started.use(await launchRedis(options, secrets));
   report(`redis-server on ${redis.url}`);
-  await provisionPatiently(nats, secrets, options);
+  await provisionWithRetries(nats, secrets, options);
 
   const launch = async (
     name: 'crypto-kms' | 'audit-sink' | 'hook-runner' | 'pillar-api' | 'pillar-merger',
@@ -166,7 +166,7 @@ async function untilReady(service: ServiceProcess, report: Report): Promise<void
   const { name, url, logFile } = service;
   let why = 'no answer';
   const hasEnded = watchEnd(service);
-  const tell = tellNowAndThen((seconds) =>
+  const tell = createProgressReporter((seconds) =>
     report(`${name} is not ready after ${seconds} s: ${why}; its log: ${logFile}`),
   );
   while (!hasEnded()) {
@@ -216,14 +216,14 @@ async function launchRedis(options: StackOptions, secrets: InstallationSecrets):
 }
 
 /** A busy host's server may answer slowly, so this retries for as long as the server lives. */
-async function provisionPatiently(
+async function provisionWithRetries(
   nats: NatsServer,
   secrets: InstallationSecrets,
   { report, ...options }: StackOptions,
 ): Promise<void> {
   const hasEnded = watchEnd(nats);
   let why = '';
-  const tell = tellNowAndThen((seconds) =>
+  const tell = createProgressReporter((seconds) =>
     report(`nats-server is not ready after ${seconds} s: ${why}; its log: ${nats.logFile}`),
   );
   for (;;) {

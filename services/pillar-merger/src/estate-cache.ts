@@ -35,7 +35,7 @@ export type EstateCache = {
 };
 
 /** Attempts with the cached pieces. After these, everything is fetched again from one moment. */
-const PATIENT_ROUNDS = 3;
+const CACHED_ROUNDS = 3;
 const MAX_ROUNDS = 10;
 
 /**
@@ -50,7 +50,7 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
       // The first attempt only finds out what to read; it counts when the read shows that nothing of it has changed.
       let last = attempt(held.get, compute);
       for (let round = 1; round <= MAX_ROUNDS; round++) {
-        const force = fresh || round > PATIENT_ROUNDS;
+        const force = fresh || round > CACHED_ROUNDS;
         await inSpan('store read', { kind: 'client' }, () =>
           within(queue.join(last.used.keys(), force), remainingMs(call), storeTimeout),
         );

@@ -132,7 +132,7 @@ function openRecorder(
     openAuditor({ bus: kept, service: 'tls-rotator', config, logger, metrics }),
   );
   const username = `system:serviceaccount:${config.namespace}:tls-rotator`;
-  return createRecorder({ client, spool, auditor, username, failed: telemetry.tellingFailed });
+  return createRecorder({ client, spool, auditor, username, failed: telemetry.recordingFailed });
 }
 
 function leadershipOf(

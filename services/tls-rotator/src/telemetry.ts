@@ -108,7 +108,7 @@ function recordEvents(logger: Logger, metrics: Metrics) {
     busUnreachable: (error: unknown) =>
       logger.warn({ err: error }, 'NATS is unreachable: records and events are kept'),
     servingFailed: (error: unknown) => logger.error({ err: error }, 'requests are not answered'),
-    tellingFailed: (what: string, error: unknown) => logger.warn({ what, err: error }, 'not told'),
+    recordingFailed: (what: string, error: unknown) => logger.warn({ what, err: error }, 'not told'),
   };
 }
 

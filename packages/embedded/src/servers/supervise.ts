@@ -57,7 +57,7 @@ export function superviseServer(
   };
 }
 
-export type Patience = {
+export type WaitOptions = {
   /** For as long as the process lives unless given, milliseconds. */
   limitMs?: number;
   /** Told now and then that the process is still starting. */
@@ -67,7 +67,7 @@ export type Patience = {
 const TELL_EVERY_MS = 10_000;
 
 /** Calls `tell` with the seconds since now, each time ten more have passed. */
-export function tellNowAndThen(tell: (seconds: number) => void): () => void {
+export function createProgressReporter(tell: (seconds: number) => void): () => void {
   const beganMs = performance.now();
   let nextMs = TELL_EVERY_MS;
   return () => {
@@ -87,10 +87,10 @@ export async function waitReady<T>(
   child: Child,
   logFile: string,
   probe: () => Promise<T | undefined>,
-  { limitMs = Number.POSITIVE_INFINITY, report = () => {} }: Patience = {},
+  { limitMs = Number.POSITIVE_INFINITY, report = () => {} }: WaitOptions = {},
 ): Promise<T> {
   const deadline = performance.now() + limitMs;
-  const tell = tellNowAndThen((seconds) =>
+  const tell = createProgressReporter((seconds) =>
     report(`${name} is still starting after ${seconds} s; its log: ${logFile}`),
   );
   while (!child.exit && performance.now() < deadline) {

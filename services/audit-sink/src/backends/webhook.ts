@@ -29,7 +29,7 @@ const SKIP_LATER: Verdict = { kind: 'later', delayMs: 500 };
  * How long to wait for more messages to skip. Another replica holds those that have not come by then, and deals with
  * them.
  */
-const SKIP_PATIENCE_MS = 2000;
+const SKIP_WAIT_MS = 2000;
 
 /** The time that a request under way gets when the sink stops. The process is killed after ten seconds. */
 const LAST_TRY_MS = 4000;
@@ -66,7 +66,7 @@ export function createWebhookBackend(
     observe(await bus.consumerState(auditWebhookConsumer));
     const skipped = batch.filter(({ seq }) => seq <= skipSeq);
     await recordGap(skipped, stream ?? '');
-    skipUntilMs = performance.now() + SKIP_PATIENCE_MS;
+    skipUntilMs = performance.now() + SKIP_WAIT_MS;
     return new Set(skipped);
   };
   return {
@@ -107,7 +107,7 @@ export function createWebhookBackend(
     skipTo(seq) {
       if (seq <= skipSeq) return;
       skipSeq = seq;
-      skipUntilMs = performance.now() + SKIP_PATIENCE_MS;
+      skipUntilMs = performance.now() + SKIP_WAIT_MS;
       skipping.abort();
       skipping = new AbortController();
     },

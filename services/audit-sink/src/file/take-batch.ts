@@ -29,7 +29,7 @@ type Deps = {
 const NAME = 'file';
 const HOLE_RETRY_MS = 250;
 /** What a dead writer had taken comes again after the consumer's wait; a hole that stays longer is a loss. */
-const HOLE_PATIENCE_MS = 4 * auditFileConsumer.ackWaitMs;
+const HOLE_WAIT_MS = 4 * auditFileConsumer.ackWaitMs;
 
 /** Makes the function that brings one batch into the log and gives each message its verdict. */
 export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
@@ -55,7 +55,7 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
     if (open?.from !== from) open = { ...plan.hole, sinceMs: performance.now() };
     // Each that comes may be the first after the hole.
     open.to = Math.min(open.to, plan.hole.to);
-    const late = performance.now() - open.sinceMs > HOLE_PATIENCE_MS;
+    const late = performance.now() - open.sinceMs > HOLE_WAIT_MS;
     const lost = lostOf(open, await bus.consumerState(consumer)) ?? (late ? open : undefined);
     if (lost !== undefined) {
       if (lost.to > options.acceptGapTo) persister.refuse(lost);

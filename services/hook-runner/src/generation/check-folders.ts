@@ -16,7 +16,7 @@ const TOLD_EVERY = 2000;
  */
 export async function checkFolders(
   { stateDir }: Pick<HookRunnerConfig, 'stateDir'>,
-  store: Pick<GenerationStore, 'digests' | 'doubt'>,
+  store: Pick<GenerationStore, 'digests' | 'forgetDigests'>,
   telemetry: Pick<Telemetry, 'policiesChecked' | 'policiesDiffer' | 'policiesUnusable'>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -40,5 +40,5 @@ export async function checkFolders(
   });
   if (differ.length === 0) return;
   telemetry.policiesDiffer(differ);
-  store.doubt(differ.map(minionNamed));
+  store.forgetDigests(differ.map(minionNamed));
 }

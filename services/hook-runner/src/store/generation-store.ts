@@ -53,7 +53,7 @@ export type GenerationStore = {
   /** The digests of all minions. */
   digests(): ReadonlyMap<string, string>;
   /** Forgets their digests, because their folders may differ from them, and touches these minions. */
-  doubt(minions: readonly MinionName[]): void;
+  forgetDigests(minions: readonly MinionName[]): void;
   /**
    * Their policies are about to be swapped: until `swapped` is noted nobody knows which ones are in force.
    * @throws ColonnadeError `conflict`: another leads now, and nothing may be put into force
@@ -106,7 +106,7 @@ export function createGenerationStore(db: Database, write: Write, nowMs: () => n
     notePublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
     ...policiesOf(db, write),
     lost: (minions, forMs) => noteLost(db, write, minions, nowMs(), forMs),
-    doubt: (minions) =>
+    forgetDigests: (minions) =>
       write(() => {
         dropDigests(db, minions);
         for (const minion of minions) touches.add(touchOf(minion));

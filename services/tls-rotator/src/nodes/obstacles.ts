@@ -5,13 +5,13 @@ import type { NodeLook } from './look.ts';
 import type { RollResult } from './plan-node.ts';
 
 /**
- * The first node that needs a person. A node that is only down may be rebooting, so it gets `patienceMs` first.
+ * The first node that needs a person. A node that is only down may be rebooting, so it gets `graceMs` first.
  * @param downSince when each node was first seen down, milliseconds since 1970; this function keeps it current
  */
 export function findObstacle(
   looks: readonly NodeLook[],
   downSince: Map<string, number>,
-  patienceMs: number,
+  graceMs: number,
 ): Refusal | undefined {
   const found = looks.flatMap(({ node: { name }, ready, facts, fault, obstacle }) => {
     const isOurRestart = facts !== undefined && isUnfinished(facts);
@@ -19,7 +19,7 @@ export function findObstacle(
     if (ready || isOurRestart) downSince.delete(name);
     else downSince.set(name, sinceMs);
     if (obstacle !== undefined) return { ...obstacle, message: `${name}: ${obstacle.message}` };
-    if (!downSince.has(name) || Date.now() - sinceMs < patienceMs) return [];
+    if (!downSince.has(name) || Date.now() - sinceMs < graceMs) return [];
     return { reason: 'NodeDown', message: `${name}: ${fault ?? 'its API server is not ready'}` };
   });
   return found[0];

@@ -10,7 +10,7 @@ function defaultDispatcher(): Dispatcher {
 }
 
 /** Makes `fetch` wait an hour for an answer instead of five minutes: a large import is answered only at its end. */
-export const PATIENT = {
+export const LONG_TIMEOUT_DISPATCHER = {
   dispatch: (options, handler) =>
     defaultDispatcher().dispatch({ ...options, headersTimeout: ANSWER_MS }, handler),
 } as Dispatcher;
