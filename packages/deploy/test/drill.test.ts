@@ -116,6 +116,8 @@ test('a broken archive is damage, and a full disk, a missing program or an unkno
   const failureOf = (program: string) =>
     readOutput(startProgram(program, ['-tzf', import.meta.filename], {})).catch((thrown: unknown) => thrown);
   assert.equal(isDamage(await failureOf('tar')), true);
+  const emptySnapshot = new ColonnadeError('unavailable', 'NATS refuses a restore: restore failed: EOF');
+  assert.equal(isDamage(emptySnapshot), true);
   const others = [
     await failureOf('no-such-program'),
     new ColonnadeError('unavailable', 'the disk of the estate file is full'),

@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 
 /** What SQLite, nats-server, gzip and tar say about broken content. Their error codes are the same as for a full disk. */
 const BROKEN_CONTENT =
-  /is corrupt|is not a database|not an estate|no such (?:table|column)|corrupt input|crc mismatch|invalid tar header|unexpected (?:EOF|end of file)|not in gzip format|invalid compressed data|does not look like a tar archive|truncated (?:gzip|tar)|unrecognized archive format/iu;
+  /is corrupt|is not a database|not an estate|no such (?:table|column)|corrupt input|restore failed: EOF|crc mismatch|invalid tar header|unexpected (?:EOF|end of file)|not in gzip format|invalid compressed data|does not look like a tar archive|truncated (?:gzip|tar)|unrecognized archive format/iu;
 
 /** The error of a check that has found the backup damaged. */
 export function damage(what: string): ColonnadeError {
