@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, encode, int, LIMITS, zValue } from '@colonnade/contracts';
+import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { z } from 'zod';
 
 /** One message lists all files of a source, so one conditional write keeps its quota and the order of its uploads. */
@@ -26,6 +27,7 @@ const zFiles = z.array(zFile);
 export type SharedFile = z.infer<typeof zFile>;
 
 const TRIES = 10;
+const BACKOFF: Backoff = { firstMs: 10, maxMs: 160, jitter: [0, 1] };
 
 /** The files of a source that have not expired. */
 export async function readFiles(stream: Stream, source: Minion): Promise<SharedFile[]> {
@@ -51,7 +53,7 @@ export async function changeFiles(
       await Promise.allSettled(gone.map((file) => freePieces(stream, file)));
       return;
     }
-    await sleep(Math.random() * 20 * tries);
+    await sleep(backoffMs(tries + 1, BACKOFF));
   }
   throw new ColonnadeError('overloaded', 'this minion shares too many files at once: try again');
 }
