@@ -69,7 +69,9 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
         const merges = (await auditOf(a))
           .split('\n')
           .filter((line) => line.includes('/bridge/salt-east/web-1'));
-        const spans = site.collector.spans.filter(({ traceId }) => merges.some((line) => line.includes(traceId)));
+        const spans = site.collector.spans.filter(({ traceId }) =>
+          merges.some((line) => line.includes(traceId)),
+        );
         return [...Map.groupBy(spans, ({ traceId }) => traceId).values()].some((trace) =>
           ['pillar-merger', 'crypto-kms'].every((service) =>
             trace.some(({ name }) => name.startsWith(service)),

@@ -2,9 +2,6 @@ import process from 'node:process';
 
 const file = process.argv[1] ?? '';
 
-/** Whether the test file that runs is named `*.long.test.ts`. */
-export const isLongTest = file.endsWith('.long.test.ts');
-
 /** Whether this is the soak run, or a file named `*.soak.test.ts` that runs by itself. */
 export const isSoakTest = process.env.COLONNADE_TEST_SOAK === '1' || file.endsWith('.soak.test.ts');
 
