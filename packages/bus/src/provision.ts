@@ -77,7 +77,8 @@ export async function planStreams(
 /** The server says neither how much space is needed nor what sets it. */
 function explainSpace(streams: readonly WantedStream[]): (cause: Error) => never {
   return (cause) => {
-    if (!/insufficient (?:storage|resources)/u.test(cause.message)) throw cause;
+    // A cluster says "insufficient resources" while a stream gains copies. That passes, so it is no wrong setting.
+    if (!/insufficient storage/u.test(cause.message)) throw cause;
     const mib = Math.ceil(streams.reduce((sum, { max_bytes = 0 }) => sum + max_bytes, 0) / 1024 ** 2);
     const fix = 'raise max_file_store in its configuration, or lower AUDIT_MAX_MIB or EVENTS_MAX_MIB';
     throw new ColonnadeError(
