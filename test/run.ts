@@ -55,14 +55,25 @@ delete process.env.PYTHONDONTWRITEBYTECODE;
 // The servers in Go live for a minute: they may collect their garbage less often.
 process.env.GOGC ??= '300';
 
-const options = readRunOptions(process.argv.slice(2));
-if (options.suite === 'soak') {
-  process.env.COLONNADE_TEST_SOAK = '1';
-  process.env.COLONNADE_TEST_SEED ??= process.env.FUZZ_SEED ?? String(randomInt(1_000_000));
-  console.log(`seed ${process.env.COLONNADE_TEST_SEED}: COLONNADE_TEST_SEED repeats the generated cases`);
+const files = await chooseFiles().catch((error: Error) => {
+  console.error(error.message);
+  process.exit(1);
+});
+
+/** Reads the command line, and sets the seed. @throws Error for a wrong option, path or seed */
+async function chooseFiles(): Promise<string[]> {
+  const options = readRunOptions(process.argv.slice(2));
+  const seed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
+  if (seed !== undefined && !/^\d+$/u.test(seed))
+    throw new Error('COLONNADE_TEST_SEED must be a whole number');
+  if (options.suite === 'soak') {
+    process.env.COLONNADE_TEST_SOAK = '1';
+    process.env.COLONNADE_TEST_SEED = seed ?? String(randomInt(1_000_000));
+    console.log(`seed ${process.env.COLONNADE_TEST_SEED}: COLONNADE_TEST_SEED repeats the generated cases`);
+  }
+  return await selectFiles(root, options);
 }
 
-const files = await selectFiles(root, options);
 const report = (text: string) => console.error(`colonnade: ${text}`);
 await prepareServers(report);
 void prepareSlow(root, files, report);
