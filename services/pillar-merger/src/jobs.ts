@@ -27,7 +27,7 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
   };
   const isPrepared = (): boolean => session.fault === undefined;
   return {
-    // Also woken when Redis connects, or has lost the functions.
+    // Prepares Redis, and shows masters that a merger lives. Also woken when Redis connects, or has lost the functions.
     beat: { ...onRedis, everyMs: 1000, run: session.beat },
     guardStreams: { ...onRedis, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
     claimAbandoned: {
@@ -38,6 +38,7 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
     },
     removeDeadMergers: { ...onRedis, everyMs: 60_000, when: isPrepared, run: () => removeDead(recovery) },
     measureWait: { ...onRedis, everyMs: 1000, run: () => telemetry.waited(bridge.longestWaitMs()) },
+    // Starts to read a new master's stream, even while no request comes.
     watchMasters: {
       everyMs: 500,
       waitsFirst: true,
