@@ -2,8 +2,8 @@
 import './commands-bulk.test.ts';
 import './commands-estate.test.ts';
 import './commands-history.test.ts';
-import './commands-hooks.test.ts';
-import './commands-operate.test.ts';
+import './commands-hooks.long.test.ts';
+import './commands-operate.long.test.ts';
 import './commands-pillar.test.ts';
-import './commands-policies.test.ts';
+import './commands-policies.long.test.ts';
 import './commands-tasks.test.ts';
