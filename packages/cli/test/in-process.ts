@@ -2,40 +2,61 @@
 import process from 'node:process';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Ended, RunOptions } from '../../../test/support/terminal.ts';
+import type { Ended, RunOptions, TerminalEnded } from '../../../test/support/terminal.ts';
 import { run } from '../src/run.ts';
 
 /** The command that runs now. It has the streams, folder and environment of the process, so the next one waits. */
 let running: Promise<unknown> = Promise.resolve();
 
+type Streams = { stdin: Readable; stdout: PassThrough; stderr: PassThrough };
+
 /** Runs a command line in this process, as if its three streams were pipes. */
-export function runInProcess(
+export async function runInProcess(
   words: readonly string[],
-  options: RunOptions & { stdin?: string },
+  { stdin = '', ...options }: RunOptions & { stdin?: string },
 ): Promise<Ended> {
-  const ended = running.then(() => runAlone(words, options));
+  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const input = Readable.from([Buffer.from(stdin)], { objectMode: false });
+  const [code, out, err] = await Promise.all([
+    runInTurn(words, options, { stdin: input, stdout, stderr }),
+    text(stdout),
+    text(stderr),
+  ]);
+  return { code, stdout: out, stderr: err };
+}
+
+/** Runs a command line in this process, as if on a terminal of 200 columns at which nobody types. */
+export async function runAsOnTerminal(words: readonly string[], options: RunOptions): Promise<TerminalEnded> {
+  const screen = Object.assign(new PassThrough(), { isTTY: true, columns: 200 });
+  const keyboard = Object.assign(Readable.from([]), { isTTY: true });
+  const [code, output] = await Promise.all([
+    runInTurn(words, options, { stdin: keyboard, stdout: screen, stderr: screen }),
+    text(screen),
+  ]);
+  return { code, output, missed: 0 };
+}
+
+function runInTurn(words: readonly string[], options: RunOptions, streams: Streams): Promise<number> {
+  const ended = running.then(() => runAlone(words, options, streams));
   running = ended.catch(() => undefined);
   return ended;
 }
 
 async function runAlone(
   words: readonly string[],
-  { env, cwd, stdin = '' }: RunOptions & { stdin?: string },
-): Promise<Ended> {
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
-  const written = Promise.all([text(stdout), text(stderr)]);
+  { env, cwd }: RunOptions,
+  streams: Streams,
+): Promise<number> {
   using lent = new DisposableStack();
-  lent.use(replaceStream('stdin', Readable.from([Buffer.from(stdin)], { objectMode: false })));
-  lent.use(replaceStream('stdout', stdout));
-  lent.use(replaceStream('stderr', stderr));
+  lent.defer(() => {
+    streams.stdout.end();
+    streams.stderr.end();
+  });
+  for (const name of ['stdin', 'stdout', 'stderr'] as const) lent.use(replaceStream(name, streams[name]));
   lent.use(replaceEnvironment(env));
   lent.use(changeFolder(cwd));
   lent.use(dropNewSignalListeners());
-  const code = await run(words, process.env, '0.0.0');
-  stdout.end();
-  stderr.end();
-  const [out, err] = await written;
-  return { code, stdout: out, stderr: err };
+  return await run(words, process.env, '0.0.0');
 }
 
 /** Puts a stream in the place of one of the process, until disposed of. */

@@ -8,7 +8,7 @@ import { writeCli } from '../../../test/support/bundles.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type Ended, runInPipe, runInTerminal, type TerminalEnded } from '../../../test/support/terminal.ts';
-import { runInProcess } from './in-process.ts';
+import { runAsOnTerminal, runInProcess } from './in-process.ts';
 
 /** How a command is run: `pipe` with JSON where it changes something, and both ways where it only reads. */
 export type Mode = 'pipe' | 'terminal';
@@ -145,7 +145,10 @@ async function runStep(cli: Cli, step: Step, memory: Memory): Promise<void> {
   const env = step.env?.(memory) ?? {};
   const code = step.code ?? 0;
   if (memory.mode === 'terminal') {
-    const raw = await cli.terminal(args, { ...(step.types ? { types: step.types } : {}), env });
+    // Only a step at which a person types needs a process and a terminal of its own.
+    const raw = step.types
+      ? await cli.terminal(args, { types: step.types, env })
+      : await runAsOnTerminal(args, { env: { ...cli.env, ...env }, cwd: cli.dir });
     const ended = { ...raw, output: stripVTControlCharacters(raw.output) };
     assert.equal(ended.code, code, ended.output);
     assert.equal(ended.missed, 0, `not asked: ${ended.output}`);

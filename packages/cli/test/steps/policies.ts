@@ -40,5 +40,7 @@ export const POLICY_STEPS: readonly Step[] = [
     command: 'technique delete',
     args: (m) => [technique(m), ...repository(m), '--yes'],
     shows: /stays loaded/,
+    // Its hook writes to the terminal itself, so the terminal must be a real one.
+    types: [],
   },
 ];
