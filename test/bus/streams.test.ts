@@ -37,6 +37,23 @@ describe('the streams', () => {
   };
   const provision = async (auditWebhook: boolean) =>
     (await bus.as('provisioner')).provisionStreams({ ...SIZES, auditWebhook });
+  /** The provisioner's connection, on which the requests to `what` fail with the message. */
+  const failingAt = async (what: RegExp, message: string) => {
+    const asked: string[] = [];
+    const connection = new Proxy(await bus.raw('provisioner'), {
+      get(target, property) {
+        const member: unknown = Reflect.get(target, property, target);
+        if (typeof member !== 'function') return member;
+        if (property !== 'request') return member.bind(target);
+        return (subject: string, ...rest: unknown[]) => {
+          asked.push(subject);
+          if (what.test(subject)) throw new Error(message);
+          return member.call(target, subject, ...rest);
+        };
+      },
+    });
+    return { connection, asked };
+  };
   const consumers = async () => {
     const names: string[] = [];
     for await (const { name } of (await manager()).consumers.list(AUDIT_STREAM)) names.push(name);
@@ -134,26 +151,24 @@ describe('the streams', () => {
   });
 
   test('that the server gives no answer is not taken for a stream or a consumer that is not there', async () => {
-    const connection = await bus.raw('provisioner');
-    const asked: string[] = [];
-    const failing = (what: RegExp) =>
-      new Proxy(connection, {
-        get(target, property) {
-          const member: unknown = Reflect.get(target, property, target);
-          if (typeof member !== 'function') return member;
-          if (property !== 'request') return member.bind(target);
-          return (subject: string, ...rest: unknown[]) => {
-            asked.push(subject);
-            if (what.test(subject)) throw new Error('no answer within the time');
-            return member.call(target, subject, ...rest);
-          };
-        },
-      });
     for (const what of [/STREAM\.INFO\.EVENTS/u, /CONSUMER\.INFO/u]) {
-      asked.length = 0;
-      await assert.rejects(planStreams(failing(what), SIZES), /no answer/u);
+      const { connection, asked } = await failingAt(what, 'no answer within the time');
+      await assert.rejects(planStreams(connection, SIZES), /no answer/u);
       assert.match(asked.at(-1) ?? '', what);
     }
+  });
+
+  test('too little storage is a wrong setting, and a passing lack of resources is not', async () => {
+    const grow = async (answer: string) => {
+      const { connection } = await failingAt(/STREAM\.UPDATE/u, answer);
+      const plan = await planStreams(connection, { ...SIZES, maxEventsBytes: 2 * SIZES.maxEventsBytes });
+      await plan.apply();
+    };
+    await assert.rejects(grow('insufficient storage resources available'), { code: 'misconfigured' });
+    await assert.rejects(grow('insufficient resources'), {
+      name: 'Error',
+      message: 'insufficient resources',
+    });
   });
 
   test('provisioning again changes nothing but sizes', async () => {

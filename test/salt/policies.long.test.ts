@@ -153,9 +153,9 @@ describe(`policies and shared files on Salt ${version}`, {
   test('a large file arrives once, and Salt and Colonnade keep nothing readable', async () => {
     // Its length is a multiple of three, so that its base64 repeats too.
     const word = randomBytes(12).toString('hex');
-    // Salt 3008 takes many minutes for the largest size, so it gets three pieces.
+    // Salt 3008 takes many minutes for the largest size, so it gets what just needs a second call.
     const content = Buffer.alloc(
-      version === '3008' ? 3 * LIMITS.sharedFilePieceBytes : LIMITS.sharedFileBytes,
+      version === '3008' ? 36 * LIMITS.sharedFilePieceBytes : LIMITS.sharedFileBytes,
       word,
     );
     await writeFile(path.join(home, 'web-1.pem'), content);

@@ -1,4 +1,4 @@
-// Every command on a terminal; the everyday files run them in a pipe.
+// Every command on a terminal, a real one where a person types. By themselves, these files run them in a pipe.
 import './commands-bulk.test.ts';
 import './commands-estate.test.ts';
 import './commands-history.test.ts';

@@ -283,6 +283,16 @@ describe('a node', () => {
     );
   });
 
+  test('keeps its manifest parked for the least wait, even if the API server ends at once', () => {
+    const node = new SimulatedNode({ ...GOOD, stopMs: 0 });
+    const next = () => nextAction(node.facts(), PLAN, { ready: true, gate: undefined });
+    while (node.where !== 'parked') node.apply(next());
+    node.tick(PLAN.minWaitMs - 1 - node.facts().manifest.ageMs);
+    assert.partialDeepStrictEqual(next(), { do: 'wait', reason: 'the manifest stays parked for a moment' });
+    node.tick(1);
+    assert.deepEqual(next(), { do: 'unpark' });
+  });
+
   test('is finished though another API server is down, once its manifest is parked', () => {
     const node = new SimulatedNode(GOOD);
     for (const _ of [1, 2, 3, 4])
