@@ -54,30 +54,41 @@ describe('while records flow', () => {
     for (let i = 0; i < 20; i += 1) {
       await flow.more(20);
       const elsewhere = path.join(sink.dir, `moved-${i}`);
-      // Just then it may be rotated, and not be there.
-      await rename(sink.logPath, elsewhere).catch(() => {});
-      const moved = await stat(elsewhere, { bigint: true }).catch(() => undefined);
-      if (moved !== undefined) taken.set(`${moved.dev}:${moved.ino}`, elsewhere);
+      // The sink may lag behind the flow, and not have made a new log yet.
+      await waitFor('a log to move', () => rename(sink.logPath, elsewhere).then(() => true));
+      const { dev, ino } = await stat(elsewhere, { bigint: true });
+      taken.set(`${dev}:${ino}`, elsewhere);
       if (i % 2 === 0) await sink.service.kill('SIGHUP');
     }
-    assert.ok(taken.size >= 10);
+    assert.equal(taken.size, 20);
+    await flow.more(20);
     await sink.expectAll(await flow.stop(), putBack);
   });
+
+  /** The sink stands still meanwhile. A rotation between `open` and `rm` would delete a file of which there is no copy. */
+  async function deleteLog(): Promise<true> {
+    await sink.service.kill('SIGSTOP');
+    try {
+      // Open until the end, so that no other file gets its inode.
+      const handle = kept.use(await open(sink.logPath));
+      const { ino, dev } = await handle.stat({ bigint: true });
+      await rm(sink.logPath);
+      taken.set(`${dev}:${ino}`, await handle.readFile());
+      return true;
+    } finally {
+      await sink.service.kill('SIGCONT');
+    }
+  }
 
   test('the log is deleted', async () => {
     await using flow = startFlow(sink, 'deleted');
     const before = taken.size;
     for (let i = 0; i < 20; i += 1) {
       await flow.more(20);
-      const handle = await open(sink.logPath).catch(() => undefined);
-      if (handle === undefined) continue;
-      // Open until the end, so that no other file gets its inode.
-      kept.use(handle);
-      const { ino, dev } = await handle.stat({ bigint: true });
-      await rm(sink.logPath, { force: true });
-      taken.set(`${dev}:${ino}`, await handle.readFile());
+      await waitFor('a log to delete', deleteLog);
     }
-    assert.ok(taken.size >= before + 10);
+    assert.equal(taken.size, before + 20);
+    await flow.more(20);
     await sink.expectAll(await flow.stop(), putBack);
   });
 
