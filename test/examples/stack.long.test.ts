@@ -1,21 +1,39 @@
 // Types the examples of every command's help into a terminal, against real servers.
+
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
-import { openShell } from '../../packages/cli/test/shell.ts';
+import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
+import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
 import { bundledCli, type Cli, privateFile } from '../../packages/cli/test/support.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import type { TestStack } from '../support/stack.ts';
-import { runInTerminal } from '../support/terminal.ts';
+import { type RunOptions, runInTerminal } from '../support/terminal.ts';
 import { FILES, publishEvent, resetEstate } from './estate.ts';
 import { onOneStack, withKubernetes } from './examples.ts';
 import { ENDLESS, PREPARATIONS, PROGRAMS, STAND_INS } from './preparations.ts';
 import { addKubernetes, startServers } from './servers.ts';
 
+/** One call of the command that needs nothing of a shell. */
+const PLAIN_CALL = /^(?:colonnade|c)(?: (?:[\w./:=@,-]+|'[^']*'))+$/u;
+/** These ask for more than a "yes", or start an editor. */
+const ASKS = /^colonnade (?:login|.*\bedit\b|pillar (?:create|replace)(?!.*--value))/u;
+
 const withoutKube = await skipWithoutKube();
+
+/** Starting a shell and the command costs more than most examples do. The soak run types them all into bash. */
+async function runWithoutShell(call: string, options: RunOptions): Promise<void> {
+  const [program, ...words] = splitWords(call);
+  const { code, output } = await runAsOnTerminal(program === 'c' ? [...words, '--json'] : words, {
+    ...options,
+    typed: 'yes\r',
+  });
+  assert.equal(code, 0, `${call}\n${output.slice(-800)}`);
+}
 
 describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
   const owned = new AsyncDisposableStack();
@@ -58,12 +76,17 @@ describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2
     const readClock = async () => (await world.api.stream('GET', '/changes?once=true')).text();
     if (clockOfReset !== (await readClock())) clockOfReset = await resetEstate(world.api).then(readClock);
     const first = PREPARATIONS.filter(([pattern]) => pattern.test(example)).map(([, lines]) => lines);
-    const isEndless = ENDLESS.test(example);
-    const script = [...first, isEndless ? `timeout --foreground 3 ${line}` : line].join('\n');
     const cwd = await createHome();
-    const { code, output } = await runInTerminal(['bash', '-eo', 'pipefail', '-c', script], {
-      cwd,
-      env: { ...cli.env, ...variables, HOME: cwd, XDG_CONFIG_HOME: cwd },
+    const options = { cwd, env: { ...cli.env, ...variables, HOME: cwd, XDG_CONFIG_HOME: cwd } };
+    const isEndless = ENDLESS.test(example);
+    const lines = [...first, isEndless ? `timeout --foreground 3 ${line}` : line];
+    const calls = lines.flatMap((one) => one.split('; '));
+    if (!isSoakTest && calls.every((call) => PLAIN_CALL.test(call) && !ASKS.test(call))) {
+      for (const call of calls) await runWithoutShell(call, options);
+      return;
+    }
+    const { code, output } = await runInTerminal(['bash', '-eo', 'pipefail', '-c', lines.join('\n')], {
+      ...options,
       steps: answersFor(example),
     });
     assert.equal(code, isEndless ? 124 : 0, output.slice(-800));

@@ -25,10 +25,15 @@ export async function runInProcess(
   return { code, stdout: out, stderr: err };
 }
 
-/** Runs a command line in this process, as if on a terminal of 200 columns at which nobody types. */
-export async function runAsOnTerminal(words: readonly string[], options: RunOptions): Promise<TerminalEnded> {
+/** Runs a command line in this process, as if on a terminal of 200 columns. @param options.typed nothing unless given */
+export async function runAsOnTerminal(
+  words: readonly string[],
+  { typed, ...options }: RunOptions & { typed?: string },
+): Promise<TerminalEnded> {
   const screen = Object.assign(new PassThrough(), { isTTY: true, columns: 200 });
-  const keyboard = Object.assign(Readable.from([]), { isTTY: true });
+  const keyboard = Object.assign(Readable.from(typed === undefined ? [] : [Buffer.from(typed)]), {
+    isTTY: true,
+  });
   const [code, output] = await Promise.all([
     runInTurn(words, options, { stdin: keyboard, stdout: screen, stderr: screen }),
     text(screen),

@@ -19,3 +19,8 @@ export async function openShell({ dir, env }: Cli): Promise<Shell> {
     return ended.stdout + ended.stderr;
   };
 }
+
+/** The words of a line that has no shell syntax other than quotes around whole words. */
+export function splitWords(line: string): string[] {
+  return [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/gu)].map(([, a, b, c]) => a ?? b ?? c ?? '');
+}

@@ -4,6 +4,7 @@ import { DEPLOY } from '../src/host/deploy.ts';
 import { COMMANDS } from '../src/index.ts';
 import { GLOBAL_OPTIONS, parse } from '../src/terminal/command-line.ts';
 import { candidates } from '../src/terminal/completion.ts';
+import { splitWords } from './shell.ts';
 import { AUDIT_KUBE_STEPS } from './steps/audit-kube.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
@@ -17,11 +18,6 @@ import { TASK_STEPS } from './steps/tasks.ts';
 import { TLS_STEPS } from './steps/tls.ts';
 
 const names = COMMANDS.map(({ path }) => path.join(' '));
-
-/** Words of a line as a shell splits them: quotes are all the examples use. */
-function split(line: string): string[] {
-  return [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/gu)].map(([, a, b, c]) => a ?? b ?? c ?? '');
-}
 
 describe('the table of commands', () => {
   test('every command that is more than one request has a step', () => {
@@ -60,7 +56,7 @@ describe('the table of commands', () => {
       assert.ok(command.examples.length > 0);
       for (const [line] of command.examples) {
         const own = line.replace(/^(?:.*?[ (])?colonnade /u, '').replace(/ [|<>)].*$|\)$/u, '');
-        const parsed = await parse(COMMANDS, '0', split(own));
+        const parsed = await parse(COMMANDS, '0', splitWords(own));
         assert.deepEqual(parsed?.command.path, command.path, line);
       }
     });
@@ -88,7 +84,7 @@ describe('the table of commands', () => {
       ['collection create shop "Web shops"', '--name "Web shops"'],
       ['pillar create password hunter2 --secret --root', '--value'],
     ] as const) {
-      await assert.rejects(parse(COMMANDS, '0', split(line)), ({ message }: Error) =>
+      await assert.rejects(parse(COMMANDS, '0', splitWords(line)), ({ message }: Error) =>
         message.endsWith(`; did you mean ${hint}?`),
       );
     }
