@@ -6,11 +6,17 @@ import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import type { Report } from '@colonnade/embedded/servers';
 import { build, type Plugin, stop } from 'esbuild';
-import { BUNDLED_SERVICES, BUNDLED_WORKERS, bundleCli, starterOf } from '../support/bundles.ts';
+import {
+  BUNDLED_PROGRAMS,
+  BUNDLED_SERVICES,
+  BUNDLED_WORKERS,
+  bundleCli,
+  starterOf,
+} from '../support/bundles.ts';
 import { tempDir } from '../support/temp.ts';
 
-/** Large, and loaded only on demand. */
-const LEFT_OUT = /^(?:mongodb|esbuild|@opentelemetry\/sdk-node)$/;
+/** Large and loaded only on demand, or partly native code. */
+const LEFT_OUT = /^(?:mongodb|esbuild|ssh2|@opentelemetry\/sdk-node)$/;
 
 /**
  * Bundles the services and the command for all test files, and names the folder in COLONNADE_TEST_BUNDLES. If that
@@ -32,7 +38,11 @@ export async function bundlePrograms(root: string, report: Report): Promise<Asyn
 
 async function bundleServices(root: string, dir: string): Promise<void> {
   const mains = BUNDLED_SERVICES.map((name) => [name, `services/${name}/src/main.ts`]);
-  const entryPoints: Record<string, string> = { ...Object.fromEntries(mains), ...BUNDLED_WORKERS };
+  const entryPoints: Record<string, string> = {
+    ...Object.fromEntries(mains),
+    ...BUNDLED_WORKERS,
+    ...BUNDLED_PROGRAMS,
+  };
   await build({
     absWorkingDir: root,
     entryPoints,
@@ -64,7 +74,7 @@ function asInCheckout(root: string, dir: string): Plugin {
       .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(file).href))
       .replaceAll('import.meta.dirname', JSON.stringify(path.dirname(file)))
       // CommonJS cannot wait at the top level, and nothing follows this call.
-      .replace(/^await runService\(/mu, 'void runService(');
+      .replace(/^await (?=runService\(|act\()/mu, 'void ');
   return {
     name: 'as in the checkout',
     setup({ onLoad, onResolve }) {

@@ -13,9 +13,25 @@ export const BUNDLED_WORKERS = {
   'schema-worker': 'services/pillar-api/src/schemas/worker.ts',
 };
 
+/** Programs that a test kills and starts again dozens of times. */
+export const BUNDLED_PROGRAMS = {
+  'tls-rotator': 'services/tls-rotator/src/main.ts',
+  'keyring-act': 'services/crypto-kms/test/fixtures/keyring-act.ts',
+};
+
+const checkout = path.join(import.meta.dirname, '..', '..');
+
+/** The file for `node FILE`: the bundle under `npm test`, and otherwise the source. */
+export function programOf(name: keyof typeof BUNDLED_PROGRAMS): string {
+  const bundles = process.env.COLONNADE_TEST_BUNDLES;
+  return bundles === undefined
+    ? path.join(checkout, BUNDLED_PROGRAMS[name])
+    : path.join(bundles, `${name}.cjs`);
+}
+
 /** Writes the command as it is shipped, one file. */
 export async function bundleCli(file: string): Promise<void> {
-  const script = path.join(import.meta.dirname, '..', '..', 'scripts', 'bundle-cli.ts');
+  const script = path.join(checkout, 'scripts', 'bundle-cli.ts');
   await promisify(execFile)(process.execPath, [script, file]);
 }
 

@@ -96,7 +96,7 @@ test('NATS may be away at the start: what was kept is stored once it is there', 
     },
     logger,
   );
-  await using _connecting = startJob({ run: bus.connect, logFailure() {} });
+  await using _connecting = startJob({ run: bus.connect });
   const watch = watcher();
   await using spool = await startSpool(path.join(dir.path, 'spool'), (one) => bus.publish(one), watch);
   const payload = Buffer.from('{}');

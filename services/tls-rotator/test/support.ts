@@ -5,6 +5,7 @@ import { startChild } from '@colonnade/embedded/servers';
 import { createLogger } from '@colonnade/service-kit';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { parseAllDocuments } from 'yaml';
+import { programOf } from '../../../test/support/bundles.ts';
 import type { Kube } from '../../../test/support/kube.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -149,18 +150,17 @@ export type RotatorProcess = AsyncDisposable & {
   kill(): Promise<void>;
 };
 
-/** The service as a process of its own, from its `main.ts`. */
+/** The service as a process of its own. */
 export async function startRotatorProcess(
   kubeconfigFile: string,
   { dir, env = {} }: { dir: string; env?: Readonly<Record<string, string>> },
 ): Promise<RotatorProcess> {
   const logFile = path.join(dir, `rotator-${randomUUID().slice(0, 8)}.log`);
-  const main = new URL('../src/main.ts', import.meta.url).pathname;
   const { PATH = '', NODE_COMPILE_CACHE = path.join(dir, 'compiled') } = process.env;
   const own = { PATH, NODE_COMPILE_CACHE, ...rotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
   const child = await startChild({
     command: process.execPath,
-    args: [main],
+    args: [programOf('tls-rotator')],
     logFile,
     env: { ...own, ...env },
   });
