@@ -11,7 +11,7 @@ import { prepareSlow } from './runner/prepare-slow.ts';
 import { printFile, printSlowest, printSummary } from './runner/print.ts';
 import { runFile } from './runner/run-file.ts';
 import { runSideBySide } from './runner/schedule.ts';
-import { runsAlone, selectFiles } from './runner/select-files.ts';
+import { selectFiles } from './runner/select-files.ts';
 import { shareMongo } from './runner/share-mongo.ts';
 import { addResult, emptyTally, failedCount, passedCount } from './runner/tally.ts';
 
@@ -87,11 +87,6 @@ async function runAndPrint(file: string): Promise<void> {
   printFile(result, `${tally.results.length}/${files.length}`, requireAll);
 }
 
-for (const file of files.filter(runsAlone)) if (!stopping.signal.aborted) await runAndPrint(file);
-await runSideBySide(
-  files.filter((file) => !runsAlone(file)),
-  runAndPrint,
-  stopping.signal,
-);
+await runSideBySide(files, runAndPrint, stopping.signal);
 printSummary(tally, requireAll, Date.now() - start);
 printSlowest(tally);

@@ -3,8 +3,8 @@ import { glob, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { RunOptions } from './options.ts';
 
-/** The longest files are in the first two folders. They begin early, so that no core waits for one of them at the end. */
-const everything = ['packages', 'test', 'services', 'infra', 'scripts'];
+/** The folders with the longest files come first, so that no core waits for one of them at the end. */
+const FOLDERS = ['packages', 'services/tls-rotator', 'test', 'services', 'infra', 'scripts'];
 
 /** A test that takes minutes, or needs a cluster, outages, upgrades or browsers, says so in its file's name. */
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
@@ -15,9 +15,6 @@ export const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
 /** A file that generates cases imports a seed or a number of cases. */
 const GENERATES_CASES = /\/support\/(?:seed|property|fuzz)\.ts'|\bgeneratedCases\(/u;
 
-/** A test with so many processes that it takes much longer beside other files has `.alone.` in its file's name. */
-export const runsAlone = (file: string): boolean => file.includes('.alone.');
-
 /**
  * The test files to run, relative to the checkout.
  * With paths, the everyday suite also takes the long tests there, and a soak test that is named in full.
@@ -25,12 +22,12 @@ export const runsAlone = (file: string): boolean => file.includes('.alone.');
  * @throws Error when a path matches no test
  */
 export async function selectFiles(root: string, { paths, suite }: RunOptions): Promise<string[]> {
-  const all: string[] = [];
-  for (const folder of everything) {
+  const all = new Set<string>();
+  for (const folder of FOLDERS) {
     const found = await Array.fromAsync(
       glob(`${folder}/**/*.test.ts`, { cwd: root, exclude: (name) => name === 'node_modules' }),
     );
-    all.push(...found.sort());
+    for (const file of found.sort()) all.add(file);
   }
   const isNamed = (file: string) => paths.some((name) => path.resolve(root, name) === path.join(root, file));
   const belongs = {
@@ -38,7 +35,7 @@ export async function selectFiles(root: string, { paths, suite }: RunOptions): P
     long: isLong,
     soak: (file: string) => isSoak(file) || GENERATES_CASES.test(readFileSync(path.join(root, file), 'utf8')),
   };
-  const candidates = all.filter(belongs[suite]);
+  const candidates = [...all].filter(belongs[suite]);
   if (paths.length === 0) return candidates;
   const chosen = new Set<string>();
   for (const name of paths) {

@@ -97,7 +97,7 @@ async function openView() {
     return [...entries.slice(afterSeq), beat];
   };
   const taskView = createTaskView({ read });
-  const view = { ...taskView, ...startJob({ everyMs: 500, run: taskView.refresh, logFailure() {} }) };
+  const view = { ...taskView, ...startJob({ everyMs: 500, run: taskView.refresh }) };
   await waitFor('the view', () =>
     view.requireLive(TASK).then(
       () => true,

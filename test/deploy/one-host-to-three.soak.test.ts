@@ -1,4 +1,4 @@
-// The way back of three-hosts.alone.long.test.ts: from SQLite on one host to MongoDB on three.
+// The way back of three-hosts.long.test.ts: from SQLite on one host to MongoDB on three.
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
 import type { Hosts } from './hosts.ts';
