@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
 import { pause, untilAborted } from '../scheduling.ts';
 
 /** A store that gives each lease to one holder at a time. `Grant` is its answer, such as a fencing token. */
