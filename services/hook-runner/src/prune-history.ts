@@ -19,9 +19,13 @@ export async function pruneHistory(config: HookRunnerConfig, store: RunStore): P
 }
 
 async function removeBefore(folder: string, ms: number): Promise<void> {
-  for (const name of await readdir(folder).catch(() => [])) {
+  for (const name of (await readdir(folder).catch(ignoreMissing)) ?? []) {
     const file = path.join(folder, name);
-    const facts = await stat(file).catch(() => undefined);
+    const facts = await stat(file).catch(ignoreMissing);
     if (facts !== undefined && facts.mtimeMs < ms) await rm(file, { force: true });
   }
+}
+
+function ignoreMissing(thrown: NodeJS.ErrnoException): undefined {
+  if (thrown.code !== 'ENOENT') throw thrown;
 }
