@@ -34,7 +34,7 @@ function newBucket() {
 
 function open(bucket: ReturnType<typeof newBucket>, more: Partial<TaskViewOptions> = {}) {
   const view = createTaskView({ read: bucket.read, staleMs: 5000, ...more });
-  return { ...view, ...startJob({ everyMs: 5, run: view.refresh, logFailure() {} }) };
+  return { ...view, ...startJob({ everyMs: 5, run: view.refresh }) };
 }
 const codeOf = (work: Promise<unknown>) =>
   work.then(

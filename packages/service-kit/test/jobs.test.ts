@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { holdLease, type Job, type LeaseStore, runTogether, startJob, startJobs } from '../src/jobs/index.ts';
+import { ColonnadeError } from '@colonnade/contracts';
+import {
+  holdLease,
+  type Job,
+  type LeaseStore,
+  logUnlessOutage,
+  runTogether,
+  startJob,
+  startJobs,
+} from '../src/jobs/index.ts';
 import { untilAborted } from '../src/scheduling.ts';
 
 /** Stops the clock. @returns a function that moves it on, and lets the jobs react every ten milliseconds */
@@ -245,7 +254,6 @@ describe('a table', () => {
         await nextTurn();
         steps.push(`${name} ended`);
       },
-      logFailure() {},
     };
   }
 
@@ -256,7 +264,7 @@ describe('a table', () => {
         last: { ...noteSteps(steps, 'last'), stopsLast: true },
         a: noteSteps(steps, 'a'),
         b: noteSteps(steps, 'b'),
-        broken: { run: fail, logFailure() {} },
+        broken: { run: fail },
       });
       await jobs.broken.idle();
       assert.equal(steps.length, 0);
@@ -271,4 +279,15 @@ describe('a table', () => {
     assert.deepEqual(steps, ['a aborted', 'a ended']);
     await runTogether({ a: table.a }, AbortSignal.abort());
   });
+});
+
+test('logUnlessOutage logs a fault of the job, and not a server that is away', async () => {
+  const lines: unknown[] = [];
+  const logFailure = logUnlessOutage({ warn: (fields: unknown) => void lines.push(fields) }, 'measure');
+  const bug = new TypeError('rows is not iterable');
+  for (const error of [new ColonnadeError('unavailable', 'the store is away'), bug]) {
+    await using job = startJob({ run: () => Promise.reject(error), logFailure });
+    await job.idle();
+  }
+  assert.deepEqual(lines, [{ job: 'measure', err: bug }]);
 });

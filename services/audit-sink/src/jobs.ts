@@ -48,7 +48,6 @@ export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, t
     // Woken by each alert.
     publishAlerts: {
       run: alerts.publish,
-      backoff: { firstMs: 1000 },
       logFailure: telemetry.alertUnpublished,
       logsOnce: true,
       stopsLast: true,

@@ -52,7 +52,6 @@ export function leaderJobs(parts: LeaderParts) {
   /** A consumer of NATS is one long round. It retries its batches by itself. */
   const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
     run: ({ signal }) => consume(signal),
-    backoff: { firstMs: 1000 },
     logFailure: telemetry.leadFailed,
   });
   const runHooks = (source: EventSource): Job =>

@@ -47,9 +47,6 @@ export type JobParts = {
   wakeDelivery(): void;
 };
 
-/** For a job that only measures or tidies up: the readiness and the other jobs report a store that is away. */
-function ignoreFailure(): void {}
-
 export function pillarApiJobs(parts: JobParts) {
   const { config, store, relay, taskStates, changes, retention, rewrap, subscriptions, events } = parts;
   const leases = leasesOf(store, config);
@@ -99,7 +96,6 @@ export function pillarApiJobs(parts: JobParts) {
     // Runs until it has succeeded once. After that, the client reconnects by itself.
     connectExchange: {
       run: () => subscriptions.connect().then(parts.wakeDelivery),
-      backoff: { firstMs: 1000 },
       ...reportDelivery(events.delivery),
     },
     // One round lasts as long as the lease, and runs the jobs of `deliverEvents` below.
@@ -111,14 +107,22 @@ export function pillarApiJobs(parts: JobParts) {
       ...reportDelivery(events.delivery),
     },
     // The report logs its own failure, with the number of denials.
-    recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver(), logFailure: ignoreFailure },
-    measureOutbox: { everyMs: 1000, run: () => measureOutbox(store, events), logFailure: ignoreFailure },
+    recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },
+    measureOutbox: {
+      everyMs: 1000,
+      run: () => measureOutbox(store, events),
+      logFailure: events.jobFailed('measureOutbox'),
+    },
     measureTokenEnds: {
       everyMs: 300_000,
       run: () => measureTokenEnds(store, events),
-      logFailure: ignoreFailure,
+      logFailure: events.jobFailed('measureTokenEnds'),
     },
-    sweepImports: { everyMs: 60_000, run: () => sweepImports(store, events), logFailure: ignoreFailure },
+    sweepImports: {
+      everyMs: 60_000,
+      run: () => sweepImports(store, events),
+      logFailure: events.jobFailed('sweepImports'),
+    },
   } satisfies JobTable;
 }
 

@@ -1,6 +1,7 @@
 import type { DeadLetterReason } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
 import type { Logger, Metrics } from '@colonnade/service-kit';
+import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createDeliveryTelemetry } from './delivery-telemetry.ts';
 
 /** One function for each thing that happens: the log line and the metric together. Labels stay low in cardinality. */
@@ -117,6 +118,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       tokenEnds.reset();
       for (const { id, atMs } of ends) tokenEnds.set({ token: id }, atMs / 1000);
     },
+    jobFailed: (job: string) => logUnlessOutage(logger, job),
     importsSwept(e: { swept: number }): void {
       logger.info(e, 'unfinished imports removed');
     },

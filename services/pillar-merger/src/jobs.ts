@@ -23,7 +23,6 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
     waitsFirst: true,
     // `redisFault` counts every failure, and shares one limit for its log lines with the read loop.
     countFailure: (error: unknown) => telemetry.redisFault(toColonnadeError(error)),
-    logFailure() {},
   };
   const isPrepared = (): boolean => session.fault === undefined;
   return {
@@ -43,8 +42,7 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
       everyMs: 500,
       waitsFirst: true,
       run: () => masters.look(estate, bridge),
-      // The readiness shows a store or a Redis that is away.
-      logFailure() {},
+      logFailure: telemetry.jobFailed('watchMasters'),
     },
     recordRefusals: {
       everyMs: 10_000,

@@ -1,4 +1,5 @@
 import type { Logger, Metrics } from '@colonnade/service-kit';
+import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import type { StreamFault } from './bridge/functions.ts';
 import type { EntryOutcome } from './bridge/handle-entry.ts';
 import type { Entry } from './bridge/messages.ts';
@@ -22,6 +23,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     ...requestTelemetry(logger, metrics),
     ...redisTelemetry(logger, metrics),
     ...estateTelemetry(metrics),
+    jobFailed: (job: string) => logUnlessOutage(logger, job),
   };
 }
 

@@ -25,7 +25,6 @@ export function rotatorJobs({ leadership, leaseMs, bus, spool, telemetry }: Part
     // Runs until it has succeeded once. After that, the client reconnects by itself.
     connectBus: {
       run: bus.connect,
-      backoff: { firstMs: 1000 },
       logFailure(error, { inARow }) {
         if (bus.isConnected()) telemetry.servingFailed(error);
         else if (inARow === 1) telemetry.busUnreachable(error);

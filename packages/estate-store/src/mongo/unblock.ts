@@ -41,13 +41,12 @@ export function createWriterEntry({ db, tables, limit }: Connection, session: Cl
         await tables.writers.updateOne({ _id: own }, change as object, { upsert: true, ...limit });
       };
       await held(HELD_MS);
+      // The transaction itself reports a database that is away.
       return startJob({
         everyMs: HOLD_EVERY_MS,
         waitsFirst: true,
         run: () => held(HELD_MS),
         finish: () => held(0),
-        // The transaction itself reports a database that is away.
-        logFailure() {},
       });
     },
     async unblock() {

@@ -18,8 +18,8 @@ export type Job = {
   /** The pause after a round that threw: `everyMs` unless set, or else one second. */
   backoff?: Backoff;
   /** Writes the log line of a round that threw. It is called for five failures, and then twice a minute. */
-  logFailure(error: unknown, failure: Failure): void;
-  /** Of several failures in a row, only one is logged. */
+  logFailure?(error: unknown, failure: Failure): void;
+  /** The job logs only one of several failures in a row. */
   logsOnce?: boolean;
   /** Called for every round that threw, to count it in a metric. */
   countFailure?(error: unknown): void;
@@ -143,7 +143,7 @@ function createReporter(job: Job): (error: unknown, failure: Failure) => void {
       job.countFailure?.(error);
       if ((job.logsOnce && isRowLogged) || !lines.take('log').allowed) return;
       isRowLogged = true;
-      job.logFailure(error, failure);
+      job.logFailure?.(error, failure);
     } catch {
       // A failure that cannot be reported must not end the job.
     }
