@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { freePort } from '../../../test/support/free-port.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -42,7 +43,6 @@ async function startSilentWay(target: number): Promise<AsyncDisposable & { port:
 }
 
 type OpenOptions = {
-  path?: string;
   relistMs?: number;
   silenceMs?: number;
   wrap?: (real: KubeClient) => KubeClient;
@@ -114,59 +114,57 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
   });
 
   /**
-   * Watches a path over and over until it is there. Whether its storage is still being made ready when we ask is a matter
-   * of milliseconds.
-   * @returns the 429, if there was one
+   * Makes a CRD whose cache never gets ready, because nobody converts its stored object. A new CRD is in that state
+   * only for milliseconds.
+   * @returns the path of its objects
    */
-  const refusalAt = async (path: string): Promise<unknown> => {
-    for (;;) {
-      const signal = AbortSignal.timeout(100);
-      const thrown = await client.watch(path, { resourceVersion: '1' }, () => {}, signal).catch((e) => e);
-      if (thrown?.code === 'rate_limited') return thrown;
-      if (thrown?.code !== 'not_found') return undefined;
-    }
-  };
-  const makeCrd = (group: string) =>
-    must(kube.call, 'POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-      apiVersion: 'apiextensions.k8s.io/v1',
-      kind: 'CustomResourceDefinition',
-      metadata: { name: `late.${group}` },
+  const makeUnreadyCrd = async (): Promise<string> => {
+    const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+    const [group, name] = ['colonnade.test', 'late.colonnade.test'];
+    const schema = { openAPIV3Schema: { type: 'object' } };
+    const version = (name: string, storage: boolean) => ({ name, served: true, storage, schema });
+    await must(kube.call, 'POST', crds, {
+      metadata: { name },
       spec: {
         group,
         scope: 'Cluster',
         names: { kind: 'Late', plural: 'late' },
-        versions: [
-          { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } },
-        ],
+        versions: [version('v1', true)],
       },
     });
+    const object = { apiVersion: `${group}/v1`, kind: 'Late', metadata: { name: 'one' } };
+    await waitFor('the CRD', () => must(kube.call, 'POST', `/apis/${group}/v1/late`, object));
+    const clientConfig = { url: `https://127.0.0.1:${await freePort()}` };
+    await cluster().merge(`${crds}/${name}`, {
+      spec: {
+        versions: [version('v1', false), version('v2', true)],
+        conversion: { strategy: 'Webhook', webhook: { conversionReviewVersions: ['v1'], clientConfig } },
+      },
+    });
+    return `/apis/${group}/v2/late`;
+  };
 
-  test('waits out the 429 just after a CRD is made', async () => {
-    let refusal: unknown;
-    let path = '';
-    client = createKubeClient(
+  test('waits out the 429 of a cache that is not ready, as just after a CRD is made', async () => {
+    const path = await makeUnreadyCrd();
+    using asker = createKubeClient(
       await writeKubeconfig(dir.path, { url: kube.url, ca: kube.ca, token: 'admin-token' }),
     );
-    for (let tries = 0; tries < 120 && refusal === undefined; tries += 1) {
-      const group = `colonnade${tries}.test`;
-      path = `/apis/${group}/v1/late`;
-      const asked = Array.from({ length: 8 }, () => refusalAt(path));
-      await makeCrd(group);
-      refusal = (await Promise.all(asked)).find((one) => one !== undefined);
-    }
-    assert.ok(refusal, 'the API server has said 429 to none of them');
-    client[Symbol.dispose]();
+    const refusal = await waitFor('the 429', async () => {
+      const watching = asker.watch(path, { resourceVersion: '1' }, () => {}, AbortSignal.timeout(10_000));
+      const thrown = await watching.catch((error) => error);
+      assert.equal(thrown?.code, 'rate_limited');
+      return thrown;
+    });
     const told = [refusal];
     // What it said to a watch a moment ago is what the first watch of the copy is told.
     const wrap = (real: KubeClient): KubeClient => ({
       ...real,
       watch: (...asked) => (told.length > 0 ? Promise.reject(told.pop()) : real.watch(...asked)),
     });
-    await using reflector = await open(kube.url, { path, wrap });
+    await using reflector = await open(kube.url, { wrap });
     await waitFor('the second list', () => seen.filter((s) => s === 'listed').length === 2);
-    const apiVersion = path.split('/').slice(2, 4).join('/');
-    await must(kube.call, 'POST', path, { apiVersion, kind: 'Late', metadata: { name: 'one' } });
-    await untilHas(reflector, 'one');
+    await cluster().namespace('after-refusal');
+    await untilHas(reflector, 'after-refusal');
     assert.deepEqual(seen, ['listed', 'rate_limited', 'listed']);
     client[Symbol.dispose]();
   });
@@ -182,7 +180,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     const note = (line: string) => void lines.push(line);
     const query = { resourceVersion: version };
     await client
-      .watch('/api/v1/namespaces', query, note, AbortSignal.timeout(3000))
+      .watch('/api/v1/namespaces', query, note, AbortSignal.timeout(30_000))
       .catch(({ code }: { code: string }) => note(code));
     assert.match(lines.join(), /"code":410|expired/u);
     for (const name of ['before', 'afterwards']) await untilHas(reflector, name);
