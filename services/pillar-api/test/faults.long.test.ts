@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
+import { kmsRevokeIdentity, kmsSeal } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './support.ts';
 
 const SECRET = 'fail-closed-secret';
 const MIB = 1024 * 1024;
@@ -13,7 +14,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
   let pid: unknown;
 
   before(async () => {
-    world = await startWorld({ env: { REQUEST_BUDGET_MS: '1500', OUTBOX_MAX_AGE_MS: '1000' } });
+    world = await startWorld({ env: { OUTBOX_MAX_AGE_MS: '1000' } });
     const made = await secret('kept');
     assert.equal(made.status, 201);
     pid = plain(made).pid;
@@ -34,6 +35,15 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
   const sizeAudit = async (maxAuditBytes: number) => {
     const provisioner = await world.bus.as('provisioner');
     await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes, replicas: 1 });
+  };
+
+  /** Stops crypto-kms. @returns a function that waits until somebody has asked this endpoint */
+  const stopKms = async ({ subject }: { subject: string }) => {
+    const witness = await world.bus.witness();
+    const requests = witness.subscribe(subject);
+    await witness.flush();
+    await world.kms.kill('SIGSTOP');
+    return () => waitFor(`a request on ${subject}`, () => requests.getReceived() > 0);
   };
 
   test('without crypto-kms secrets, tokens and keys are 503; the rest goes on', async () => {
@@ -126,11 +136,10 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
 
   test('a minion that comes while its master is deleted: 409, which says that the tokens are revoked', async () => {
     const made = await sendPlain(world.admin, 'POST', '/masters', { id: 'leaving' });
-    const recorded = (await auditRecords(world.bus)).length;
-    await world.kms.kill('SIGSTOP');
+    const untilAsked = await stopKms(kmsRevokeIdentity);
     const headers = { 'if-match': made.headers.get('etag') ?? '' };
     const underWay = world.admin.send('DELETE', '/masters/leaving', undefined, headers);
-    await waitFor('the request to have begun', async () => (await auditRecords(world.bus)).length > recorded);
+    await untilAsked();
     const minion = { collections: [] };
     const none = { 'if-none-match': '*' };
     const put = await sendPlain(world.admin, 'PUT', '/masters/leaving/minions/late', minion, none);
@@ -142,10 +151,9 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
   });
 
   test('requests under way at SIGTERM are answered', async () => {
-    const recorded = (await auditRecords(world.bus)).length;
-    await world.kms.kill('SIGSTOP');
+    const untilAsked = await stopKms(kmsSeal);
     const underWay = secret('last');
-    await waitFor('the request to have begun', async () => (await auditRecords(world.bus)).length > recorded);
+    await untilAsked();
     const gone = world.api.kill('SIGTERM');
     await world.kms.kill('SIGCONT');
     assert.equal((await underWay).status, 201);

@@ -47,7 +47,7 @@ describe('services outside', () => {
     const file = path.join((await dir).path, 'policy.yaml');
     await writeFile(file, POLICY);
     world = await startWorld({
-      env: { DENIALS_PER_MINUTE: '1000', AUDIT_POLICY_FILE: file, REQUEST_BUDGET_MS: '1500' },
+      env: { DENIALS_PER_MINUTE: '1000', AUDIT_POLICY_FILE: file },
       kmsEnv: { KMS_IDENTITY_AUDIENCES: 'kubernetes' },
     });
     await register('shop', [{ type: 'order.placed', schema: ORDER }, { type: 'order.paid' }]);
