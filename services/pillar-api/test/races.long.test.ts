@@ -3,7 +3,6 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
 
 const ROUNDS = generatedCases(1000);
@@ -151,17 +150,14 @@ describe('two at once', () => {
   test('a request under way keeps its key busy', async () => {
     const headers = { 'idempotency-key': 'key-5' };
     await world.kms.kill('SIGSTOP');
-    const first = create(ann, 'slow', headers);
+    // The request that arrives first waits for crypto-kms.
+    const both = [create(ann, 'slow', headers), create(ann, 'slow', headers)];
     try {
-      await waitFor('409 for the second request', async () => {
-        const budget = new Promise<undefined>((resolve) => setTimeout(resolve, 500, undefined));
-        const answer = await Promise.race([create(ann, 'slow', headers), budget]);
-        return answer?.status === 409 && plain(answer).code === 'in_flight';
-      });
+      assertProblem(await Promise.race(both), 409, 'in_flight');
     } finally {
       await world.kms.kill('SIGCONT');
     }
-    assert.equal((await first).status, 201);
+    assert.deepEqual((await Promise.all(both)).map(({ status }) => status).sort(), [201, 409]);
   });
 
   test('what is kept for a key holds no value', async () => {
