@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
+import type { ServiceProcess } from '@colonnade/embedded';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
@@ -237,6 +240,16 @@ describe('the relay of processes that are killed', () => {
     }
   }
 
+  /** Holds the write lock meanwhile, because a process that is stopped with it blocks all other writers. */
+  async function stopBetweenWrites(api: ServiceProcess): Promise<void> {
+    using db = new DatabaseSync(world.storePath, { timeout: 30_000 });
+    db.exec('BEGIN IMMEDIATE');
+    await api.kill('SIGSTOP');
+    await waitFor('it to stop', async () =>
+      (await readFile(`/proc/${api.pid}/stat`, 'utf8')).includes(') T '),
+    );
+  }
+
   test('kill -9 in the middle of writes: every acknowledged write has its event, once, in order', async () => {
     const acknowledged: number[] = [];
     for (let round = 0; round < 2; round += 1) {
@@ -274,7 +287,7 @@ describe('the relay of processes that are killed', () => {
     await waitFor('a leader', async () => (await leaderIs(world.api.url)) || (await leaderIs(second.url)));
     const [leader, other] = (await leaderIs(world.api.url)) ? [world.api, second] : [second, world.api];
     const before = (await published(world.bus)).length;
-    await leader.kill('SIGSTOP');
+    await stopBetweenWrites(leader);
     for (let i = 0; i < 10; i += 1) assert.equal((await write(`over-${i}`, other.url)).status, 201);
     await waitFor('the other to take over', async () => (await published(world.bus)).length >= before + 10);
     await leader.kill('SIGCONT');
