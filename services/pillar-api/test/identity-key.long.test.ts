@@ -17,11 +17,14 @@ type Version = {
   opens: boolean;
 };
 
+/** A next key waits for seconds, and each look is a request. */
+const SELDOM = { everyMs: 500 };
+
 let world: ApiWorld;
 before(async () => {
   world = await startWorld({
     env: { REWRAP_RUN_MS: '0' },
-    kmsEnv: { KMS_KEY_PREPUBLISH_S: '1', KMS_KEY_UNDO_S: '3600' },
+    kmsEnv: { KMS_KEY_PREPUBLISH_S: '5', KMS_KEY_UNDO_S: '3600' },
   });
   await post('/masters', { id: 'm1' });
   const fresh = { 'if-none-match': '*' };
@@ -46,8 +49,10 @@ const ask = (token: string, url = world.api.url) => createApiClient(url, token).
 
 async function rotated(key: string): Promise<void> {
   const { version } = plain(await world.admin.call('POST', `/keys/${key}/rotate`)) as Version;
-  await waitFor('the next version to be used', async () =>
-    (await versions(key)).some((one) => one.version === version && one.state === 'active'),
+  await waitFor(
+    'the next version to be used',
+    async () => (await versions(key)).some((one) => one.version === version && one.state === 'active'),
+    SELDOM,
   );
 }
 
@@ -61,10 +66,14 @@ test('is seen beside the other, and rotated by hand: what the one before has sig
   const next = plain(await world.admin.call('POST', '/keys/identity/rotate')) as Version;
   assert.deepEqual([next.kid, next.state, next.purpose], ['identity-v2', 'prepublished', 'sign']);
   assert.equal(kidOf(await newIdentity()), kidOf(before));
-  const after = await waitFor('the next key to sign', async () => {
-    const token = await newIdentity();
-    return kidOf(token) === kidOf(before) ? undefined : token;
-  });
+  const after = await waitFor(
+    'the next key to sign',
+    async () => {
+      const token = await newIdentity();
+      return kidOf(token) === kidOf(before) ? undefined : token;
+    },
+    SELDOM,
+  );
   assert.deepEqual(await states(), [
     ['identity-v1', 'retired', true],
     ['identity-v2', 'active', true],

@@ -215,7 +215,7 @@ test('a run that was killed goes on in another process, to the end', async () =>
   await rotate();
   const { left } = await rewrapView();
   assert.ok(left >= 260);
-  const slow = await world.startApi({ REWRAP_PER_SECOND: '100', REWRAP_RUN_MS: '500' });
+  const slow = await world.startApi({ REWRAP_PER_SECOND: '5', REWRAP_RUN_MS: '500' });
   await world.api.kill('SIGKILL');
   await using reader = await openSqliteReader({ path: world.storePath });
   await waitFor('a part to be rewrapped', async () => {
