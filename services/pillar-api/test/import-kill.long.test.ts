@@ -58,10 +58,12 @@ async function peakMib(pid: number): Promise<number> {
   return Number(kib) / 1024;
 }
 
-async function killed(world: ApiWorld, request: Promise<Response>): Promise<void> {
+/** @returns the status, if the answer came before the kill */
+async function killed(world: ApiWorld, request: Promise<Response>): Promise<number | undefined> {
   await world.api.kill('SIGKILL');
-  await assert.rejects(request);
+  const answer = await request.catch(() => undefined);
   await world.api.restart();
+  return answer?.status;
 }
 
 describe(`an import of ${PILLARS} pillars`, () => {
@@ -82,7 +84,7 @@ describe(`an import of ${PILLARS} pillars`, () => {
     await waitFor('half of it to be staged', async () => counted(world).staged >= PILLARS / 2 - CHUNK_LINES, {
       limitMs: 200_000,
     });
-    await killed(world, first);
+    assert.equal(await killed(world, first), undefined);
     const left = counted(world);
     assert.deepEqual([left.pillars, left.versions, left.tick], [0, 0, tick]);
     const found = plain(await sendPlain(world.admin, 'POST', '/pillars/search', {}));
@@ -96,11 +98,14 @@ describe(`an import of ${PILLARS} pillars`, () => {
     // When all of it is staged: before the switch, in it, or after it.
     const second = post(world, lines());
     second.catch(() => undefined);
-    await waitFor('all of it to be staged', async () => counted(world).staged === PILLARS, {
-      limitMs: 200_000,
-    });
-    await killed(world, second);
+    const isStaged = () => {
+      const { staged, pillars } = counted(world);
+      return staged === PILLARS || pillars === PILLARS;
+    };
+    await waitFor('all of it to be staged', isStaged, { limitMs: 200_000 });
+    const status = await killed(world, second);
     const after = counted(world);
+    if (status !== undefined) assert.deepEqual([status, after.pillars], [200, PILLARS]);
     assert.ok(after.pillars === 0 || after.pillars === PILLARS, `${after.pillars} pillars`);
     assert.deepEqual([after.versions, after.tick], [after.pillars, after.pillars === 0 ? tick : tick + 1]);
     t.diagnostic(`killed at the switch: ${after.pillars} pillars`);
