@@ -16,7 +16,7 @@ test("requests of one master that hang leave room for another's, and readiness t
   await world.addSecret(minionTarget('sealed', 'greedy'), 'password', 'x');
   await world.addSecret(minionTarget('sealed', 'modest'), 'password', 'x');
   const merger = await world.startMerger({ MERGER_CONCURRENCY: String(CONCURRENCY) });
-  const askPlain = () => modest.client.ask({ minionId: 'plain', pillarenv: 'auto', ttlMs: 2000 });
+  const askPlain = () => modest.client.ask({ minionId: 'plain', pillarenv: 'auto' });
   const isReady = async () => (await fetch(`${merger.url}/readyz`)).ok;
   await waitFor('an answer', async () => (await askPlain()).ok);
   await waitFor('ready', isReady);
@@ -25,18 +25,19 @@ test("requests of one master that hang leave room for another's, and readiness t
   await world.kms.kill('SIGSTOP');
   const flood = (client: typeof greedy.client) =>
     Array.from({ length: 4 * CONCURRENCY }, () =>
-      client.ask({ minionId: 'sealed', pillarenv: 'auto', ttlMs: 9000 }).catch(() => undefined),
+      client.ask({ minionId: 'sealed', pillarenv: 'auto' }).catch(() => undefined),
     );
   const hanging = flood(greedy.client);
   await waitFor('them to be under way', async () => (await pendingOf('greedy')) >= CONCURRENCY / 2);
   for (let i = 0; i < 5; i += 1) assert.deepEqual(outcomeOf(await askPlain()), { role: 'none' });
 
+  assert.equal(await Promise.race([...hanging, 'all still hang']), 'all still hang');
   const more = flood(modest.client);
-  await waitFor('not to be ready', async () => !(await isReady()), { limitMs: 8000 });
+  await waitFor('not to be ready', async () => !(await isReady()));
   await world.kms.kill('SIGCONT');
   await Promise.all([...hanging, ...more]);
   await waitFor('an answer', async () => (await askPlain()).ok);
-  await waitFor('ready again', isReady, { limitMs: 15_000 });
+  await waitFor('ready again', isReady);
 
   async function pendingOf(master: string): Promise<number> {
     const [count] = (await world.admin.xpending(`colonnade:bridge:req:${master}`, 'mergers')) as [number];

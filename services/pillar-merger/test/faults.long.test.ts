@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
-import { rename } from 'node:fs/promises';
+import { readFile, rename } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
-import { BRIDGE_ALIVE_KEY, BRIDGE_GROUP, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
+import {
+  BRIDGE_ALIVE_KEY,
+  BRIDGE_GROUP,
+  bridgeReplyKey,
+  bridgeRequestKey,
+  LIMITS,
+} from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
@@ -61,7 +67,8 @@ test('the KMS goes away: kms_unavailable, and works again when it is back', asyn
 test('the KMS hangs: an error within the time of the request', async () => {
   await world.kms.kill('SIGSTOP');
   try {
-    assert.equal(await outcome(600), 'kms_unavailable');
+    // The merger keeps only milliseconds for this reply, and Redis drops one that comes later.
+    await waitFor('the error', async () => (await outcome(600)) === 'kms_unavailable');
   } finally {
     await world.kms.kill('SIGCONT');
   }
@@ -160,7 +167,7 @@ test('the store goes away: unavailable, and works again when it is back', async 
 test('the bus goes away: no secret is opened, no refusal is given off the record', async () => {
   await world.bus.nats.kill('SIGKILL');
   await untilCode('kms_unavailable');
-  const refused = await master.client.ask({ minionId: 'web-1', pillarenv: 'staging', ttlMs: 4000 });
+  const refused = await master.client.ask({ minionId: 'web-1', pillarenv: 'staging' });
   assert.equal(outcomeOf(refused), 'unavailable');
   await world.bus.nats.restart();
   await waitFor('an answer', works);
@@ -211,16 +218,19 @@ test('poison: the third delivery is answered internal once its last owner is dea
 
 test('asked to stop, a merger answers what it has taken, leaves no consumer, and masters learn that none lives', async () => {
   await world.kms.kill('SIGSTOP');
-  const taken = outcome(1500);
+  const taken = outcome(LIMITS.bridgeTtlMaxMs);
   const key = bridgeRequestKey('salt-1');
   await waitFor(
     'it to be taken',
     async () => ((await world.admin.xpending(key, BRIDGE_GROUP)) as [number])[0] === 1,
   );
   const stopped = merger.kill('SIGTERM');
-  assert.equal(await taken, 'kms_unavailable');
-  await stopped;
+  await waitFor('it to be stopping', async () =>
+    (await readFile(merger.logFile, 'utf8')).includes('"msg":"stopping"'),
+  );
   await world.kms.kill('SIGCONT');
+  assert.deepEqual(await taken, { password: 'sesame' });
+  await stopped;
   assert.deepEqual(await world.admin.xinfo('CONSUMERS', key, BRIDGE_GROUP), []);
   await waitFor('the alive key to expire', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 0);
   await assert.rejects(outcome(), { code: 'unavailable' });

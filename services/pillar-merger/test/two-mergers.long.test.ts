@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { BRIDGE_GROUP, bridgeRequestKey } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { minionTarget, outcomeOf, rootTarget, startWorld } from './support.ts';
@@ -9,6 +10,8 @@ const REQUESTS = 2000;
 const MINIONS = 20;
 /** Requests in the air at once. */
 const WIDTH = 100;
+/** The longest that a merger accepts, so that a stall is not taken for its death. */
+const CLAIM_IDLE_MS = 3000;
 
 test('two mergers, one killed in the middle: every request gets one correct reply, or an error past its time', async () => {
   await using world = await startWorld();
@@ -19,14 +22,22 @@ test('two mergers, one killed in the middle: every request gets one correct repl
     await world.addPillar(minionTarget(`web-${i}`, 'salt-1'), 'me', `web-${i}`);
     await world.addSecret(minionTarget(`web-${i}`, 'salt-1'), 'password', `secret of web-${i}`);
   }
-  const mergers = [await world.startMerger(), await world.startMerger()];
-  for (const { url } of mergers) await waitFor('ready', async () => (await fetch(`${url}/readyz`)).ok);
+  const env = { MERGER_CLAIM_IDLE_MS: String(CLAIM_IDLE_MS) };
+  const mergers = [await world.startMerger(env), await world.startMerger(env)];
+  // A merger reads the keys of tokens at its first request, and does not wait long for them.
+  for (const { url } of mergers) {
+    await waitFor('a first answer of each', async () => {
+      await master.client.ask({ minionId: 'web-0', pillarenv: 'auto' });
+      return /_requests_total\{code="ok"[^}]*\} [1-9]/u.test(await (await fetch(`${url}/metrics`)).text());
+    });
+  }
 
   // A slow answer is not a dead merger: nobody takes it over, however long it takes.
   await world.kms.kill('SIGSTOP');
-  const slow = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 2500 });
+  const slow = master.client.ask({ minionId: 'web-1', pillarenv: 'auto' });
+  await delay(1.5 * CLAIM_IDLE_MS);
   await world.kms.kill('SIGCONT');
-  assert.equal(outcomeOf(slow), 'kms_unavailable');
+  assert.deepEqual(outcomeOf(await slow), { role: 'any', me: 'web-1', password: 'secret of web-1' });
   for (const { logFile } of mergers) assert.doesNotMatch(await readFile(logFile, 'utf8'), /taken over/u);
 
   const ids = new Set<string>();
@@ -35,7 +46,7 @@ test('two mergers, one killed in the middle: every request gets one correct repl
   const askOne = async (n: number): Promise<void> => {
     const me = `web-${n % MINIONS}`;
     const reply = await master.client
-      .ask({ minionId: me, pillarenv: 'auto', ttlMs: 5000 })
+      .ask({ minionId: me, pillarenv: 'auto' })
       .catch((e) => void console.log(String(e)));
     if (reply === undefined) {
       counts.none += 1;
@@ -46,10 +57,21 @@ test('two mergers, one killed in the middle: every request gets one correct repl
     if (reply.ok) assert.deepEqual(outcomeOf(reply), { role: 'any', me, password: `secret of ${me}` });
     counts[reply.ok ? 'ok' : 'error'] += 1;
   };
+  const key = bridgeRequestKey('salt-1');
+  // Without the KMS no request ends, and one merger has no room for all of them.
+  const killWhileHolding = async (): Promise<void> => {
+    await world.kms.kill('SIGSTOP');
+    await waitFor('the mergers to hold all requests', async () => {
+      const [held] = (await world.admin.xpending(key, BRIDGE_GROUP)) as [number];
+      return held === WIDTH - 1;
+    });
+    await mergers[0]?.kill('SIGKILL');
+    await world.kms.kill('SIGCONT');
+  };
   const worker = async (): Promise<void> => {
     while (sent < REQUESTS) {
       sent += 1;
-      if (sent === REQUESTS / 2) await mergers[0]?.kill('SIGKILL');
+      if (sent === REQUESTS / 2) await killWhileHolding();
       await askOne(sent);
     }
   };
@@ -60,7 +82,6 @@ test('two mergers, one killed in the middle: every request gets one correct repl
   assert.deepEqual(counts, { ok: REQUESTS, error: 0, none: 0 });
   const log = await readFile(String(mergers[1]?.logFile), 'utf8');
   assert.match(log, /request taken over/u, 'the dead one held nothing');
-  const key = bridgeRequestKey('salt-1');
   await waitFor('nothing to be left', async () => (await world.admin.xlen(key)) === 0);
   const [pending] = (await world.admin.xpending(key, BRIDGE_GROUP)) as [number];
   assert.equal(pending, 0);
