@@ -51,6 +51,8 @@ describe('a runner that is killed', () => {
       (await prepared.out()).find((one) => one.startsWith('twenty')),
     );
     const pid = Number(line.split(' ')[1]);
+    // The runner starts a hook and stores its pid in one turn, so it answers only after both.
+    await fetch(`${service.url}/healthz`);
     await service.kill('SIGKILL');
     assert.ok(await isRunning(pid), 'the hook has outlived its runner');
     await service.restart();
@@ -59,6 +61,7 @@ describe('a runner that is killed', () => {
     });
     assert.deepEqual(await prepared.out(), ['ten', line, 'thirty']);
     assert.equal(await isRunning(pid), false);
+    await allAcknowledged(prepared);
     await service[Symbol.asyncDispose]();
     const [run] = await waitFor('the history', () => {
       const runs = historyOf(prepared);
@@ -79,11 +82,11 @@ describe('a runner that is killed', () => {
     await using service = await startProcess(prepared);
     const clocks: string[] = [];
     for (let round = 0; round < 3; round++) {
+      const enough = (await prepared.out()).length + 3 + 5 * round;
       for (let i = 0; i < 10; i++) {
         const subject = `/pillars/p${i % 3}`;
         clocks.push((await prepared.publish('pillar.updated', subject, { pid: 'p' })).clock);
       }
-      const enough = (await prepared.out()).length + 3 + 5 * round;
       await waitFor('some hooks', async () => (await prepared.out()).length >= enough, { everyMs: 1 });
       await service.kill('SIGKILL');
       await service.restart();
@@ -133,14 +136,14 @@ describe('two runners on one folder', () => {
     await prepared.hook(
       'pillar-changed',
       '10',
-      `mkdir ${prepared.dir}/lock || echo overlap >> $OUT; sleep 0.02; rmdir ${prepared.dir}/lock; echo ran >> $OUT`,
+      `flock -n ${prepared.dir}/lock sleep 0.02 || echo overlap >> $OUT; echo ran >> $OUT`,
     );
     prepared.env.HOOKS_CONCURRENCY = '1';
     const one = await startProcess(prepared, 'one');
-    await using two = await startProcess(prepared, 'two');
     const leads = async ({ url }: ServiceProcess) =>
       /hook_runner_leads\{[^}]*\} 1/u.test(await (await fetch(`${url}/metrics`)).text());
     await waitFor('one to lead', () => leads(one));
+    await using two = await startProcess(prepared, 'two');
     assert.equal(await leads(two), false);
     for (let i = 0; i < 10; i++) await prepared.publish('pillar.updated', `/pillars/${i}`, { pid: 'p' });
     await waitFor('a first hook', async () => (await prepared.out()).length > 0, { everyMs: 1 });
