@@ -27,6 +27,13 @@ describe('policies that come into force in batches', () => {
     for (const minion of MINIONS) await estate.minion(MASTER, minion, []);
     ({ pid } = await estate.pillar({ tgt_type: 'root' }, 'motd', 'value 0'));
     await inForce('value 0');
+    // Policies are in force before their generation is stored.
+    const isIdle = async () => {
+      const { value } = await world.api.call('GET', '/generations/current');
+      const { running, is_due } = value as { running: unknown; is_due: boolean };
+      return running === null && !is_due;
+    };
+    await waitFor('the generations to end', isIdle, LONG);
   });
   after(() => owned.disposeAsync());
 

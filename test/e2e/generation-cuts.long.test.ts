@@ -161,8 +161,9 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
   for (const step of STEPS) {
     for (const victim of victimsAt(step)) {
       test(`at ${step}, ${victim} killed`, async () => {
-        const reached = path.join(world.stack.dir, 'reached');
-        const go = path.join(world.stack.dir, 'go');
+        // These files stay, because a hook may still look for them after the test.
+        const reached = path.join(world.stack.dir, `reached-${step}-${victim}`);
+        const go = path.join(world.stack.dir, `go-${step}-${victim}`);
         const hook = path.join(world.stack.hooksDir, step, '05-hold');
         const script = `#!/bin/sh\n# HOOK_KILL_TIMEOUT = 60 s\n: > ${reached}\nwhile [ ! -e ${go} ]; do sleep 0.02; done\n`;
         await mkdir(path.dirname(hook), { recursive: true });
@@ -198,7 +199,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
           LONG,
         );
         for (const minion of MINIONS) await assert.rejects(stat(rules(minion, 'rules.new')), /ENOENT/u);
-        await Promise.all([hook, refuse, reached, go].map((file) => rm(file, { force: true })));
+        await Promise.all([hook, refuse].map((file) => rm(file, { force: true })));
         assert.deepEqual(watching.faults, []);
       });
     }

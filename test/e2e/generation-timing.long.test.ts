@@ -59,7 +59,10 @@ describe('the steps of a generation', () => {
     const second = await waitFor('the one of the pillar', async () => {
       const steps = await scrape();
       const isMoved = ALL.every((step) => (steps.get(step)?.count ?? 0) > (first.get(step)?.count ?? 0));
-      return isMoved ? steps : undefined;
+      // A late event starts a generation that moves the counts too, but writes no minion.
+      const hasWritten =
+        (steps.get(STEPS.readyHooks)?.seconds ?? 0) > (first.get(STEPS.readyHooks)?.seconds ?? 0);
+      return isMoved && hasWritten ? steps : undefined;
     });
     for (const step of ALL) {
       const { seconds = 0 } = second.get(step) ?? {};
@@ -73,7 +76,7 @@ describe('the steps of a generation', () => {
     const told = lines.filter(
       ({ namespace, msg }) => namespace === 'policy.generation.timing' && msg === 'Timing summary',
     );
-    const { generation } = told.at(-1);
+    const { generation } = lines.findLast(({ msg }) => msg === 'Timing summary, in all');
     const own = lines.filter((line) => line.generation === generation);
     assert.partialDeepStrictEqual(own[0], { nodes: 1, rules: 2, directives: 0, techniques: 0 });
     assert.partialDeepStrictEqual(lines, [{ msg: 'Changed nodes will be written', nodesSoFar: 1 }]);

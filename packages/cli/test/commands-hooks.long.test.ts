@@ -42,7 +42,7 @@ async function prepareDiff({ api }: TestStack): Promise<void> {
   const estate = writeEstate(api);
   const target = { tgt_type: 'minion', master: 'salt', minion_id: 'web-2' };
   await estate.minion('salt', 'web-2', []);
-  const { pid } = await estate.pillar(target, 'motd', 'one');
+  await estate.pillar(target, 'motd', 'one');
   const names = async () => {
     const answer = await api.send('GET', '/masters/salt/minions/web-2/policies/diff');
     const { changes = [] } = toPlain(answer.value ?? null) as {
@@ -51,8 +51,13 @@ async function prepareDiff({ api }: TestStack): Promise<void> {
     return changes.map(({ name, after: value }) => `${name}=${String(value)}`).join();
   };
   await waitFor('the first policies', async () => (await names()).includes('motd=one'));
-  await estate.update(pid, 'two');
-  await estate.pillar(target, 'db_password', 'S3CRET', true);
+  // An import is one write, so both changes are in one generation.
+  const lines = [
+    { name: 'motd', value: 'two' },
+    { name: 'db_password', value: 'S3CRET', is_secret: true },
+  ].map((pillar) => `${JSON.stringify({ kind: 'pillar', ...target, ...pillar })}\n`);
+  const headers = { 'content-type': 'application/x-ndjson' };
+  await (await api.stream('POST', '/import', { body: new Blob(lines).stream(), headers })).text();
   await waitFor('the second policies', async () => /db_password=undefined,motd=two/u.test(await names()));
 }
 
