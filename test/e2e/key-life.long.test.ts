@@ -260,6 +260,9 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
       );
       await post('destroy', { version: before });
     }
+    // How much the clients did meanwhile depends on the machine. Slow restarts give more refusals than answers.
+    const hasWorked = () => merges > 50 && passing + 1 < merges / 2 && samples.length > 20;
+    await waitFor('enough merges and seals', hasWorked, { limitMs: 60_000 });
     stopping.abort();
     await Promise.all(busy);
     assert.deepEqual(faults.slice(0, 3), []);
