@@ -328,7 +328,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
   test('a store that is open on the empty database cannot write into a copy', async () => {
     const source = await filled(sqlite());
     const target = mongodb();
-    await using early = await openMongoStore({ ...target, writeTimeoutMs: 500 });
+    await using early = await openMongoStore(target);
     let outcome: Promise<unknown> | undefined;
     const onProgress = async () => {
       outcome ??= write(early, create('x')).catch((thrown: { code: string }) => thrown.code);

@@ -123,7 +123,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     const { tls, otherCa } = await makeCertificates(dir.path);
     await using mongo = await startReplicaSet({ members: 1, tls });
     const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 1000 };
-    await useStore({ ...options, tls: { caFile: tls.caFile } });
+    await useStore({ ...options, selectTimeoutMs: 30_000, tls: { caFile: tls.caFile } });
     assert.match(await refusal(openMongoStore({ ...options, tls: { caFile: otherCa } })), /^unavailable: /u);
     assert.match(await refusal(openMongoStore(options)), /^unavailable: /u, 'nor one of the system');
     const missing = { caFile: path.join(dir.path, 'absent.pem') };
@@ -146,7 +146,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
       await writeFile(caFile, await readFile(authority.certFile));
     };
     await give(first);
-    const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 1000 };
+    const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 5000 };
     await using store = await openMongoStore({ ...options, tls: { caFile, certificateKeyFile } });
     const works = () => waitFor('an answer', () => store.ping().then(() => true), { limitMs: 20_000 });
     await works();

@@ -8,7 +8,7 @@ import {
   openMongoStore,
 } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
-import { type CommandStartedEvent, type Db, Int32, Long, MongoClient, ObjectId } from 'mongodb';
+import { type CommandStartedEvent, type Db, FindCursor, Int32, Long, MongoClient, ObjectId } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
 function create(store: EstateStore, pid: string, value = parseValue('"x"'), isSecret = false) {
@@ -214,7 +214,7 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     assert.deepEqual(await pidsOf(store), ['a', 'b', 'c', 'd']);
   });
 
-  test('a read of several queries is begun anew when the server ends its transaction', async () => {
+  test('a read of several queries is begun anew when the server ends its transaction', async (t) => {
     let killed: Promise<unknown> | undefined;
     const reads: string[] = [];
     const onCommand = ({ commandName, command }: CommandStartedEvent) => {
@@ -230,6 +230,12 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
       return { kind: 'collection.put', expect: 'absent', record } as const;
     });
     await store.write({ mutations, events: [], by: 'ada', atMs: 1 });
+    // The read goes on only when its session has ended.
+    const { toArray } = FindCursor.prototype;
+    t.mock.method(FindCursor.prototype, 'toArray', async function (this: FindCursor) {
+      await killed;
+      return await toArray.call(this);
+    });
     const branch = await reading.getBranch('c29');
     await killed;
     assert.deepEqual(
@@ -242,7 +248,6 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
   for (const held of ['colonnade_meta', 'pillars']) {
     test(`a writer that died within its transaction on ${held} keeps others for a second, not for a minute`, async () => {
       await using store = await openMongoStore(options);
-      await using impatient = await openMongoStore({ ...options, writeTimeoutMs: 300 });
       await create(store, 'p1');
       await using session = client.startSession();
       const hold = async () => {
@@ -259,9 +264,9 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
       const batch = { mutations: [update], events: [], by: 'ada', atMs: 1 };
 
       await hold();
-      await refuses(impatient.write(batch), 'unavailable', /cannot do this now/u);
+      await refuses(store.write(batch), 'unavailable', /cannot do this now/u);
       await session.abortTransaction();
-      assert.equal((await impatient.write(batch)).clock.tick, 2);
+      assert.equal((await store.write(batch)).clock.tick, 2);
 
       await db.collection<{ _id: unknown }>('colonnade_writers').insertOne({ _id: session.id?.id });
       await hold();

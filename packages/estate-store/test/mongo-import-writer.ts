@@ -1,8 +1,14 @@
 import { openMongoStore } from '@colonnade/estate-store';
 
-/** A process that stages an import and switches to it, until somebody kills it. */
+/** A process that stages an import and switches to it, and kills itself before it commits the switch. */
 const { options, rows } = JSON.parse(process.env.COLONNADE_TEST_IMPORT ?? '{}');
-const store = await openMongoStore(options);
+let isSwitching = false;
+const store = await openMongoStore({
+  ...options,
+  onCommand({ commandName }) {
+    if (isSwitching && commandName === 'commitTransaction') process.kill(process.pid, 'SIGKILL');
+  },
+});
 const root = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
 for (let start = 0; start < rows; start += 100) {
   await store.stageImport(
@@ -13,5 +19,6 @@ for (let start = 0; start < rows; start += 100) {
     })),
   );
 }
+isSwitching = true;
 await store.applyImport('killed', { changes: rows, by: 'ada', atMs: 1, events: [] });
 await store[Symbol.asyncDispose]();

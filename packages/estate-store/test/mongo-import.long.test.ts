@@ -99,6 +99,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
         await setImmediate();
       }
     })();
+    await waitFor('a first write', () => written > 0);
     const before = written;
     const { clock } = await store.applyImport('i', { changes: ROWS, by: 'ada', atMs: 1, events: [] });
     isOver = true;
@@ -119,11 +120,8 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     const script = new URL('./mongo-import-writer.ts', import.meta.url).pathname;
     const child = spawn(process.execPath, [script], { env, stdio: 'inherit' });
     const inSwitch = { held_until: { $gt: new Date() } };
-    await waitFor('its switch', async () => (await writers.countDocuments(inSwitch)) > 0, {
-      limitMs: 120_000,
-    });
-    child.kill('SIGKILL');
-    await once(child, 'exit');
+    assert.deepEqual(await once(child, 'exit'), [null, 'SIGKILL']);
+    assert.equal(await writers.countDocuments(inSwitch), 1);
     const { rows } = await store.listPillars({ tgtTypes: ['root'] }, { after: undefined, limit: 500 });
     assert.deepEqual(rows, []);
     const clock = await waitFor(

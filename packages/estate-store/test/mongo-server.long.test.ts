@@ -31,12 +31,11 @@ const codeOf = (promise: Promise<unknown>) =>
 
 describe('a server that comes and goes', { skip: await skipWithoutMongod() }, () => {
   let mongo: ReplicaSet;
-  let options: { url: string; database: string; operationTimeoutMs: number; selectTimeoutMs: number };
+  let options: { url: string; database: string };
 
   beforeEach(async () => {
     mongo = await startReplicaSet({ members: 1 });
-    const timeouts = { operationTimeoutMs: 1000, selectTimeoutMs: 1000 };
-    options = { url: mongo.url, database: nameDatabase(), ...timeouts };
+    options = { url: mongo.url, database: nameDatabase() };
   });
   afterEach(() => mongo[Symbol.asyncDispose]());
 
@@ -76,10 +75,13 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
   });
 
   test('a server that is stopped makes calls unavailable instead of holding them; then all goes on', async () => {
-    await using store = await openMongoStore({ ...options, writeTimeoutMs: 1000 });
-    await using reader = await openMongoReader(options);
-    await create(store, 'p1');
-    await look(reader);
+    await using patient = await openMongoStore(options);
+    await create(patient, 'p1');
+    // These two give up soon, so what must succeed with them is waited for.
+    const hasty = { ...options, operationTimeoutMs: 1000, selectTimeoutMs: 1000, writeTimeoutMs: 1000 };
+    await using store = await waitFor('the store', () => openMongoStore(hasty));
+    await using reader = await openMongoReader(hasty);
+    await waitFor('a first snapshot', () => look(reader));
     await mongo.members[0]?.kill('SIGSTOP');
     const calls = [create(store, 'p2'), look(reader), reader.ping(), store.getPillar('p1')];
     const codes = await Promise.all(calls.map(codeOf));

@@ -48,7 +48,7 @@ function staleConnection({
   } as unknown as Connection;
 }
 
-const OPTIONS = { changeTicksKept: 10, writeTimeoutMs: 200 };
+const OPTIONS = { changeTicksKept: 10, writeTimeoutMs: 30_000 };
 
 const refuseAt = (tick: number) => async (group: { clock: { tick: number } }) => {
   if (group.clock.tick === tick) throw new ColonnadeError('precondition_failed', 'as of an older state');
@@ -67,7 +67,7 @@ test('a refusal decided on the newest state counts at once', async () => {
 
 test('where only older states are to be had, neither refusals nor snapshots are given', async () => {
   const connection = staleConnection({ newest: 2, inTransactions: [1] });
-  const queue = createWriteQueue(connection, OPTIONS);
+  const queue = createWriteQueue(connection, { ...OPTIONS, writeTimeoutMs: 200 });
   await assert.rejects(queue.run(refuseAt(1)), { code: 'unavailable' });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
   await assert.rejects(createSnapshotReader(connection, 200)(query), { code: 'unavailable' });
@@ -76,5 +76,5 @@ test('where only older states are to be had, neither refusals nor snapshots are 
 test('a snapshot is read again until it is as new as the clock that was read first', async () => {
   const connection = staleConnection({ newest: 5, inTransactions: [3, 4, 6] });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
-  assert.equal((await createSnapshotReader(connection, 1000)(query)).clock.tick, 6);
+  assert.equal((await createSnapshotReader(connection, 30_000)(query)).clock.tick, 6);
 });

@@ -54,8 +54,10 @@ export function testAnswers(create: h.CreateHarness): void {
 
   test('an answer is kept until it expires, then the key is free', async () => {
     await h.withStore(create, async (store) => {
-      await store.write(create1('p1', draft({ expiresAtMs: Date.now() + 2000 })));
-      assert.notEqual(await store.findIdempotent(draft().scope), undefined);
+      const lasting = draft({ scope: 'bob POST /pillars k1' });
+      await store.write(create1('p0', lasting));
+      await store.write(create1('p1', draft({ expiresAtMs: Date.now() + 200 })));
+      assert.notEqual(await store.findIdempotent(lasting.scope), undefined);
       await h.waitFor(async () =>
         (await store.findIdempotent(draft().scope)) === undefined ? true : undefined,
       );
