@@ -29,7 +29,7 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   const publish = (id: string) =>
     api.publishDurable(
       { subject: auditSubject('pillar-api'), msgId: id, payload: Buffer.from(id) },
-      startCall(2000),
+      startCall(WAIT.limitMs),
     );
   for (let i = 0; i < 20; i++) await publish(`before-${i}`);
   const streams = async () => (await jetstreamManager(await bus.witness())).streams;

@@ -8,6 +8,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import { freePort } from '../../../test/support/free-port.ts';
 import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
@@ -108,7 +109,8 @@ describe('what every command promises', () => {
     const env = { COLONNADE_URL: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
     const refused = await cli.pipe(['status'], { env }).finally(() => proxy[Symbol.asyncDispose]());
     assert.match(refused.stderr, /were not checked: .* 502/u);
-    const silent = await cli.pipe(['status', '--json'], { env });
+    const nobody = { COLONNADE_URL: `http://127.0.0.1:${await freePort()}` };
+    const silent = await cli.pipe(['status', '--json'], { env: nobody });
     assert.match(silent.stdout, /were not checked: .*ECONNREFUSED/u);
     const unnamed = await cli.pipe(['status'], { env: { COLONNADE_URL: '' } });
     assert.match(unnamed.stderr, /were not checked/u);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { link, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { link, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -96,7 +96,7 @@ describe('the file', () => {
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'cut', 20));
     const whole = await readFile(log, 'utf8');
-    await writeFile(log, whole.split('\n').slice(0, 11).join('\n').concat('\n'));
+    await truncate(log, Buffer.byteLength(whole.split('\n').slice(0, 11).join('\n').concat('\n')));
     await publishMany(sink.publisher, 'more', 1);
     const gap = await waitFor('the gap', async () =>
       (await readLines(log))
