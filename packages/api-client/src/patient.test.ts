@@ -6,9 +6,10 @@ import { test } from 'node:test';
 import { createApiClient } from './api-client.ts';
 
 test('a streamed request waits for its answer longer than fetch would', async (t) => {
+  const mayAnswer = Promise.withResolvers<void>();
   await using server = createServer((request, response) => {
     request.resume();
-    setTimeout(() => response.end('late'), 2000);
+    void mayAnswer.promise.then(() => response.end('late'));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   // Loads the dispatcher, whose five minutes are then cut short.
@@ -21,6 +22,9 @@ test('a streamed request waits for its answer longer than fetch would', async (t
 
   const api = createApiClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, 'token');
   const streamed = api.stream('POST', '/import', { body: new Blob(['{}']).stream() });
+  await once(server, 'request');
+  // This request is the later one, so the same limit would have ended the streamed one before it.
   await assert.rejects(api.send('GET', '/pillars'), { code: 'unavailable' });
+  mayAnswer.resolve();
   assert.equal(await (await streamed).text(), 'late');
 });

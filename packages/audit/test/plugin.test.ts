@@ -292,7 +292,11 @@ describe('bodies', () => {
     await using app = await started({ policy: policyOf('- level: RequestResponse') });
     await post(app, '/pillars/import', '{"value":"unknown"}');
     await fetch(new URL('/pillars/1', app.url));
-    const ends = (await readRecords(bus)).filter(({ stage }) => stage === 'ResponseComplete');
+    // The record of a read is stored after its answer.
+    const ends = await waitFor('both ends', async () => {
+      const found = (await readRecords(bus)).filter(({ stage }) => stage === 'ResponseComplete');
+      return found.length >= 2 ? found : undefined;
+    });
     assert.deepEqual(
       ends.map(({ annotations }) => ({ ...annotations })),
       [

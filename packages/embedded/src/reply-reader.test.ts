@@ -79,9 +79,11 @@ test('a connection that is lost is an error for those who wait, and not for the 
   const waiting = reader.receive('never', 20_000);
   await waitFor('the connection', () => opened[0]?.status === 'ready');
   const rejected = assert.rejects(waiting);
-  const [blocked] =
-    /id=(\d+) [^\n]*cmd=blpop/u.exec(String(await pusher.call('CLIENT', 'LIST')))?.slice(1) ?? [];
-  await pusher.call('CLIENT', 'KILL', 'ID', String(blocked));
+  const blocked = await waitFor(
+    'its read',
+    async () => /id=(\d+) [^\n]*cmd=blpop/u.exec(String(await pusher.call('CLIENT', 'LIST')))?.[1],
+  );
+  await pusher.call('CLIENT', 'KILL', 'ID', blocked);
   await rejected;
   await waitFor('the connection again', () => opened[0]?.status === 'ready');
   const next = reader.receive('again', 20_000);

@@ -26,7 +26,7 @@ function run(start: string, stdout: 'pipe' | number = 'pipe'): { child: ChildPro
 }
 
 async function exitOf(child: ChildProcess): Promise<number | null> {
-  const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
+  const [code, signal] = (await once(child, 'close')) as [number | null, string | null];
   assert.equal(signal, null);
   return code;
 }

@@ -87,7 +87,9 @@ describe('with a policy that asks for every body', () => {
     assert.equal((await fetch(url, { method: 'POST', headers, body: text })).status, 200);
     // The record of a read is stored in the background.
     const isRead = async () =>
-      (await auditRecords(world.bus)).some((r) => r.verb === 'get' && r.stage.endsWith('Complete'));
+      (await auditRecords(world.bus)).some(
+        (r) => r.verb === 'get' && r.objectRef?.uid === pid && r.stage.endsWith('Complete'),
+      );
     await waitFor('the last record', isRead);
   });
   after(async () => {
