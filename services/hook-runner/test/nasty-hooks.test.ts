@@ -15,12 +15,19 @@ async function pidIn(hooks: HookFolder, name: string): Promise<number> {
   return await waitFor(name, async () => Number(await readFile(path.join(hooks.path, name), 'utf8')));
 }
 
+/** Holds the runner until the hook has written these files. The runner's timeouts begin only after that. */
+function whenWritten({ path: cwd }: HookFolder, ...names: readonly string[]): { ledger: RunLedger } {
+  const script = 'for name; do until [ -s "$name" ]; do sleep 0.01; done; done';
+  const started = () => void execFileSync('sh', ['-c', script, 'sh', ...names], { cwd, timeout: 30_000 });
+  return { ledger: { known: () => undefined, begun() {}, started, ended() {} } };
+}
+
 describe('a hook that', { concurrency: 4 }, () => {
   test('hangs is warned of, then killed, and stops the run', async () => {
     await using hooks = await hookFolder();
-    await hooks.add('10', 'echo begun; sleep 600');
+    await hooks.add('10', 'echo begun; echo > ready; sleep 600');
     await hooks.add('20', 'exit 0');
-    const run = await hooks.run({ timeouts: short });
+    const run = await hooks.run({ timeouts: short }, whenWritten(hooks, 'ready'));
     assert.equal(run.status, 'error');
     assert.deepEqual(run.slow, ['10']);
     assert.deepEqual(run.notRun, ['20']);
@@ -32,7 +39,7 @@ describe('a hook that', { concurrency: 4 }, () => {
   test('ignores TERM is ended by KILL, and so are its children', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', `trap '' TERM; sleep 600 & echo $! > child; while :; do sleep 600; done`);
-    const { status, signal } = only(await hooks.run({ timeouts: short }));
+    const { status, signal } = only(await hooks.run({ timeouts: short }, whenWritten(hooks, 'child')));
     assert.deepEqual([status, signal], ['killed', 'SIGKILL']);
     const child = await pidIn(hooks, 'child');
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
@@ -62,7 +69,7 @@ describe('a hook that', { concurrency: 4 }, () => {
       '10',
       `(trap '' TERM; echo ready > ready; while :; do sleep 600; done) & echo $! > child; wait`,
     );
-    const run = hooks.run({ timeouts: { warnMs: 50, killMs: 500 } });
+    const run = hooks.run({ timeouts: { warnMs: 50, killMs: 500 } }, whenWritten(hooks, 'ready', 'child'));
     const child = await pidIn(hooks, 'child');
     assert.equal(only(await run).signal, 'SIGTERM');
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
@@ -70,8 +77,13 @@ describe('a hook that', { concurrency: 4 }, () => {
 
   test('cleans up at TERM gets the time for it', async () => {
     await using hooks = await hookFolder();
-    await hooks.add('10', `trap 'sleep 0.2; echo cleaned; exit 7' TERM; sleep 600 & wait`);
-    const { status, code, stdout } = only(await hooks.run({ timeouts: short, graceMs: 20_000 }));
+    await hooks.add(
+      '10',
+      `trap 'sleep 0.2; echo cleaned; exit 7' TERM; (echo > ready; exec sleep 600) & wait`,
+    );
+    const { status, code, stdout } = only(
+      await hooks.run({ timeouts: short, graceMs: 20_000 }, whenWritten(hooks, 'ready')),
+    );
     assert.deepEqual([status, code, stdout], ['killed', 7, 'cleaned\n']);
   });
 
