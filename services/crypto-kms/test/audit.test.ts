@@ -38,7 +38,7 @@ const context = {
 };
 const reveal = async () =>
   api.request(kmsOpenForApi, await kms.granted(kmsOpenForApi, { context, enc }), call());
-const merge = async (budgetMs = 300) =>
+const merge = async (budgetMs: number) =>
   merger.request(
     kmsOpenForMerger,
     { token, master: 'm1', minion_id: 'web1', items: [{ context, enc }] },
@@ -123,7 +123,8 @@ test('merges go on while their records fit into the buffer, and every one is sto
   let refused = 0;
   // The publishers hold a few on top of the buffer.
   for (let i = 0; i < 60 && refused < 3; i += 1) {
-    await merge().then(
+    // After the first refusal the buffer is full, and a short wait cannot be mistaken for that.
+    await merge(refused === 0 ? 5000 : 300).then(
       () => (answered += 1),
       (error: { code: string }) => {
         assert.ok(['overloaded', 'unavailable'].includes(error.code), error.code);

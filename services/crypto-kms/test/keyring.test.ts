@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { after, before, test } from 'node:test';
+import { after, before, type TestContext, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import {
   type Enc,
@@ -53,13 +53,24 @@ const rotate = async (name = 'pillars') =>
 const versions = async (key = 'pillars') =>
   (await api.request(kmsListKeys, {}, call())).keys.find(({ name }) => name === key)?.versions ?? [];
 
+/** Stops the wall clock, so that a next version stays prepublished. @returns a function that lets the clock go on */
+function holdClock(t: TestContext): () => void {
+  const { now } = Date;
+  let heldMs: number | undefined = now();
+  t.mock.method(Date, 'now', () => heldMs ?? now());
+  return () => {
+    heldMs = undefined;
+  };
+}
+
 test('without a root key there is no keyring, and that is said', async () => {
   await using _service = await kms.start();
   assert.deepEqual((await api.request(kmsListKeys, {}, call())).keys, []);
   await rejects(rotate(), 'conflict');
 });
 
-test('the configured KEK goes on as version one, and what it sealed opens after a rotation, on both replicas', async () => {
+test('the configured KEK goes on as version one, and what it sealed opens after a rotation, on both replicas', async (t) => {
+  const releaseClock = holdClock(t);
   const before = await (async () => {
     await using _service = await kms.start();
     return await seal();
@@ -70,6 +81,7 @@ test('the configured KEK goes on as version one, and what it sealed opens after 
   const made = await rotate();
   assert.equal(made.version.state, 'prepublished');
   await rejects(rotate(), 'conflict');
+  releaseClock();
   // Both replicas answer in turns: whichever seals with the new one, the other opens it.
   const sealed = await waitFor('the new key to seal', async () => {
     const enc = await seal();
@@ -142,7 +154,8 @@ test('a time before the first use that is too short for published keys is said a
   assert.equal(said(), before + 1);
 });
 
-test('the key of identities is listed and rotated by hand, and published before it signs', async () => {
+test('the key of identities is listed and rotated by hand, and published before it signs', async (t) => {
+  const releaseClock = holdClock(t);
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   const published = async () => (await api.request(kmsJwks, {}, call())).keys.length;
   const signer = async (task: string) => {
@@ -157,6 +170,7 @@ test('the key of identities is listed and rotated by hand, and published before 
   assert.equal((await rotate('identity')).version.state, 'prepublished');
   assert.deepEqual([await published(), await signer('t2')], [count + 2, first]);
   await rejects(rotate('identity'), 'conflict');
+  releaseClock();
   await waitFor('the next key to sign', async () => (await signer('t3')) !== first);
   assert.deepEqual(
     (await versions('identity')).map(({ kid, state }) => `${kid} ${state}`),
