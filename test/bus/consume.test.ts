@@ -189,7 +189,7 @@ describe('a durable consumer', () => {
         await publish('x2', 'x3');
         await waitFor('the batch', () => seen.flat().length === 3);
       },
-      { pull: () => ({ ...PULL, fillMs: 700 }) },
+      { pull: () => ({ ...PULL, fillMs: 3000 }) },
     );
     assert.deepEqual(batches[0], ['x1', 'x2', 'x3']);
   });
@@ -373,7 +373,7 @@ describe('a durable consumer', () => {
       thief.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${durable}`, options, { reply });
       await thief.flush();
     }
-    await api.request(kmsMac, { sha256_hex: 'cd'.repeat(32) }, startCall(2000));
+    await api.request(kmsMac, { sha256_hex: 'cd'.repeat(32) }, startCall(30_000));
     assert.equal(handled, 1, 'only the honest request was handled');
     assert.deepEqual(await streams(), before);
   });

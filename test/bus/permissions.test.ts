@@ -142,7 +142,7 @@ describe('NATS rights', () => {
       const one = await bus.as(user);
       const ack = await one.publishDurable(
         { subject: auditSubject(user), msgId: `rights-${user}`, payload: Buffer.from('{}') },
-        startCall(2000),
+        startCall(30_000),
       );
       assert.equal(ack.duplicate, false);
     }

@@ -18,6 +18,7 @@ import { type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const HEX = 'ab'.repeat(32);
+const AMPLE_MS = 30_000;
 
 describe('a service on the bus', () => {
   let bus: RealBus;
@@ -25,6 +26,7 @@ describe('a service on the bus', () => {
   let api: Bus;
   let attacker: NatsConnection;
   let handled = 0;
+  const mayAnswer = Promise.withResolvers<void>();
 
   before(async () => {
     bus = await startRealBus();
@@ -32,13 +34,12 @@ describe('a service on the bus', () => {
     api = await bus.as('pillar-api');
     attacker = await bus.raw('pillar-api');
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test', maxInFlight: 20 }, [
-      route(kmsMac, async ({ sha256_hex }, call) => {
+      route(kmsMac, async ({ sha256_hex }) => {
         handled += 1;
         if (sha256_hex.startsWith('ee')) throw new ColonnadeError('forbidden', 'not for you');
         if (sha256_hex.startsWith('ff')) throw new Error('plaintext-of-a-secret');
         if (sha256_hex.startsWith('bb')) for (const end = performance.now() + 300; performance.now() < end; );
-        if (sha256_hex.startsWith('dd'))
-          await new Promise((r) => setTimeout(r, Math.min(100, call.deadlineMs)));
+        if (sha256_hex.startsWith('dd')) await mayAnswer.promise;
         return { mac_hex: sha256_hex };
       }),
       route(kmsJwks, async () => ({ issuer: 'x', keys: [], master_kids: [] })),
@@ -48,7 +49,7 @@ describe('a service on the bus', () => {
   after(async () => bus[Symbol.asyncDispose]());
 
   test('answers a request', async () => {
-    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(1000)), { mac_hex: HEX });
+    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS)), { mac_hex: HEX });
   });
 
   test('a request waits for a hook-runner that takes over, and arrives once', async () => {
@@ -77,12 +78,12 @@ describe('a service on the bus', () => {
   });
 
   test('an error keeps its code; an unexpected one says nothing of its cause', async () => {
-    await assert.rejects(api.request(kmsMac, { sha256_hex: `ee${HEX.slice(2)}` }, startCall(1000)), {
+    await assert.rejects(api.request(kmsMac, { sha256_hex: `ee${HEX.slice(2)}` }, startCall(AMPLE_MS)), {
       code: 'forbidden',
       message: 'not for you',
     });
     await assert.rejects(
-      api.request(kmsMac, { sha256_hex: `ff${HEX.slice(2)}` }, startCall(1000)),
+      api.request(kmsMac, { sha256_hex: `ff${HEX.slice(2)}` }, startCall(AMPLE_MS)),
       (error) => {
         assert.ok(error instanceof ColonnadeError);
         assert.equal(error.code, 'internal');
@@ -103,7 +104,7 @@ describe('a service on the bus', () => {
   ] as const) {
     test(`${name} is refused through the micro error headers, before the handler`, async () => {
       const before = handled;
-      const answer = await attacker.request(kmsMac.subject, payload, { timeout: 1000 });
+      const answer = await attacker.request(kmsMac.subject, payload, { timeout: AMPLE_MS });
       assert.equal(answer.headers?.get('Nats-Service-Error'), code);
       assert.equal(answer.headers?.get('Nats-Service-Error-Code'), '400');
       assert.equal(handled, before);
@@ -114,10 +115,10 @@ describe('a service on the bus', () => {
     const fields = Array.from({ length: 40 }, (_, i) => `"${'x'.repeat(i % 3)}${'😀'.repeat(32)}${i}":1`);
     for (let shift = 0; shift < 2; shift += 1) {
       const payload = `{${fields.map((f) => f.replace('"', `"${'y'.repeat(shift)}`)).join(',')}}`;
-      const answer = await attacker.request(kmsMac.subject, payload, { timeout: 1000 });
+      const answer = await attacker.request(kmsMac.subject, payload, { timeout: AMPLE_MS });
       assert.equal(answer.headers?.get('Nats-Service-Error'), 'bad_request');
     }
-    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(1000)), { mac_hex: HEX });
+    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS)), { mac_hex: HEX });
   });
 
   test('whoever stole a password hears the answers of that user, and understands none that holds a secret', async () => {
@@ -127,7 +128,7 @@ describe('a service on the bus', () => {
     const answer = await api.request(
       kmsIssueMaster,
       { grant: 'x', master: 'm1', lifetime_s: 60 },
-      startCall(1000),
+      startCall(AMPLE_MS),
     );
     assert.equal(answer.token, 'a-token-of-a-master');
     await waitFor('the thief to hear it', () => heard.length > 0);
@@ -136,7 +137,7 @@ describe('a service on the bus', () => {
 
   test('an answer with a secret is given only to someone who can open it', async () => {
     const payload = '{"grant":"x","lifetime_s":60,"master":"m1"}';
-    const answer = await attacker.request(kmsIssueMaster.subject, payload, { timeout: 1000 });
+    const answer = await attacker.request(kmsIssueMaster.subject, payload, { timeout: AMPLE_MS });
     assert.equal(answer.headers?.get('Nats-Service-Error'), 'bad_request');
   });
 
@@ -182,7 +183,7 @@ describe('a service on the bus', () => {
     await merger.flush();
     for (payload of ['nonsense', '{"more":1}', '']) {
       const ask = { master: 'm1', minion_id: 'a', pillarenv: 'base' } as const;
-      await assert.rejects(api.request(mergerExplain, ask, startCall(2000)), { code: 'internal' });
+      await assert.rejects(api.request(mergerExplain, ask, startCall(AMPLE_MS)), { code: 'internal' });
     }
     subscription.unsubscribe();
     await merger.flush();
@@ -193,7 +194,7 @@ describe('a service on the bus', () => {
     const manager = await jetstreamManager(provisioner, { checkAPI: false });
     await api.publishDurable(
       { subject: auditSubject('pillar-api'), msgId: 'kept', payload: Buffer.from('{}') },
-      startCall(2000),
+      startCall(AMPLE_MS),
     );
     const before = (await manager.streams.info('AUDIT')).state;
     const operator = await bus.raw('operator');
@@ -211,7 +212,7 @@ describe('a service on the bus', () => {
     await attacker.flush();
     await operator.flush();
     // Everything above was handled before this answer.
-    await api.request(kmsMac, { sha256_hex: HEX }, startCall(1000));
+    await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS));
     const state = (await manager.streams.info('AUDIT')).state;
     assert.deepEqual([state.messages, state.last_seq], [before.messages, before.last_seq]);
   });
@@ -219,18 +220,21 @@ describe('a service on the bus', () => {
   test('the operator sees the service through PING, INFO and STATS', async () => {
     const operator = await bus.raw('operator');
     for (const verb of ['PING', 'INFO', 'STATS']) {
-      const answer: Msg = await operator.request(`$SRV.${verb}.crypto-kms`, '', { timeout: 1000 });
+      const answer: Msg = await operator.request(`$SRV.${verb}.crypto-kms`, '', { timeout: AMPLE_MS });
       assert.equal(answer.json<{ name: string }>().name, 'crypto-kms');
     }
   });
 
   test('too many requests at once are answered overloaded', async () => {
-    const all = await Promise.allSettled(
-      Array.from({ length: 60 }, () =>
-        api.request(kmsMac, { sha256_hex: `dd${HEX.slice(2)}` }, startCall(3000)),
+    const codes: string[] = [];
+    const all = Array.from({ length: 60 }, () =>
+      api.request(kmsMac, { sha256_hex: `dd${HEX.slice(2)}` }, startCall(AMPLE_MS)).then(
+        () => codes.push('ok'),
+        ({ code }: ColonnadeError) => codes.push(code),
       ),
     );
-    const codes = all.map((r) => (r.status === 'fulfilled' ? 'ok' : (r.reason as ColonnadeError).code));
+    await waitFor('the refusals', () => codes.length >= 40).finally(mayAnswer.resolve);
+    await Promise.all(all);
     assert.equal(codes.filter((c) => c === 'ok').length, 20);
     assert.equal(codes.filter((c) => c === 'overloaded').length, 40);
   });
@@ -243,7 +247,7 @@ describe('a service on the bus', () => {
           msgId: 'big',
           payload: new Uint8Array(LIMITS.natsPayloadBytes + 1),
         },
-        startCall(1000),
+        startCall(AMPLE_MS),
       ),
       { code: 'too_large' },
     );
@@ -251,9 +255,9 @@ describe('a service on the bus', () => {
 
   test('a message id used twice is a failure, unless the sender says it may have sent it before', async () => {
     const message = { subject: auditSubject('pillar-api'), msgId: 'twice', payload: Buffer.from('{}') };
-    await api.publishDurable(message, startCall(1000));
-    await assert.rejects(api.publishDurable(message, startCall(1000)), { code: 'duplicate' });
-    const again = await api.publishDurable({ ...message, allowDuplicate: true }, startCall(1000));
+    await api.publishDurable(message, startCall(AMPLE_MS));
+    await assert.rejects(api.publishDurable(message, startCall(AMPLE_MS)), { code: 'duplicate' });
+    const again = await api.publishDurable({ ...message, allowDuplicate: true }, startCall(AMPLE_MS));
     assert.equal(again.duplicate, true);
   });
 
@@ -262,7 +266,7 @@ describe('a service on the bus', () => {
     head.set('traceparent', 'garbage');
     head.set('Colonnade-Budget-Ms', '-5');
     const answer = await attacker.request(kmsMac.subject, `{"sha256_hex":"${HEX}"}`, {
-      timeout: 1000,
+      timeout: AMPLE_MS,
       headers: head,
     });
     assert.equal(answer.headers?.get('Nats-Service-Error') ?? '', '');

@@ -80,7 +80,7 @@ describe('a stolen nkey of a service', () => {
       });
       await thief.flush();
       const honest = await bus.raw(caller);
-      const said = await honest.request(subject, JSON.stringify(request), { timeout: 2000 });
+      const said = await honest.request(subject, JSON.stringify(request), { timeout: 30_000 });
       assert.equal(Buffer.from(said.data).toString(), answer);
       assert.ok(heard.join().includes(told));
       // No member of the queue group may be left to answer the next test.

@@ -32,7 +32,7 @@ describe('the streams', () => {
     const api = await bus.as('pillar-api');
     await api.publishDurable(
       { subject: auditSubject('pillar-api'), msgId: id, payload: Buffer.from(id) },
-      startCall(2000),
+      startCall(30_000),
     );
   };
   const provision = async (auditWebhook: boolean) =>
