@@ -41,14 +41,14 @@ function requestText(changes: Fields = {}): string {
     minion_id: 'web-1',
     pillarenv: 'auto',
     token: master.token,
-    ttl_ms: 2000,
+    ttl_ms: LIMITS.bridgeTtlMaxMs,
   };
   return JSON.stringify({ ...good, ...changes });
 }
 
 async function replyTo(payload: string): Promise<unknown> {
   const id = await master.client.sendRaw(payload);
-  const reply = await master.client.receive(id, 3000);
+  const reply = await master.client.receive(id, LIMITS.bridgeTtlMaxMs);
   assert.ok(reply, 'no reply');
   assert.equal(reply.id, id);
   return outcomeOf(reply);
@@ -137,7 +137,7 @@ test('bytes that are no UTF-8, and an entry without the field of a request: bad_
     ['data', requestText(), 'reply_to', 'x'],
   ]) {
     const id = String(await world.admin.xadd(streamKey, '*', ...(fields as [string, Buffer])));
-    const reply = await master.client.receive(id, 3000);
+    const reply = await master.client.receive(id, LIMITS.bridgeTtlMaxMs);
     assert.ok(reply);
     assert.equal(outcomeOf(reply), 'bad_request');
   }
@@ -182,7 +182,7 @@ test('a late request is dropped without a reply', async () => {
   const key = bridgeRequestKey('salt-late');
   await waitFor('its stream', async () => (await world.admin.exists(key)) === 1);
   const id = `${Date.now() - 2500}-0`;
-  await world.admin.xadd(key, id, 'data', requestText({ master: 'salt-late' }));
+  await world.admin.xadd(key, id, 'data', requestText({ master: 'salt-late', ttl_ms: 2000 }));
   await waitFor('it to be dropped', async () => (await world.admin.xlen(key)) === 0);
   assert.equal(await world.admin.exists(bridgeReplyKey('salt-late', id)), 0);
 });

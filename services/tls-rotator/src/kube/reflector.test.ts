@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { KubeClient } from './client.ts';
 import { startReflector } from './reflector.ts';
 
-test('where nothing happens a watch ends and begins again, without a list and without an alarm', async () => {
+test('where nothing happens a watch ends and begins again, without a list and without an alarm', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval', 'Date'] });
+  t.mock.method(performance, 'now', () => Date.now());
   const told: string[] = [];
   const third = Promise.withResolvers<void>();
   const client = {
@@ -17,8 +19,9 @@ test('where nothing happens a watch ends and begins again, without a list and wi
       signal: AbortSignal,
     ) => {
       told.push(`watch from ${resourceVersion}`);
-      if (told.length > 3) third.resolve();
-      await sleep(Number(timeoutSeconds) * 1000, undefined, { signal });
+      if (told.length <= 3) return t.mock.timers.tick(Number(timeoutSeconds) * 1000);
+      third.resolve();
+      await once(signal, 'abort');
     },
   } as unknown as KubeClient;
   await using _reflector = startReflector(client, {
