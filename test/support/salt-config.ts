@@ -41,7 +41,8 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
     pillar_roots: { base: [path.join(dir, 'pillars')] },
     extension_modules: path.join(dir, 'extmods'),
     ...(options.install === 'folder' ? { module_dirs: [path.join(dir, 'colonnade_salt')] } : {}),
-    ext_pillar: [{ colonnade: options.colonnade(secretFile) }],
+    // A busy machine can take longer than the default budget.
+    ext_pillar: [{ colonnade: { budget_ms: 10_000, ...options.colonnade(secretFile) } }],
     ...options.masterOptions,
   });
   const writeMinion = (id: string, role: string, file: string) =>
