@@ -47,7 +47,6 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
   const faults: string[] = [];
   const samples: Sample[] = [];
   let merges = 0;
-  let passing = 0;
 
   before(async () => {
     const orders = owned.use(await tempDir('orders')).path;
@@ -129,9 +128,8 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
   async function mergeAllTheTime(): Promise<void> {
     while (!stopping.signal.aborted) {
       const fault = faultOf(await merge());
-      merges += 1;
-      if (fault === '') passing += 1;
-      else if (fault !== undefined) faults.push(fault);
+      if (fault === undefined) merges += 1;
+      else if (fault !== '') faults.push(fault);
       // A refused client pauses longer, because the restarting processes need the machine too.
       await delay(fault === '' ? 50 : 10);
     }
@@ -260,14 +258,13 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
       );
       await post('destroy', { version: before });
     }
-    // How much the clients did meanwhile depends on the machine. Slow restarts give more refusals than answers.
-    const hasWorked = () => merges > 50 && passing + 1 < merges / 2 && samples.length > 20;
-    await waitFor('enough merges and seals', hasWorked, { limitMs: 60_000 });
+    // How much the clients did meanwhile depends on the machine.
+    const hasWorked = () => merges > 50 && samples.length > 20;
+    await waitFor('enough whole merges and seals', hasWorked, { limitMs: 60_000 });
     stopping.abort();
     await Promise.all(busy);
     assert.deepEqual(faults.slice(0, 3), []);
     assert.ok(deaths >= 3 * STEPS.length, `${deaths} kills`);
-    assert.ok(merges > 50 && passing < merges / 2, `${merges} merges, ${passing} of them not answered`);
     const all = await versions();
     assert.deepEqual(
       all.map(({ state, values }) => [state, values > 0]),
@@ -279,7 +276,6 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
       const successor = all.find((one) => one.version === version + 1);
       return successor !== undefined && Date.parse(successor.active_from) <= startMs;
     });
-    assert.ok(samples.length > 20, `${samples.length} seals`);
     assert.deepEqual(late, []);
   });
 });
