@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import type { Bus } from '@colonnade/bus';
 import {
@@ -120,8 +121,21 @@ export async function publishMany(bus: Bus, prefix: string, count: number, more 
 
 /** Every line of the log and of its rotated and compressed files, oldest first. */
 export async function readLines(logPath: string, extra: readonly string[] = []): Promise<string[]> {
+  const listFiles = () => readdir(path.dirname(logPath)).catch((): string[] => []);
+  for (;;) {
+    const names = await listFiles();
+    const lines = await readListed(logPath, names, extra);
+    // A file that was rotated or compressed meanwhile is missing from the lines.
+    if (isDeepStrictEqual(await listFiles(), names)) return lines;
+  }
+}
+
+async function readListed(
+  logPath: string,
+  names: readonly string[],
+  extra: readonly string[],
+): Promise<string[]> {
   const dir = path.dirname(logPath);
-  const names = await readdir(dir).catch((): string[] => []);
   // While one is compressed, both are there.
   const whole = names.filter((n) => !n.endsWith('.gz') || !names.includes(n.slice(0, -'.gz'.length)));
   const rotated = whole.filter((n) => /^audit-.*\.log(\.gz)?$/u.test(n)).sort();
