@@ -32,12 +32,13 @@ describe('after a purge the files hold nothing of the values', () => {
   const traces = (text: string) =>
     readdirSync(folder).filter((file) => readFileSync(join(folder, file)).includes(text));
   const pidOf = (i: number) => `p${scatter(i)}-${i}`;
-  const fill = async (store: EstateStore) => {
+  const create = (i: number): Mutation => {
     const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', isSecret: false } as const;
-    await each(store, (i) => {
-      const pid = pidOf(i);
-      return { kind: 'pillar.create', record: { ...target, pid, name: pid, value: textOf(i, 0) } };
-    });
+    const pid = pidOf(i);
+    return { kind: 'pillar.create', record: { ...target, pid, name: pid, value: textOf(i, 0) } };
+  };
+  const fill = async (store: EstateStore) => {
+    await each(store, create);
     await each(store, (i) => ({ ...update(i), value: textOf(i, 1), isSecret: false }));
   };
   const update = (i: number) =>
@@ -71,7 +72,19 @@ describe('after a purge the files hold nothing of the values', () => {
     assert.deepEqual(traces('<<exposed-'), []);
   });
 
-  test('once a reader that stood in the way is gone, and after a restart too', async () => {
+  test('once a reader that stood in the way is gone, without a further write', async () => {
+    await using store = await openSqliteStore({ path, busyTimeoutMs: 50 });
+    await write(store, [create(0)]);
+    using reader = new DatabaseSync(path, { readOnly: true });
+    reader.exec('BEGIN');
+    reader.prepare('SELECT count(*) FROM pillars').get();
+    await write(store, [update(0)]);
+    assert.notDeepEqual(traces(mark(0)), [], 'the reader did not stand in the way');
+    reader.exec('COMMIT');
+    await waitFor('nothing to be left', () => traces(mark(0)).length === 0);
+  });
+
+  test('after a restart, if a reader stood in the way until then', async () => {
     const store = await openSqliteStore({ path, busyTimeoutMs: 50 });
     await fill(store);
     const reader = new DatabaseSync(path, { readOnly: true });
