@@ -7,7 +7,10 @@ import type { RunStore } from './store/run-store.ts';
 const DAY_MS = 86_400_000;
 
 /** Removes runs and unusable inventories that are older than the history is kept. */
-export async function pruneHistory(config: HookRunnerConfig, store: RunStore): Promise<void> {
+export async function pruneHistory(
+  config: Pick<HookRunnerConfig, 'historyDays' | 'stateDir'>,
+  store: RunStore,
+): Promise<void> {
   const beforeMs = Date.now() - config.historyDays * DAY_MS;
   try {
     store.forgetBefore(beforeMs);

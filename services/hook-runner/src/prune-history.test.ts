@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { mkdir, readdir, symlink, utimes, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { inventoryFolder } from './inventories.ts';
+import { pruneHistory } from './prune-history.ts';
+import type { RunStore } from './store/run-store.ts';
+
+const store = { forgetBefore() {}, generations: { forgetBefore() {} } } as unknown as RunStore;
+
+test('old inventories are removed, and a missing folder or file is no fault', async () => {
+  await using dir = await tempDir('prune');
+  const config = { stateDir: dir.path, historyDays: 30 };
+  await pruneHistory(config, store);
+  const folder = inventoryFolder(config);
+  await mkdir(folder, { recursive: true });
+  await symlink('nowhere', path.join(folder, 'gone.json'));
+  for (const name of ['new.json', 'old.json']) await writeFile(path.join(folder, name), '{}');
+  await utimes(path.join(folder, 'old.json'), 0, 0);
+  await pruneHistory(config, store);
+  assert.deepEqual((await readdir(folder)).sort(), ['gone.json', 'new.json']);
+});
+
+test('a folder of inventories that cannot be read is a fault', async () => {
+  await using dir = await tempDir('prune');
+  const config = { stateDir: dir.path, historyDays: 30 };
+  const folder = inventoryFolder(config);
+  await mkdir(path.dirname(folder));
+  // Missing rights would not stop root, but a link to itself does.
+  await symlink(folder, folder);
+  await assert.rejects(pruneHistory(config, store), { code: 'ELOOP' });
+});
