@@ -118,11 +118,15 @@ test('a merger may start before its Redis', async () => {
   await world.redis.kill('SIGKILL');
   const early = await world.startMerger();
   assert.equal((await fetch(`${early.url}/readyz`)).status, 503);
+  await waitFor('a second look for masters', async () =>
+    /estate_read_seconds_count\S* (?:[2-9]|\d\d)/u.test(await (await fetch(`${early.url}/metrics`)).text()),
+  );
   await world.redis.restart();
   await waitFor('it to be ready', async () => (await fetch(`${early.url}/readyz`)).ok);
   await world.admit('salt-1');
   await waitFor('an answer', works);
   await early.kill('SIGTERM');
+  assert.doesNotMatch(await readFile(early.logFile, 'utf8'), /a job failed/u);
 });
 
 test('the functions and the groups are gone: works again', async () => {

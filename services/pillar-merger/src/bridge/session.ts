@@ -12,7 +12,7 @@ export type Session = Disposable & {
   readonly fault: string | undefined;
   /** Something is not there any more (functions, groups): prepare again. */
   invalidate(): void;
-  /** Reads the list of masters again. */
+  /** Reads the list of masters again. @throws ColonnadeError `redis_unavailable` */
   refreshMasters(): Promise<void>;
   /** Redis's own clock, milliseconds since the epoch, good to a round trip. Never compared with this host's. */
   nowMs(): number;
@@ -82,7 +82,7 @@ export function createSession(options: SessionOptions): Session {
       fail("Redis lost the bridge's functions or consumer groups", events.lost);
       wake();
     },
-    refreshMasters: () => updateStreams(options),
+    refreshMasters: () => updateStreams(options).catch((thrown) => Promise.reject(fromRedisError(thrown))),
     nowMs: () => clock.redisMs + (performance.now() - clock.atMs),
     [Symbol.dispose]() {
       commands.off('ready', wake);
