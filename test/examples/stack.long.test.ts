@@ -1,5 +1,4 @@
-// Types the examples of every command's help into a terminal, against real servers.
-
+// Runs the examples of every command's help against real servers: plain ones in this process, the others in bash.
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
