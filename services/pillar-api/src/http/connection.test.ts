@@ -7,7 +7,7 @@ import { fastify } from 'fastify';
 import { limitArrival } from './connection.ts';
 import { acceptStreams } from './streamed-route.ts';
 
-const SILENCE_MS = 300;
+const SILENCE_MS = 1000;
 const TYPE = 'application/x-ndjson';
 const BYTES = 4 * 2 ** 20;
 

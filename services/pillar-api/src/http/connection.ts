@@ -80,6 +80,8 @@ export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_M
       if (request.raw.isPaused()) request.raw.setTimeout(silenceMs);
       else giveUp(request);
     });
+    // The silence counts from the end of such a pause.
+    request.raw.on('resume', () => request.raw.complete || request.raw.setTimeout(silenceMs));
     // The handler's own time is not limited here.
     request.raw.once('end', () => request.raw.setTimeout(0));
   });
