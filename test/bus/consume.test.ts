@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { type Bus, type ConsumeOptions, type Delivery, DONE, type Verdict } from '@colonnade/bus';
@@ -16,6 +17,15 @@ import { neverRedeliver, type RealBus, startRealBus } from '../support/real-bus.
 import { waitFor } from '../support/wait-for.ts';
 
 const PULL = { maxMessages: 10, maxBytes: 8 * 1024 * 1024, waitMs: 500, fillMs: 0 };
+
+/** After SIGSTOP, threads of a process may still run for a moment, and answer. */
+function standsStill(pid: number): boolean {
+  const threads = process.platform === 'linux' ? '-L' : [];
+  const states = execFileSync('ps', [threads, '-o', 'state=', '-p', String(pid)].flat(), {
+    encoding: 'utf8',
+  });
+  return /^(?:T\S*\s*)+$/u.test(states);
+}
 
 describe('a durable consumer', () => {
   let bus: RealBus;
@@ -309,6 +319,7 @@ describe('a durable consumer', () => {
           // Behind it on the same connection: then the batch is here too.
           await sink.ping();
           await bus.nats.kill('SIGSTOP');
+          await waitFor('NATS to stand still', () => standsStill(bus.nats.pid));
         }
         handled += 1;
         return batch.map(() => DONE);
