@@ -71,7 +71,7 @@ describe('the relay', () => {
     const parts = {
       config,
       store,
-      events,
+      events: { ...events, jobFailed() {} },
       retention: {},
       relay: createRelay({ store, bus: api, events, lease }),
     };
