@@ -4,7 +4,7 @@ import path from 'node:path';
 import type { RunOptions } from './options.ts';
 
 /** The folders with the longest files come first, so that no core waits for one of them at the end. */
-const FOLDERS = ['packages', 'services/tls-rotator', 'test', 'services', 'infra', 'scripts'];
+const FOLDERS = ['infra', 'packages', 'services/tls-rotator', 'test', 'services', 'scripts'];
 
 /** A test that takes minutes, or needs a cluster, outages, upgrades or browsers, says so in its file's name. */
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
