@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import path from 'node:path';
@@ -38,6 +39,17 @@ describe('startNats', { skip }, () => {
     assert.equal(nats.port, port);
     assert.notEqual(nats.pid, pid);
     assert.match(await greeting(port), new RegExp(`^INFO .*"port":${port}`));
+  });
+
+  it('stands still once SIGSTOP has been waited for', { skip: process.platform !== 'linux' }, async () => {
+    await using nats = await natsForTests({ configText: '' });
+    for (let round = 0; round < 20; round++) {
+      await nats.kill('SIGSTOP');
+      const threads = `/proc/${nats.pid}/task`;
+      for (const thread of readdirSync(threads))
+        assert.match(readFileSync(`${threads}/${thread}/status`, 'utf8'), /^State:\tT/mu);
+      await nats.kill('SIGCONT');
+    }
   });
 
   it('keeps its configuration and store from other users of the machine', async () => {

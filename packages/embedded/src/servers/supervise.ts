@@ -3,13 +3,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Child, Exit } from './child.ts';
 import type { Report } from './tools.ts';
+import { untilStopped } from './until-stopped.ts';
 
 /** A server process that can be taken away and brought back at the same address. */
 export type RunningServer = AsyncDisposable & {
   /** The pid of the process that runs now. A restart changes it. */
   readonly pid: number;
   readonly logFile: string;
-  /** Sends a signal; for one that ends the process, returns once it has ended. */
+  /** Sends a signal; for one that stops or ends the process, returns once it has done so. */
   kill: (signal: NodeJS.Signals) => Promise<void>;
   /** Ends the process, should it run, and starts it anew with the same address, configuration and store. */
   restart: () => Promise<void>;
@@ -36,6 +37,7 @@ export function superviseServer(
       if (ending.has(signal)) asked.add(child);
       child.signal(signal);
       if (ending.has(signal)) await child.exited;
+      if (signal === 'SIGSTOP') await untilStopped(child.pid);
     },
     restart: async () => {
       asked.add(child);
