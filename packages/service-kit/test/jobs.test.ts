@@ -283,7 +283,8 @@ describe('a table', () => {
 
 test('logUnlessOutage logs a fault of the job, and not a server that is away', async () => {
   const lines: unknown[] = [];
-  const logFailure = logUnlessOutage({ warn: (fields: unknown) => void lines.push(fields) }, 'measure');
+  const logger = { warn: (fields: unknown) => void lines.push(fields) };
+  const logFailure = (error: unknown) => logUnlessOutage(logger, 'measure', error);
   const bug = new TypeError('rows is not iterable');
   for (const error of [new ColonnadeError('unavailable', 'the store is away'), bug]) {
     await using job = startJob({ run: () => Promise.reject(error), logFailure });

@@ -25,7 +25,7 @@ test('listeners hear of a write that arrives during a look at the store, without
   });
   const heard: number[] = [];
   await changes.listen(({ clock }) => heard.push(clock.tick));
-  const parts = { config: { changesPollMs: 3_600_000 }, changes, retention: {}, events: { jobFailed() {} } };
+  const parts = { config: { changesPollMs: 3_600_000 }, changes, retention: {}, events: {} };
   await using job = startJob(pillarApiJobs(parts as unknown as JobParts).streamChanges);
   await job.idle();
   const write = () => {

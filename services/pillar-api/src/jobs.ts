@@ -111,17 +111,17 @@ export function pillarApiJobs(parts: JobParts) {
     measureOutbox: {
       everyMs: 1000,
       run: () => measureOutbox(store, events),
-      logFailure: events.jobFailed('measureOutbox'),
+      logFailure: (error) => events.jobFailed('measureOutbox', error),
     },
     measureTokenEnds: {
       everyMs: 300_000,
       run: () => measureTokenEnds(store, events),
-      logFailure: events.jobFailed('measureTokenEnds'),
+      logFailure: (error) => events.jobFailed('measureTokenEnds', error),
     },
     sweepImports: {
       everyMs: 60_000,
       run: () => sweepImports(store, events),
-      logFailure: events.jobFailed('sweepImports'),
+      logFailure: (error) => events.jobFailed('sweepImports', error),
     },
   } satisfies JobTable;
 }

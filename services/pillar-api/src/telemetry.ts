@@ -118,7 +118,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       tokenEnds.reset();
       for (const { id, atMs } of ends) tokenEnds.set({ token: id }, atMs / 1000);
     },
-    jobFailed: (job: string) => logUnlessOutage(logger, job),
+    jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
     importsSwept(e: { swept: number }): void {
       logger.info(e, 'unfinished imports removed');
     },

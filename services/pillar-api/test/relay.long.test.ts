@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
@@ -71,7 +70,7 @@ describe('the relay', () => {
     const parts = {
       config,
       store,
-      events: { ...events, jobFailed() {} },
+      events,
       retention: {},
       relay: createRelay({ store, bus: api, events, lease }),
     };
@@ -245,9 +244,6 @@ describe('the relay of processes that are killed', () => {
     using db = new DatabaseSync(world.storePath, { timeout: 30_000 });
     db.exec('BEGIN IMMEDIATE');
     await api.kill('SIGSTOP');
-    await waitFor('it to stop', async () =>
-      (await readFile(`/proc/${api.pid}/stat`, 'utf8')).includes(') T '),
-    );
   }
 
   test('kill -9 in the middle of writes: every acknowledged write has its event, once, in order', async () => {

@@ -42,7 +42,7 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
       everyMs: 500,
       waitsFirst: true,
       run: () => masters.look(estate, bridge),
-      logFailure: telemetry.jobFailed('watchMasters'),
+      logFailure: (error) => telemetry.jobFailed('watchMasters', error),
     },
     recordRefusals: {
       everyMs: 10_000,

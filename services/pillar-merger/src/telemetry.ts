@@ -23,7 +23,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     ...requestTelemetry(logger, metrics),
     ...redisTelemetry(logger, metrics),
     ...estateTelemetry(metrics),
-    jobFailed: (job: string) => logUnlessOutage(logger, job),
+    jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
   };
 }
 
