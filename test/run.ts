@@ -88,5 +88,5 @@ async function runAndPrint(file: string): Promise<void> {
 }
 
 await runSideBySide(files, runAndPrint, stopping.signal);
-printSummary(tally, requireAll, Date.now() - start);
 printSlowest(tally);
+printSummary(tally, requireAll, Date.now() - start);

@@ -3,6 +3,7 @@ import type { FileResult, Tally } from './tally.ts';
 
 /** How much of a failed file's own output is shown. */
 const outputLines = 200;
+const summaryLines = 6;
 const slowestFiles = 10;
 
 /** One line for a file that has ended; for one that failed, each failure in full and what the file wrote. */
@@ -24,7 +25,7 @@ export function printFile(result: FileResult, progress: string, requireAll: bool
   }
 }
 
-/** What is worth knowing after the last file: the failures and skips again, by name only. */
+/** What is worth knowing after the last file: the skips, and how each failure began. Some logs keep only their end. */
 export function printSummary(tally: Tally, requireAll: boolean, durationMs: number): void {
   const processorMs = tally.results.reduce((sum, result) => sum + (result.processorMs ?? 0), 0);
   console.log(`\n${tally.results.length} files in ${timesOf({ durationMs, processorMs })}`);
@@ -32,7 +33,13 @@ export function printSummary(tally: Tally, requireAll: boolean, durationMs: numb
     for (const { name, reason } of skips) {
       console.log(`${requireAll ? 'skipped, but required' : 'skipped'}: ${file}: ${name}: ${reason}`);
     }
-    for (const { name } of failures) console.log(`failed: ${file}: ${name}`);
+    for (const { name, error } of failures) {
+      console.log(`failed: ${file}: ${name}`);
+      const lines = describeError(error)
+        .split('\n')
+        .filter((line) => line.trim() !== '');
+      console.log(indent(lines.slice(0, summaryLines).join('\n')));
+    }
   }
 }
 
