@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, closeSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
@@ -22,16 +22,17 @@ async function openWriter(maxBytes = 1_000_000) {
   const names = namesOf(log);
   const { files } = await recover(log, names, { stream: 'made', seq: 0, storedAtNs: 0n });
   const rotated: string[] = [];
+  const replaced: string[] = [];
   const writer = createWriter(files, {
     path: log,
     names,
     maxBytes,
     sync: false,
     onRotated: (file) => rotated.push(file),
-    onReplaced: () => {},
+    onReplaced: (how) => replaced.push(how),
     describeLoss: async () => [],
   });
-  return { log, names, writer, rotated };
+  return { log, names, writer, rotated, replaced };
 }
 
 const entry = (seq: number, text = `line ${seq}`): Entry => ({
@@ -88,3 +89,22 @@ test('what somebody else writes into the log is cut off', async () => {
   assert.equal(readFileSync(log, 'utf8'), 'line 1\nline 2\n');
   await writer.close();
 });
+
+for (const cause of ['rotated', 'deleted']) {
+  test(`a log is ${cause} and the next one cannot be begun: the writer goes on once it can`, async () => {
+    const { log, names, writer, rotated, replaced } = await openWriter(10);
+    await writer.append([entry(1)]);
+    if (cause === 'deleted') await rm(log);
+    // Like a full disk, this keeps the next journal from being written.
+    const obstacle = `${names.journal}.new`;
+    await mkdir(obstacle);
+    const entries = [entry(2)];
+    await assert.rejects(writer.append(entries));
+    await assert.rejects(writer.append(entries));
+    await rmdir(obstacle);
+    await writer.append(entries);
+    assert.equal(readFileSync(log, 'utf8'), 'line 2\n');
+    assert.deepEqual([...rotated.map(() => 'rotated'), ...replaced], [cause]);
+    await writer.close();
+  });
+}

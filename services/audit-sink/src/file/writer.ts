@@ -40,6 +40,8 @@ type State = {
   torn: boolean;
   /** Records about the file itself; they come before anything else. */
   notes: Entry[];
+  /** Set while the files are closed and the next ones could not be begun, as on a full disk. */
+  beginNext?: (() => Promise<void>) | undefined;
 };
 
 export function createWriter(opened: OpenFiles, options: WriterOptions): Writer {
@@ -73,15 +75,17 @@ export function createWriter(opened: OpenFiles, options: WriterOptions): Writer 
 }
 
 async function reopen(state: State, options: WriterOptions): Promise<void> {
+  await state.beginNext?.();
   const there = await inodeOf(options.path);
   const { log, inode, end, point } = state.files;
   if (there?.inode !== inode || there.size < end) {
     const shrunk = there?.inode === inode;
     const deleted = !shrunk && (await log.stat()).nlink === 0;
     const previous = await archiveJournal(options.names, shrunk ? options.path : undefined);
-    await beginAnew(state, options, point, previous);
-    options.onReplaced(shrunk ? 'shrunk' : deleted ? 'deleted' : 'moved');
-    if (shrunk || deleted) await collectLoss(state, options);
+    await beginAnew(state, options, { point, previous }, async () => {
+      options.onReplaced(shrunk ? 'shrunk' : deleted ? 'deleted' : 'moved');
+      if (shrunk || deleted) await collectLoss(state, options);
+    });
     return;
   }
   if (!state.torn && there.size === end) return;
@@ -92,6 +96,7 @@ async function reopen(state: State, options: WriterOptions): Promise<void> {
 
 async function rotate(state: State, options: WriterOptions, point: ChainPoint): Promise<void> {
   const { names } = options;
+  await state.beginNext?.();
   if (state.torn) await cut(state.files);
   const rotated = names.rotatedAt(nextStamp(await names.list(), Date.now()));
   const journal = names.journalOf(rotated);
@@ -99,19 +104,26 @@ async function rotate(state: State, options: WriterOptions, point: ChainPoint): 
   await rename(names.journal, journal);
   await rename(options.path, rotated);
   await syncFolder(names.dir);
-  await beginAnew(state, options, point, path.basename(journal));
-  options.onRotated(rotated);
+  await beginAnew(state, options, { point, previous: path.basename(journal) }, () =>
+    options.onRotated(rotated),
+  );
 }
 
 async function beginAnew(
   state: State,
   options: WriterOptions,
-  point: ChainPoint,
-  previous: string,
+  { point, previous }: Pick<OpenFiles, 'point' | 'previous'>,
+  onBegun: () => void | Promise<void>,
 ): Promise<void> {
+  // First, because a deleted log gives its space back only when it is closed.
   await closeFiles(state.files);
-  state.files = await begin(options.path, options.names, point, previous);
-  state.torn = false;
+  state.beginNext = async () => {
+    state.files = await begin(options.path, options.names, point, previous);
+    state.torn = false;
+    state.beginNext = undefined;
+    await onBegun();
+  };
+  await state.beginNext();
 }
 
 async function collectLoss(state: State, { names, describeLoss }: WriterOptions): Promise<void> {
