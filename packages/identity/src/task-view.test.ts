@@ -75,6 +75,18 @@ test('one that was made a moment ago is looked for at once', async () => {
   assert.equal(await codeOf(view.requireLive('new')), 'ok');
 });
 
+test('one that was made during a read is looked for with another read', async () => {
+  const bucket = newBucket();
+  using _beats = beating(bucket);
+  bucket.say('old', true);
+  const view = createTaskView({ read: bucket.read, staleMs: 5000 });
+  await waitOk(view, 'old');
+  const underWay = view.refresh();
+  bucket.say('new', true);
+  assert.equal(await codeOf(view.requireLive('new')), 'ok');
+  await underWay;
+});
+
 test('the beat that is found there may be as old as the bucket: nothing is let through until a next one', async () => {
   const bucket = newBucket();
   bucket.say('a', true);

@@ -57,13 +57,22 @@ export function createTaskView(options: TaskViewOptions): TaskView {
     if (beatSeq !== undefined && beat !== beatSeq) beatAtMs = atMs;
     beatSeq = beat;
   };
-  const refresh = shareRun(readNews);
+  let isReading = false;
+  const refresh = shareRun(async () => {
+    isReading = true;
+    await readNews().finally(() => {
+      isReading = false;
+    });
+  });
 
   return {
     refresh,
     async requireLive(task) {
       // A new task may be in the bucket, and not here yet.
+      const wasReading = isReading;
       if (isStale() || !live.has(task)) await refresh().catch(onFault);
+      // The read that was under way may have begun before the task was written.
+      if (wasReading && !isStale() && !live.has(task)) await refresh().catch(onFault);
       if (isStale())
         throw new ColonnadeError(
           'unavailable',
