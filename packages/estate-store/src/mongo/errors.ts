@@ -116,6 +116,11 @@ export function isConflict(thrown: unknown): boolean {
   return [WRITE_CONFLICT, LOCK_TIMEOUT].includes(codeOf(thrown));
 }
 
+/** The server ended the transaction during an operation, because it was too old. The driver does not try again. */
+export function isOverdue(thrown: unknown): boolean {
+  return codeOf(thrown) === 290;
+}
+
 /** The server has given a transaction up, as it does after a minute. */
 export function isAborted(thrown: unknown): boolean {
   return ABORTED.includes(codeOf(thrown));

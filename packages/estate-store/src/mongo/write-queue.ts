@@ -4,6 +4,7 @@ import type { Connection } from './connection.ts';
 import {
   isAborted,
   isConflict,
+  isOverdue,
   isWorthRetrying,
   outdated,
   TOO_MUCH,
@@ -150,7 +151,7 @@ function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
     return job(group).catch((thrown: unknown) => {
       // A full cache is reported as a conflict too. The conflict with a dead writer ends with `unblock`.
       const isFull = isConflict(thrown) && isAlone && performance.now() - startedMs > STUCK_MS;
-      throw (isFull || isAborted(thrown)) && ++failures > 1
+      throw isOverdue(thrown) || ((isFull || isAborted(thrown)) && ++failures > 1)
         ? new ColonnadeError('too_large', TOO_MUCH)
         : thrown;
     });
