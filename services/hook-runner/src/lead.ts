@@ -26,6 +26,7 @@ export async function leadOnce(
   if (lock === undefined) return;
   using lead = openLead(path.join(options.stateDir, 'hooks.sqlite'), lock);
   telemetry.leads(lockFile);
+  using _shown = { [Symbol.dispose]: telemetry.leadEnded };
   await endOrphans(lead.store, options.graceMs, telemetry);
   try {
     await work(lead.store, lead.lost);

@@ -164,12 +164,12 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       leads.set(1);
       logger.info({ file }, 'this runner leads');
     },
+    leadEnded: () => leads.set(0),
     standsBy(file: string) {
       leads.set(0);
       logger.info({ file }, 'another runner leads');
     },
     leadLost(file: string) {
-      leads.set(0);
       logger.error(
         { file },
         'no longer the leader: another hook-runner took over, or the state files were removed or replaced',
