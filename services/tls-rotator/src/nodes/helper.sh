@@ -243,12 +243,17 @@ write-previous)
   ;;
 write-key) replace "$key" 0600 ;;
 arm) arm "$1" ;;
-note) replace "$journal" 0600 ;;
+note)
+  IFS= read -r text
+  printf '%s\n' "$text" | replace "$journal" 0600
+  ;;
 park)
+  # Without a whole line, as when the rotator has died, nothing is changed.
+  IFS= read -r text
   is_armed || fail 'no timer is set to restore the manifest'
   read -r _ _ pid <"$deadline"
   extend "$1" "$pid"
-  replace "$journal" 0600
+  printf '%s\n' "$text" | replace "$journal" 0600
   mv "$manifest" "$parked"
   sync "$home" "$folder"
   ;;

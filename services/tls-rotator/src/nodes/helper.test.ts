@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { runTool } from '../../test/pki.ts';
 import { parseLook, quote } from './session.ts';
+
+const helper = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
 
 test('a quoted word is one word to a shell, whatever stands in it', () => {
   for (const word of ['plain', "it's", '$(id)', '`id`', 'a b', '"x"', '\\', 'a\nb', '', "'", '*', '; exit 3'])
@@ -29,9 +32,21 @@ test('what look prints is read; what is cut off is refused', () => {
 test('the manifest is read as it is; one that is not in its folder is empty', async () => {
   await using dir = await tempDir('helper');
   const manifest = path.join(dir.path, 'kube-apiserver.yaml');
-  const helper = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
   const read = () => runTool('/bin/sh', '-c', helper, 'colonnade', 'read-manifest', manifest, '/none', '-');
   assert.equal(read(), '');
   writeFileSync(manifest, 'kind: Pod\n');
   assert.equal(read(), 'kind: Pod\n');
+});
+
+test('the journal stays as it is when the rotator dies before it has sent a whole line', async () => {
+  await using dir = await tempDir('helper');
+  const manifest = path.join(dir.path, 'manifests', 'kube-apiserver.yaml');
+  const journal = path.join(dir.path, 'colonnade-tls', 'journal');
+  mkdirSync(path.dirname(journal));
+  writeFileSync(journal, '{"parks":0}\n');
+  for (const input of ['', '{"par']) {
+    const args = ['-c', helper, 'colonnade', 'note', manifest, '/none', '-'];
+    assert.notEqual(spawnSync('/bin/sh', args, { input }).status, 0);
+    assert.equal(readFileSync(journal, 'utf8'), '{"parks":0}\n');
+  }
 });

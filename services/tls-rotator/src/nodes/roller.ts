@@ -213,7 +213,8 @@ function driveJob(deps: RollerDeps, work: Work, look: NodeLook): DriveJob {
     },
     async onPhase(phase, said, facts) {
       const message = look.obstacle?.message ?? said;
-      if (!book.note(name, phase, message, facts)) return;
+      // A failure is no progress. The end of the pass reports it, and `stopped` stays until then.
+      if (!book.note(name, phase, message, facts) || phase === 'Failed') return;
       await work.onProgress(waiting(deps, book, message === '' ? name : `${name}: ${message}`, true));
     },
     async onStep(step, ms) {

@@ -28,7 +28,11 @@ export function createNodeBook(before: readonly NodeStatus[], looks: readonly No
       if (old === undefined) return false;
       const row: NodeStatus = { ...old, phase, message, caHash: hashOnNode(facts) };
       if (message === '') delete row.message;
-      if (phase === 'Writing' && old.phase !== 'Writing') row.startedAt = nowInSeconds();
+      if (phase === 'Writing' && old.phase !== 'Writing') {
+        row.startedAt = nowInSeconds();
+        // An earlier end within the same second would hide this work from `isBegun`.
+        delete row.finishedAt;
+      }
       if ((phase === 'Done' || phase === 'RolledBack') && old.phase !== phase)
         row.finishedAt = nowInSeconds();
       rows.set(name, row);

@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { NodeFacts } from '../rules/node-facts.ts';
+import type { NodeLook } from './look.ts';
+import { createNodeBook, isBegun } from './status-rows.ts';
+
+test('work that begins in the second in which the last work ended counts as begun', (t) => {
+  t.mock.timers.enable({ apis: ['Date'] });
+  const facts = { manifest: { where: 'in-place', ageMs: 0 }, processes: [] } as unknown as NodeFacts;
+  const book = createNodeBook([], [{ node: { name: 'one', address: '192.0.2.1' }, facts } as NodeLook]);
+  const begun = (['Writing', 'Done', 'Writing'] as const).map((phase) => {
+    book.note('one', phase, '', facts);
+    return book.rows().some(isBegun);
+  });
+  assert.deepEqual(begun, [true, false, true]);
+});
