@@ -1,6 +1,6 @@
 // One install at a time: a lock file that names its owner, so that a lock left by a killed run is not in the way.
 import { randomBytes } from 'node:crypto';
-import { mkdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, stat, unlink, writeFile } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
@@ -51,7 +51,7 @@ async function take(file, me) {
 }
 
 /**
- * Takes a dead owner's lock away. The rename lets only one of several waiters do it.
+ * Takes a dead owner's lock away. A second file lets only one waiter at a time do it.
  * @param {string} file
  * @returns {Promise<boolean>} whether it is worth trying again at once
  */
@@ -61,16 +61,19 @@ async function dropStale(file) {
   const info = await stat(file).catch(() => undefined);
   if (!info) return true;
   if (!isStale(owner, Date.now() - info.mtimeMs)) return false;
-  const aside = `${file}.${randomBytes(6).toString('hex')}`;
-  try {
-    await rename(file, aside);
-  } catch {
-    return true;
+  const guard = `${file}.takeover`;
+  if (!(await take(guard, ''))) {
+    // Its holder may have been killed.
+    const held = await stat(guard).catch(() => undefined);
+    if (held && Date.now() - held.mtimeMs > fillingMs) await unlink(guard).catch(() => {});
+    return false;
   }
-  const taken = await readOwner(aside);
-  // Between the look and the rename a new owner may have come: give it back.
-  if (taken !== owner) await rename(aside, file);
-  else await unlink(aside);
+  try {
+    // A new owner may have come since the look.
+    if ((await readOwner(file)) === owner) await unlink(file);
+  } finally {
+    await unlink(guard).catch(() => {});
+  }
   return true;
 }
 
