@@ -91,7 +91,7 @@ class FakeMerger:
         reply = answer if isinstance(answer, str) else make_reply(answer, entry)
         key = f"colonnade:bridge:rep:{self._master}:{entry}"
         self._client.execute_command(
-            "FCALL", "colonnade_bridge_reply", 2, self._stream, key, GROUP, entry, 2000, 2000, reply
+            "FCALL", "colonnade_bridge_reply", 2, self._stream, key, GROUP, entry, 10_000, 10_000, reply
         )
 
 

@@ -171,7 +171,8 @@ class ModuleCase(unittest.TestCase):
             "username": f"master-{MASTER}",
             "password": PASSWORD,
             "token": TOKEN,
-            "budget_ms": 1000,
+            # The longest that the module takes, so that a busy machine causes no timeout.
+            "budget_ms": 10_000,
             **changes,
         }
         return {name: value for name, value in options.items() if value is not None}

@@ -57,7 +57,7 @@ class Answers(ModuleCase):
                 "v": 1,
             },
         )
-        self.assertTrue(100 <= ttl <= 1000, ttl)
+        self.assertTrue(100 <= ttl <= 10_000, ttl)
 
     def test_only_a_minion_whose_key_is_accepted_may_be_registered(self):
         merger = self.merger(lambda request, entry: {"role": "web"})

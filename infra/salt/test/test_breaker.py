@@ -8,9 +8,9 @@ import time
 import unittest
 
 from fake_merger import FakeMerger
-from support import MASTER, ModuleCase, free_port, wait_for
+from support import MASTER, ModuleCase, free_port
 
-FAST = {"failures": 3, "cooldown_ms": 400}
+BREAKER = {"failures": 3, "cooldown_ms": 600_000}
 
 
 class Breaker(ModuleCase):
@@ -21,31 +21,28 @@ class Breaker(ModuleCase):
 
     def fail_times(self, times, **changes):
         for _ in range(times):
-            self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=self.port, breaker=FAST, **changes)
+            self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=self.port, breaker=BREAKER, **changes)
 
     def test_it_opens_after_failures_in_a_row_and_then_asks_nobody(self):
         self.fail_times(3)
         # That nobody is asked then, the requests of the next test show.
-        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=FAST)
+        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
 
     def test_it_closes_when_the_bridge_answers_again(self):
-        answers = [None, None, None]
-        with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: answers.pop() if answers else {}) as m:
-            for _ in range(3):
-                self.refuse("COLONNADE_TIMEOUT", breaker=FAST, budget_ms=200)
-            self.refuse("COLONNADE_CIRCUIT_OPEN", breaker=FAST)
-            self.assertEqual(len(m.requests), 3)
-            wait_for(self.answers, "the cool-down to end", 2)
-            self.compile(breaker=FAST)
+        for _ in range(3):
+            self.refuse("COLONNADE_NO_MERGER", breaker=BREAKER)
+        with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}) as merger:
+            self.refuse("COLONNADE_CIRCUIT_OPEN", breaker=BREAKER)
+            self.end_cooldown()
+            for _ in range(2):
+                self.compile(breaker=BREAKER)
+            self.assertEqual(len(merger.requests), 2)
             self.assertEqual(self.breaker_file()["failures"], 0)
 
-    def answers(self):
-        try:
-            self.compile(breaker=FAST)
-        except Exception as error:
-            self.assertEqual(str(error), "COLONNADE_CIRCUIT_OPEN")
-            return False
-        return True
+    def end_cooldown(self):
+        (file,) = pathlib.Path(self.cachedir, "colonnade").glob("breaker-*.json")
+        seen = json.loads(file.read_text())
+        file.write_text(json.dumps({**seen, "at": seen["at"] - BREAKER["cooldown_ms"] / 1000}))
 
     def breaker_file(self):
         (file,) = pathlib.Path(self.cachedir, "colonnade").glob("breaker-*.json")
@@ -53,33 +50,33 @@ class Breaker(ModuleCase):
 
     def test_a_failed_probe_keeps_it_open(self):
         self.fail_times(3)
-        time.sleep(0.45)
+        self.end_cooldown()
         self.fail_times(1)
-        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=FAST)
+        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
 
     def test_a_success_between_failures_starts_the_count_anew(self):
         def one_failure():
             with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: None):
-                self.refuse("COLONNADE_TIMEOUT", breaker=FAST, budget_ms=200)
+                self.refuse("COLONNADE_TIMEOUT", breaker=BREAKER, budget_ms=200)
 
         for _ in range(3):
             one_failure()
             if self.breaker_file()["failures"] == 2:
                 with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}):
-                    self.compile(breaker=FAST)
+                    self.compile(breaker=BREAKER)
         self.assertEqual(self.breaker_file()["failures"], 1)
 
     def test_a_refusal_is_an_answer(self):
         with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {"$error": "forbidden"}):
             for _ in range(5):
-                self.refuse("COLONNADE_FORBIDDEN", breaker=FAST)
+                self.refuse("COLONNADE_FORBIDDEN", breaker=BREAKER)
 
     def test_other_processes_see_it(self):
         self.fail_times(3)
         child = os.fork()
         if child == 0:
             try:
-                self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=FAST)
+                self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
                 os._exit(0)
             except BaseException:
                 os._exit(1)
@@ -95,7 +92,7 @@ class Breaker(ModuleCase):
                 except BaseException:
                     os._exit(1)
             os.waitpid(child, 0)
-        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=FAST)
+        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
 
     def test_it_is_private_to_the_owner_and_holds_no_secret(self):
         self.fail_times(1)
@@ -108,7 +105,7 @@ class Breaker(ModuleCase):
         shutil.rmtree(self.cachedir)
         pathlib.Path(self.cachedir).touch()
         self.fail_times(3)
-        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=FAST)
+        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
         os.unlink(self.cachedir)
 
     def test_garbage_or_a_state_from_before_a_reboot_does_not_keep_it_open(self):
@@ -127,7 +124,7 @@ class Breaker(ModuleCase):
         file.symlink_to(victim)
         self.fail_times(3)
         self.assertEqual(victim.read_text(), "keep")
-        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=FAST)
+        self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
 
 
 if __name__ == "__main__":

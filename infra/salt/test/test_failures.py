@@ -16,10 +16,6 @@ from fake_merger import FUNCTIONS, FakeMerger
 from support import MASTER, MODULE, PASSWORD, TOKEN, ModuleCase, RedisServer, free_port, wait_for
 
 
-# The longest that the module takes. Had it waited so long instead of refusing, the error would be a timeout.
-LONG_BUDGET_MS = 10_000
-
-
 class Failures(ModuleCase):
     def merger(self, behave=lambda request, entry: {"role": "web"}):
         merger = FakeMerger(self.redis.connection(), MASTER, behave)
@@ -33,26 +29,26 @@ class Failures(ModuleCase):
     def test_no_live_merger(self):
         with self.redis.admin() as client:
             client.execute_command("FUNCTION", "LOAD", FUNCTIONS)
-        self.refuse("COLONNADE_NO_MERGER", budget_ms=LONG_BUDGET_MS)
+        self.refuse("COLONNADE_NO_MERGER")
 
     def test_a_redis_that_no_merger_has_come_to(self):
         self.refuse("COLONNADE_NO_MERGER")
         self.assertIn("functions are not loaded", self.logged())
 
     def test_a_merger_that_comes_between_two_tries_is_met(self):
-        timer = threading.Timer(0.05, self.merger)
-        timer.start()
-        self.addCleanup(timer.join)
-        self.assertEqual(self.compile()["role"], "web")
+        # The merger starts during the pause before the second try.
+        clock = mock.Mock(monotonic=time.monotonic, sleep=lambda _: self.merger())
+        with mock.patch("colonnade_salt.lib.bridge.time", clock):
+            self.assertEqual(self.compile()["role"], "web")
 
     def test_a_full_stream_is_overloaded_at_once(self):
         self.merger(lambda request, entry: None)
         with self.redis.admin() as client:
             client.xadd(f"colonnade:bridge:req:{MASTER}", {"data": "{}"}, id="1-1")
-        self.refuse("COLONNADE_OVERLOADED", max_queue=1, budget_ms=LONG_BUDGET_MS)
+        self.refuse("COLONNADE_OVERLOADED", max_queue=1)
 
     def test_redis_is_down(self):
-        self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=free_port(), budget_ms=LONG_BUDGET_MS)
+        self.refuse("COLONNADE_REDIS_UNAVAILABLE", port=free_port())
 
     def test_redis_takes_the_connection_and_says_nothing(self):
         with socket.create_server(("127.0.0.1", 0)) as server:
@@ -116,6 +112,7 @@ class Failures(ModuleCase):
         self.refuse("COLONNADE_REDIS_UNAVAILABLE")
         self.redis.start()
         with self.redis.admin() as client:
+            wait_for(lambda: client.execute_command("FUNCTION", "LIST"), "the merger's functions")
             wait_for(lambda: client.exists("colonnade:bridge:alive"), "the merger to come back")
         self.assertEqual(self.compile()["role"], "web")
 
@@ -208,13 +205,13 @@ class Forks(ModuleCase):
 
     def test_an_answer_that_drips_in_on_an_open_connection_ends_at_the_budget(self):
         with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}):
-            self.compile()
+            self.compile(budget_ms=3000)
         with socket.create_server(("127.0.0.1", 0)) as server:
             [kept] = connection._idle.values()
             kept._socket, kept.was_dropped = socket.create_connection(server.getsockname()), lambda: False
             self.addCleanup(kept._socket.close)
             threading.Thread(target=_drip, args=(server,), daemon=True).start()
-            self.refuse("COLONNADE_TIMEOUT")
+            self.refuse("COLONNADE_TIMEOUT", budget_ms=3000)
         self.assertEqual(connection._idle, {})
 
     def fork(self, minion):

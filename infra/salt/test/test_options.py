@@ -65,7 +65,7 @@ class Options(ModuleCase):
             self.assertEqual([request["token"] for _, request in merger.requests], ["first", "second"])
 
     def test_the_masters_own_option_is_shared_and_the_entry_wins(self):
-        shared = {"colonnade": self.options(pillarenv="base", budget_ms=300)}
+        shared = {"colonnade": self.options(pillarenv="base")}
         with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}) as merger:
             module = load_module()
             module.__opts__ = {"cachedir": self.cachedir, **shared}

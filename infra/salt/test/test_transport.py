@@ -27,10 +27,6 @@ def make_certificates(folder):
 
 
 class Transport(ModuleCase):
-    def options(self, **changes):
-        # A busy machine needs more than a second to load the system's authorities twice.
-        return super().options(budget_ms=10_000, **changes)
-
     def serve(self, server):
         self.addCleanup(server.stop)
         server.start()
