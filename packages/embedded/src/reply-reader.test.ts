@@ -76,6 +76,8 @@ test('one that was held up gets its reply when it comes', async () => {
 });
 
 test('a connection that is lost is an error for those who wait, and not for the next', async () => {
+  // Each pop ahead takes 100 ms, so this one is still on the first connection when that is killed.
+  for (const key of keysOf('ahead', 200)) reader.receive(key, 20_000).catch(() => {});
   const waiting = reader.receive('never', 20_000);
   await waitFor('the connection', () => opened[0]?.status === 'ready');
   const rejected = assert.rejects(waiting);

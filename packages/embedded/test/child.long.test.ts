@@ -38,7 +38,7 @@ describe('child processes end with their parent', { skip, concurrency: 4 }, () =
         parent.kill(ending as NodeJS.Signals);
       }
       for (const pid of pids) {
-        await waitFor(`process ${pid} to end`, async () => !(await isAlive(pid)), { limitMs: 15_000 });
+        await waitFor(`process ${pid} to end`, async () => !(await isAlive(pid)), { everyMs: 200 });
       }
       const log = await readFile(path.join(dir.path, 'nats.log'), 'utf8');
       assert.doesNotMatch(log, /Trapped/u, 'nats-server got its own stop signal');

@@ -121,6 +121,8 @@ test('merges go on while their records fit into the buffer, and every one is sto
   await removeStream();
   let answered = 0;
   let refused = 0;
+  const refusals = () => kms.logLines.filter((line) => line.includes('request refused')).length;
+  const refusalsBefore = refusals();
   // The publishers hold a few on top of the buffer.
   for (let i = 0; i < 60 && refused < 3; i += 1) {
     // After the first refusal the buffer is full, and a short wait cannot be mistaken for that.
@@ -133,6 +135,7 @@ test('merges go on while their records fit into the buffer, and every one is sto
     );
   }
   assert.equal(refused, 3);
+  await waitFor('the service to give them up too', () => refusals() >= refusalsBefore + 3);
   assert.ok(answered >= BUFFER, `${answered}`);
   await restoreStream();
   await waitFor('all records', async () => (await pending()) === 0);
@@ -142,6 +145,7 @@ test('merges go on while their records fit into the buffer, and every one is sto
 
 test('a stopping service hands over the records it has taken', async () => {
   const service = await kms.start();
+  await waitFor('no record under way', async () => (await pending()) === 0);
   const before = await merges();
   await Promise.all(Array.from({ length: 50 }, () => merge(5000)));
   await service[Symbol.asyncDispose]();

@@ -222,5 +222,5 @@ test('a master that asks for too much is told so, on record; others are not touc
 
 test('a caller asks only what is its own', async () => {
   const bus = await kms.bus.as('pillar-merger');
-  await rejects(bus.request(kmsMac, { sha256_hex: 'ab'.repeat(32) }, call(300)), 'bus_unavailable');
+  await rejects(bus.request(kmsMac, { sha256_hex: 'ab'.repeat(32) }, call()), 'bus_unavailable');
 });

@@ -56,10 +56,12 @@ const versions = async (key = 'pillars') =>
 /** Stops the wall clock, so that a next version stays prepublished. @returns a function that lets the clock go on */
 function holdClock(t: TestContext): () => void {
   const { now } = Date;
-  let heldMs: number | undefined = now();
-  t.mock.method(Date, 'now', () => heldMs ?? now());
+  const heldMs = now();
+  let behindMs: number | undefined;
+  t.mock.method(Date, 'now', () => (behindMs === undefined ? heldMs : now() - behindMs));
+  // It goes on from where it stood. A jump would skip the time in which replicas learn of the version.
   return () => {
-    heldMs = undefined;
+    behindMs = now() - heldMs;
   };
 }
 

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { kmsSeal } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { call, KEK_B64, type PreparedKms, prepareKms } from './support.ts';
@@ -56,10 +57,8 @@ test('a wrong setting ends it with 78 and the reason, without the setting', asyn
 test('killed at any moment of its first start, it starts again with one whole key', async () => {
   const stateDir = path.join(kms.dir, 'killed-state');
   for (const ms of [150, 250, 350]) {
-    const { child, seen, exited } = startProcess({ KMS_STATE_DIR: stateDir });
-    const timer = setTimeout(() => child.kill('SIGKILL'), ms);
-    await Promise.race([exited, waitFor('the ready line', () => readyUrl(seen.output))]);
-    clearTimeout(timer);
+    const { child, exited } = startProcess({ KMS_STATE_DIR: stateDir });
+    await delay(ms);
     child.kill('SIGKILL');
     await exited;
   }

@@ -94,7 +94,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
     );
     assert.ok(files.length >= 6, String(files.length));
     const secrets = [KEK_B64, Buffer.from(KEK_B64, 'base64').toString('hex'), ROOT_KEY.toString('base64')];
-    secrets.push(ROOT_KEY.toString('hex'), kms.admin.token, kms.admin.token.split('_')[2] ?? assert.fail());
+    secrets.push(ROOT_KEY.toString('hex'), kms.admin.token, kms.admin.token.split('_').slice(2).join('_'));
     for (const { parentPath, name } of files) {
       const text = await readFile(path.join(parentPath, name), 'latin1');
       for (const secret of secrets) assert.ok(!text.includes(secret), name);
