@@ -19,7 +19,12 @@ export async function startWebhook(behave?: Behaviour) {
   const server = createServer((request, response) => {
     void (async () => {
       const parts: Buffer[] = [];
-      for await (const part of request) parts.push(part as Buffer);
+      try {
+        for await (const part of request) parts.push(part as Buffer);
+      } catch {
+        // The connection was cut before the list was whole.
+        return;
+      }
       const list = parseValue(Buffer.concat(parts), { maxDepth: 512 }) as ValueObject;
       const items = list.items as ValueObject[];
       const ids = items.map((e) => String(e.auditID));

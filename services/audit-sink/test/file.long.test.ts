@@ -145,8 +145,9 @@ describe('the file', () => {
     const { log, start, has } = await fresh(path.join(disk.path, 'audit'));
     await using running = await start({ AUDIT_LOG_MAXSIZE: '1' });
     const wanted = await publishMany(sink.publisher, 'full', 1200, 'y'.repeat(2500));
-    await waitFor('not ready', async () => (await status(running)) === 503);
-    assert.match(await (await fetch(`${running.url}/readyz`)).text(), /ENOSPC/u);
+    const isFull = async () => /ENOSPC/u.test(await (await fetch(`${running.url}/readyz`)).text());
+    await waitFor('a full disk', isFull);
+    assert.equal(await status(running), 503);
     assert.match(
       await (await fetch(`${running.url}/metrics`)).text(),
       /audit_sink_failing\{backend="file",service="audit-sink"\} 1/u,
@@ -220,6 +221,8 @@ describe('the file', () => {
     await has(wanted);
     await using second = await start();
     for (const round of [1, 2]) {
+      // The lock is checked before a write, not during one. So the last write must be in the journal.
+      await waitFor('the journal', async () => (await verifyLog(log, [])).fault === undefined);
       await rm(`${log}.lock`);
       wanted.push(...(await publishMany(sink.publisher, `removed-${round}`, 200)));
       await has(wanted);

@@ -36,7 +36,10 @@ describe('while records flow', () => {
       if (what === undefined) continue;
       const bytes = typeof what === 'string' ? await readFile(what) : what;
       const end = parseRecord(records.at(-1) ?? '')?.end ?? 0;
-      await writeFile(names.rotatedAt(stamp), bytes.subarray(0, end));
+      // The sink would compress a file that is half written.
+      const draft = path.join(sink.dir, 'put-back');
+      await writeFile(draft, bytes.subarray(0, end));
+      await rename(draft, names.rotatedAt(stamp));
     }
   };
 
@@ -114,10 +117,13 @@ describe('while records flow', () => {
       await flow.more(20);
     }
     await sink.webhook.stop();
-    const inFile = (await readIds(sink.logPath)).length;
-    await waitFor('the file to go on', async () => (await readIds(sink.logPath)).length > inFile + 50);
+    await flow.more(50);
+    // Under the flow, the log is rotated faster than it can be read.
+    const wanted = await flow.stop();
+    const last = wanted.at(-1) as string;
+    await waitFor('the file to go on', async () => (await readIds(sink.logPath)).includes(last));
     await sink.webhook.start();
-    await sink.expectAll(await flow.stop(), putBack);
+    await sink.expectAll(wanted, putBack);
   });
 });
 
@@ -133,8 +139,9 @@ test('while records flow, the disk is full for a while', { skip: skipWithoutMoun
   await using flow = startFlow(sink, 'full', 4);
   const status = async () => (await fetch(`${sink.service.url}/readyz`)).status;
   for (let i = 0; i < 2; i += 1) {
-    await waitFor('a full disk', async () => (await status()) === 503, { limitMs: 60_000 });
-    assert.match(await (await fetch(`${sink.service.url}/readyz`)).text(), /ENOSPC/u);
+    const isFull = async () => /ENOSPC/u.test(await (await fetch(`${sink.service.url}/readyz`)).text());
+    await waitFor('a full disk', isFull, { limitMs: 60_000 });
+    assert.equal(await status(), 503);
     // The API goes on meanwhile.
     await flow.more(50);
     await rm(filler);

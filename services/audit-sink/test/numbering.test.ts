@@ -45,8 +45,9 @@ describe('numbers of the stream', () => {
     const later = await publishMany(sink.publisher, 'later', 5);
     {
       await using running = await sink.start();
-      await waitFor('not ready', async () => (await ready(running)) === 503);
-      assert.match(await (await fetch(`${running.url}/readyz`)).text(), /records 21 to 25 are gone/u);
+      const said = async () => (await fetch(`${running.url}/readyz`)).text();
+      await waitFor('the refusal', async () => /records 21 to 25 are gone/u.test(await said()));
+      assert.equal(await ready(running), 503);
       assert.ok(sink.logLines.some((l) => l.includes('AUDIT_LOG_ACCEPT_GAP_TO')));
       await waitFor('the alert', async () => {
         const [first] = await readStream(sink.bus, EVENTS_STREAM);

@@ -240,7 +240,11 @@ describe('the webhook', () => {
     assert.deepEqual({ ...(fits?.requestObject as object) }, { a: 1n, b: 1 });
     assert.equal(cut?.requestObject, undefined);
     assert.deepEqual({ ...cut?.annotations }, { 'audit.k8s.io/truncated': 'true' });
-    const letters = (await sink.deadLetters()).filter((l) => l.reason === 'too_large');
+    // They are stored after the webhook has answered.
+    const letters = await waitFor('the letters', async () => {
+      const found = (await sink.deadLetters()).filter((l) => l.reason === 'too_large');
+      return found.length >= 2 ? found : undefined;
+    });
     assert.equal(letters.length, 2);
   });
 });
