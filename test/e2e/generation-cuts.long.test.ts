@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { access, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { access, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,6 +9,7 @@ import { Redis } from 'ioredis';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { areGenerationsIdle } from './generations-idle.ts';
 
 const MASTER = 'east';
 const MINIONS = ['web-1', 'db-1'];
@@ -144,6 +145,18 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
   const lastEntry = async () =>
     (await redis.xrevrange(bridgeRefreshKey(MASTER), '+', '-', 'COUNT', 1))[0]?.[0] ?? '0-0';
 
+  /** pillar-api reaches NATS, and no generation or refresh of an earlier test is under way. */
+  const settled = () =>
+    waitFor(
+      'the earlier generations and their refreshes',
+      async () => {
+        if (!(await areGenerationsIdle(world.api))) return false;
+        const lists = await readdir(path.join(world.stack.dir, 'hooks', 'refresh'));
+        return lists.every((name) => name.endsWith('.new'));
+      },
+      LONG,
+    );
+
   const cut = async (victim: (typeof VICTIMS)[number]) => {
     const { nats, mergers } = world.stack;
     if (victim === 'leader') {
@@ -161,6 +174,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
   for (const step of STEPS) {
     for (const victim of victimsAt(step)) {
       test(`at ${step}, ${victim} killed`, async () => {
+        await settled();
         // These files stay, because a hook may still look for them after the test.
         const reached = path.join(world.stack.dir, `reached-${step}-${victim}`);
         const go = path.join(world.stack.dir, `go-${step}-${victim}`);
@@ -206,7 +220,9 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
   }
 
   test('a leader that is stopped keeps the lead, and nobody writes beside it', async () => {
+    await settled();
     const stopped = await leader();
+    await using _goesOn = { [Symbol.asyncDispose]: () => stopped.kill('SIGCONT') };
     await stopped.kill('SIGSTOP');
     const value = `value ${values.length}`;
     values.push(value);

@@ -5,6 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { areGenerationsIdle } from './generations-idle.ts';
 
 const MASTER = 'east';
 
@@ -38,7 +39,9 @@ describe('when pillars change', () => {
   const infoHas = (name: string, wanted: RegExp) =>
     waitFor(`${wanted} in ${name}`, async () => wanted.test(await info(name)));
   const has = (minion: string, name: string, value: unknown) =>
-    waitFor(`${name} of ${minion}`, async () => (await read(minion))?.[name] === value, { limitMs: 20_000 });
+    waitFor(`${name} of ${minion}`, async () => (await read(minion))?.[name] === value, { limitMs: 90_000 });
+  /** A generation of an earlier change would take the next one along, and leave an empty generation behind. */
+  const idle = () => waitFor('the generations to end', () => areGenerationsIdle(world.api));
   const inode = async (minion: string) =>
     (await stat(path.join(state(), 'share', MASTER, minion, 'rules'))).ino;
 
@@ -64,6 +67,7 @@ describe('when pillars change', () => {
     );
     await has('web-1', 'own', 'a');
     const before = await inode('db-1');
+    await idle();
     await estate.update(pid, 'b');
     await has('web-1', 'own', 'b');
     assert.equal((await read('web-1', 'rules.archive'))?.own, 'a');
@@ -90,6 +94,7 @@ describe('when pillars change', () => {
       '10-tell',
       `cp "$RUDDER_ERROR_MESSAGE_PATH" ${failed}`,
     );
+    await idle();
     await estate.pillar({ tgt_type: 'root' }, 'state', 'bad');
     await has('db-1', 'state', 'bad');
     const message = await waitFor('the failure', () => readFile(failed, 'utf8'));

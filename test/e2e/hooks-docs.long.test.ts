@@ -8,6 +8,7 @@ import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/sup
 import { HOOK_EVENT_NAMES } from '../../services/hook-runner/src/run/hook-events.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { areGenerationsIdle } from './generations-idle.ts';
 import { type Example, MORE_EXAMPLES } from './hook-examples.ts';
 
 /** Every section of the page that is named like an event: a script, a command, and what the script says. */
@@ -55,6 +56,7 @@ describe('the examples of docs/hooks.md', () => {
     let changes = 0;
     const isNamed = () => readFileSync(ids, 'utf8').includes("RUDDER_NODE_IDS=('shop-1.example')");
     const changeUntilNamed = async () => {
+      if (!(await areGenerationsIdle(world.api))) return false;
       if (isNamed()) return true;
       changes += 1;
       await writeEstate(world.api).pillar({ tgt_type: 'root' }, `change_${changes}`, changes);

@@ -191,7 +191,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     for (const name of names) await orderDeath((mortals.get(name) ?? assert.fail(name)).orderFile, order);
     await ask().catch(() => undefined);
     const again = async () => {
-      if (await isSo().catch(() => false)) return true;
+      if (await isSo()) return true;
       await ask().catch(() => undefined);
       return undefined;
     };

@@ -53,7 +53,7 @@ describe('the whole line on MongoDB', () => {
       }
     }
     await mongo.members[0]?.kill('SIGKILL');
-    const away = await ask(bridge);
+    const away = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
     assert.equal(away.ok ? 'ok' : away.error.code, 'unavailable');
     await mongo.members[0]?.restart();
     const back = await waitFor('merges to come back', () => merged(bridge), { limitMs: 30_000 });

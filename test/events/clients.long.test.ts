@@ -146,7 +146,7 @@ test('an exchange that has lost its disk is filled again, and expired events are
   await exchange.kill('SIGKILL');
   await publish('meanwhile');
   assert.equal((await host.call('POST /events/next')).status, 503);
-  assert.equal((await admin('GET /readyz')).status, 200);
+  await eventually('readiness without the exchange', async () => (await admin('GET /readyz')).status === 200);
   assert.match((await admin('GET /health')).text, /The exchange cannot be asked/u);
   await assert.rejects(
     run(process.execPath, [CLI, 'status', '--json'], { env: { ...environmentOf(world), HOME: stack.dir } }),

@@ -171,9 +171,13 @@ function findOlder(history: History, truth: Truth): { merge: Merge; key: string;
   const key = 'tree tuned';
   const versions = truth.get(key) ?? [];
   // The last value of all may have come after the last merge.
-  for (let at = versions.length - 1; at >= 2; at -= 1) {
-    const merge = history.merges.findLast(({ seen }) => seen.get(key) === versions[at]?.id);
-    const older = versions[at - 2]?.id;
+  for (let at = versions.length - 1; at >= 1; at -= 1) {
+    const id = versions[at]?.id;
+    const known = history.operations.find((o) => o.key === key && o.outcome === 'ok' && o.value === id);
+    if (known === undefined) continue;
+    // A merge that overlaps the write may rightly see the older version.
+    const merge = history.merges.findLast(({ seen, call }) => call > known.return && seen.get(key) === id);
+    const older = versions[at - 1]?.id;
     if (merge !== undefined && older !== undefined) return { merge, key, older };
   }
   assert.fail('the run changed too little');
