@@ -88,7 +88,16 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
   test('the kustomization starts, and a subscriber gets an event', async () => {
     await until('kubectl -n pillars wait --for=condition=Ready --timeout=5s pod/crypto-kms-0');
     await until('colonnade service create billing');
-    const doctor = runDoctor('pillars', IN_NINE_DAYS);
+    // The age of an installation is that of its streams, which cannot be listed while an inbox is made.
+    const doctor = waitFor(
+      'a report with the streams',
+      async () => {
+        const report = await runDoctor('pillars', IN_NINE_DAYS);
+        assert.doesNotMatch(report, /^FAULT streams /mu);
+        return report;
+      },
+      PATIENTLY,
+    );
     await until("colonnade subscription set billing 'pillar.*'");
     await operator.run(`colonnade service enrol billing --save billing
 printf s3cret | colonnade pillar create first --root --secret; colonnade pillar create second --root --value 2`);

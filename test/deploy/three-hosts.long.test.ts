@@ -84,9 +84,20 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
 
   test('doctor names a wrong clock, a small disk, a master without a user, and what ends soon', async () => {
     await c.sh('mount -t tmpfs -o size=1m tmpfs /var/lib/colonnade/proxy');
-    const { stdout } = await operator.attempt(`colonnade master create salt-west >/dev/null
-echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.cjs
-export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
+    await operator.run(`colonnade master create salt-west
+echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.cjs`);
+    const { stdout } = await waitFor(
+      'a report with the streams and the masters',
+      async () => {
+        const report = await operator.attempt(
+          'export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor',
+        );
+        assert.doesNotMatch(report.stdout, /^FAULT streams /mu);
+        assert.match(report.stdout, /salt-west/u);
+        return report;
+      },
+      PATIENTLY,
+    );
     await c.sh('umount /var/lib/colonnade/proxy');
     await operator.run('colonnade master delete salt-west --yes');
     const faults = [
@@ -125,7 +136,9 @@ export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor`);
     assert.ok(firstRun);
     await a.destroy();
     await site.untilSaltGets('first');
-    await site.untilRuns('printf second | colonnade pillar replace password --root');
+    // A write that fails during the failover may have been stored, and a second one would add a version.
+    await site.untilRuns(`shown=$(colonnade pillar reveal password --root)
+case $shown in *second*) ;; *) printf second | colonnade pillar replace password --root ;; esac`);
     await waitFor('the copy of the audit log', async () => recorded.isSubsetOf(await idsOf(b)), PATIENTLY);
 
     await a.boot();

@@ -189,6 +189,13 @@ exec /etc/kubernetes/real-sync "$@"
         await node.exec('pkill', '-f', 'sshd: root@notty');
         assert.notEqual((await running).end, 'done');
         await rm(node.file(hold));
+        // The helper outlives its connection, and makes the rest of its change.
+        const hasEnded = () =>
+          node.exec('pgrep', '-f', 'colonnade-output-begins').then(
+            () => false,
+            ({ code }) => code === 1,
+          );
+        await waitFor('the cut command to end', hasEnded, LIMIT);
         assert.deepEqual(await drive(bundle), { end: 'done' });
         assert.equal(await present(), bundle);
         assert.equal((await session.look(access)).processes.length, 1);

@@ -152,7 +152,7 @@ describe('what goes wrong on nodes', {
     await plane.cluster.setSecret('ingress', plane.newMaterial('third'));
     await untilMessage('Degraded', 'True RolloutStopped', /node-1: write: .*[Rr]ead-only/u);
     assert.deepEqual(await Promise.all([pids(one), pids(two)]), before);
-    await one.exec('umount', '/etc/kubernetes/pki');
+    await one.exec('umount', '--lazy', '/etc/kubernetes/pki');
     await retry('writable again');
     await rotated();
     assert.notEqual(await pids(two), before[1]);

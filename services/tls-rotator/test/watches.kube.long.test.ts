@@ -82,7 +82,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     });
   };
   const untilHas = (reflector: Reflector<string>, key: string) =>
-    waitFor(key, () => reflector.get(key) !== undefined, { limitMs: 20_000 });
+    waitFor(key, () => reflector.get(key) !== undefined, { limitMs: 90_000 });
   const cluster = () => createCluster(kube.call);
 
   test('lists, follows and forgets', async () => {

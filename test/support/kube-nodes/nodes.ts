@@ -255,6 +255,9 @@ function apiserverFlags(address: string): string[] {
     '--service-account-issuer=https://kubernetes.default.svc',
     '--service-cluster-ip-range=10.0.0.0/24',
     '--endpoint-reconciler-type=none',
+    // By default, an etcd that is busy for two seconds makes every API server unready.
+    '--etcd-healthcheck-timeout=9s',
+    '--etcd-readycheck-timeout=9s',
     `--token-auth-file=${pki}/tokens.csv`,
     '--authorization-mode=RBAC',
     '--disable-admission-plugins=ServiceAccount',
