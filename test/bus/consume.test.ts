@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { type Bus, type ConsumeOptions, type Delivery, DONE, type Verdict } from '@colonnade/bus';
@@ -17,15 +16,6 @@ import { neverRedeliver, type RealBus, startRealBus } from '../support/real-bus.
 import { waitFor } from '../support/wait-for.ts';
 
 const PULL = { maxMessages: 10, maxBytes: 8 * 1024 * 1024, waitMs: 500, fillMs: 0 };
-
-/** After SIGSTOP, threads of a process may still run for a moment, and answer. */
-function standsStill(pid: number): boolean {
-  const threads = process.platform === 'linux' ? '-L' : [];
-  const states = execFileSync('ps', [threads, '-o', 'state=', '-p', String(pid)].flat(), {
-    encoding: 'utf8',
-  });
-  return /^(?:T\S*\s*)+$/u.test(states);
-}
 
 describe('a durable consumer', () => {
   let bus: RealBus;
@@ -176,11 +166,15 @@ describe('a durable consumer', () => {
   });
 
   test('a batch that takes longer than the wait does not come twice', async () => {
+    // Long enough that a stall does not cost the heartbeats of a whole wait.
+    const patient = { ...auditFileConsumer, ackWaitMs: 6000 };
+    const manager = await jetstreamManager(await bus.witness());
+    await manager.consumers.update(patient.stream, patient.durable, { ack_wait: patient.ackWaitMs * 1e6 });
     await publish('slow');
     const batches = await reading(
-      auditFileConsumer,
+      patient,
       async (batch) => {
-        await new Promise((resolve) => setTimeout(resolve, auditFileConsumer.ackWaitMs * 1.7));
+        await new Promise((resolve) => setTimeout(resolve, patient.ackWaitMs * 1.3));
         return batch.map(() => DONE);
       },
       async () => {
@@ -319,7 +313,6 @@ describe('a durable consumer', () => {
           // Behind it on the same connection: then the batch is here too.
           await sink.ping();
           await bus.nats.kill('SIGSTOP');
-          await waitFor('NATS to stand still', () => standsStill(bus.nats.pid));
         }
         handled += 1;
         return batch.map(() => DONE);

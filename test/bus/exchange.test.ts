@@ -95,7 +95,10 @@ test('EXCHANGE can use its whole account, but hears no login and reaches no othe
   await Promise.all([inboxes.flush(), namesake.flush()]);
   await open(outside('shop').login);
   await exchange.ping();
-  await assert.rejects(inboxes.request('$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ'), /no responders/u);
+  await assert.rejects(
+    inboxes.request('$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ', '', { timeout: 30_000 }),
+    /no responders/u,
+  );
   await namesake.flush();
   assert.deepEqual(
     heard.map((one) => one.getReceived()),

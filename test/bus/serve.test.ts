@@ -26,6 +26,7 @@ describe('a service on the bus', () => {
   let api: Bus;
   let attacker: NatsConnection;
   let handled = 0;
+  let frozenMs = 0;
   const mayAnswer = Promise.withResolvers<void>();
 
   before(async () => {
@@ -38,7 +39,7 @@ describe('a service on the bus', () => {
         handled += 1;
         if (sha256_hex.startsWith('ee')) throw new ColonnadeError('forbidden', 'not for you');
         if (sha256_hex.startsWith('ff')) throw new Error('plaintext-of-a-secret');
-        if (sha256_hex.startsWith('bb')) for (const end = performance.now() + 300; performance.now() < end; );
+        if (sha256_hex.startsWith('bb')) frozenMs += 300;
         if (sha256_hex.startsWith('dd')) await mayAnswer.promise;
         return { mac_hex: sha256_hex };
       }),
@@ -151,7 +152,9 @@ describe('a service on the bus', () => {
     assert.ok(merger.isConnected());
   });
 
-  test('a request whose time is up is not worked on, and its answer is not written', async () => {
+  test('a request whose time is up is not worked on, and its answer is not written', async (t) => {
+    frozenMs = performance.now();
+    t.mock.method(performance, 'now', () => frozenMs);
     const ask = (sha256_hex: string, budgetMs: number) => {
       const head = headers();
       head.set('Colonnade-Budget-Ms', String(budgetMs));

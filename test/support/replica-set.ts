@@ -141,7 +141,13 @@ async function initiate(members: readonly ReplicaSetMember[], options: ReplicaSe
     // A member that copied from another one, which a test has stopped, would take long to look for the primary.
     settings: { electionTimeoutMillis: options.electionTimeoutMs ?? 10_000, chainingAllowed: false },
   };
-  await command(first.url, options, { replSetInitiate: config });
+  const ALREADY_INITIALIZED = 23;
+  const isInitiated = () =>
+    command(first.url, options, { replSetInitiate: config }).catch((thrown) => {
+      if (thrown.code !== ALREADY_INITIALIZED) throw thrown;
+      return true;
+    });
+  await waitFor('the replica set to be initiated', isInitiated, WAIT);
   const serves = async ({ url }: ReplicaSetMember) => (await roleOf(url, options)) !== 'none';
   await waitFor(
     'the replica set to elect a primary',

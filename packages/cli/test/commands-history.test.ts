@@ -30,7 +30,7 @@ describe('commands on the history', () => {
     const moment = await cli.pipe(['pillar', 'create', 'moment', '--root', '--value', '1', '--json']);
     const { clock } = JSON.parse(moment.stdout) as { clock: number };
     const count = LIMITS.batchPillars + 3;
-    await Promise.all(Array.from({ length: count }, (_, i) => write.pillar(on, `many-${i}`, 1n)));
+    for (let i = 0; i < count; i++) await write.pillar(on, `many-${i}`, 1n);
     const args = ['scope', 'restore', scope, '--at', String(clock)];
     const shown = await cli.pipe([...args, '--dry-run']);
     assert.equal(shown.stdout.match(/^ *delete /gmu)?.length, count, shown.stderr);

@@ -56,7 +56,14 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
   let mongo: TestMongo;
   let client: MongoClient;
   let db: Db;
-  let options: { url: string; user?: string; password?: string; database: string; by: string };
+  let options: {
+    url: string;
+    user?: string;
+    password?: string;
+    database: string;
+    by: string;
+    selectTimeoutMs: number;
+  };
 
   before(async () => {
     mongo = await mongoForTests();
@@ -73,7 +80,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
   beforeEach(() => {
     const { url, user, password } = mongo;
     const account = user === undefined || password === undefined ? {} : { user, password };
-    options = { url, ...account, database: mongo.freshDatabase(), by: 'adopter' };
+    options = { url, ...account, database: mongo.freshDatabase(), by: 'adopter', selectTimeoutMs: 30_000 };
     db = client.db(options.database);
   });
 

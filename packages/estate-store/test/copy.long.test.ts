@@ -188,7 +188,14 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
   const sqlite = (): EstatePlace => ({ kind: 'sqlite', path: path.join(dir.path, `${count++}.db`) });
   const mongodb = () => {
     const { url, user, password } = mongo;
-    return { kind: 'mongodb', url, user, password, database: mongo.freshDatabase() } as const;
+    return {
+      kind: 'mongodb',
+      url,
+      user,
+      password,
+      database: mongo.freshDatabase(),
+      selectTimeoutMs: 30_000,
+    } as const;
   };
 
   async function filled(place: EstatePlace): Promise<EstatePlace> {

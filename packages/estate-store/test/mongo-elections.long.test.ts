@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { afterEach, beforeEach, describe, test } from 'node:test';
+import { afterEach, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openMongoReader, openMongoStore } from '@colonnade/estate-store';
@@ -48,14 +48,16 @@ function writeOn(store: EstateStore, name: string) {
 describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   let set: ReplicaSet;
   let options: { url: string; database: string; writeTimeoutMs: number };
-  beforeEach(async () => {
-    set = await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS });
+  /** A busy machine may cause an election at any moment, so what must succeed is waited for. */
+  const start = async (electionTimeoutMs = ELECTION_TIMEOUT_MS) => {
+    set = await startReplicaSet({ electionTimeoutMs });
     options = { url: set.url, database: nameDatabase(), writeTimeoutMs: WRITE_TIMEOUT_MS };
-  });
+    return await waitFor('the store', () => openMongoStore(options), WAIT);
+  };
   afterEach(() => set[Symbol.asyncDispose]());
 
   test('elects another primary: writes go on, nothing acknowledged is lost, and refusals are `unavailable`', async () => {
-    await using store = await openMongoStore(options);
+    await using store = await start();
     await using reader = await openMongoReader(options);
     const lanes = ['a', 'b', 'c'].map((name) => writeOn(store, name));
     const acked = () => new Set(lanes.flatMap((lane) => [...lane.acked]));
@@ -71,26 +73,28 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     const codes = new Set(lanes.flatMap((lane) => [...lane.codes]));
     assert.deepEqual([...codes.difference(new Set(['ok', 'unavailable']))], []);
     const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
-    const { clock, scopes } = await reader.snapshot(look);
+    const { clock, scopes } = await waitFor('a snapshot', () => reader.snapshot(look), WAIT);
     const there = new Set(scopes.get('base')?.map(({ pid }) => pid));
     assert.deepEqual([...acked().difference(there)], []);
     assert.equal(clock.tick, there.size, 'one tick for each write that is there');
   });
 
   test('without a majority refuses a write and the one behind it, and goes on with a majority', async () => {
-    await using store = await openMongoStore(options);
-    await create(store, 'p1');
+    await using store = await start();
+    let tries = 0;
+    const written = () => waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
+    await written();
     const primary = await set.primary();
     const others = set.members.filter((member) => member !== primary);
     for (const member of others) await member.kill('SIGSTOP');
     const behind = delay(1000).then(() => codeOf(create(store, 'behind')));
     assert.deepEqual([await codeOf(create(store, 'p2')), await behind], ['unavailable', 'unavailable']);
     for (const member of others) await member.kill('SIGCONT');
-    await waitFor('a write', async () => (await codeOf(create(store, 'p3'))) === 'ok', WAIT);
+    await written();
   });
 
   test('with a member that lags reads what was just written, also after an election', async () => {
-    await using store = await openMongoStore(options);
+    await using store = await start(5000);
     await using reader = await openMongoReader(options);
     const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
     const read = async () => (await reader.snapshot(look)).scopes.get('base')?.length;

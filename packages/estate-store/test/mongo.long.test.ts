@@ -32,7 +32,10 @@ async function createHarness(): Promise<EstateHarness> {
   let isLeftAlone = true;
   const spawnWriter = () => {
     isLeftAlone = false;
-    const env = { ...process.env, COLONNADE_TEST_STORE: JSON.stringify(place()) };
+    const env = {
+      ...process.env,
+      COLONNADE_TEST_STORE: JSON.stringify({ ...place(), writeTimeoutMs: PATIENCE_MS }),
+    };
     return spawn(process.execPath, [WRITER], { stdio: ['ignore', 'pipe', 'inherit'], env });
   };
   return {

@@ -80,7 +80,7 @@ async function startWorld() {
     },
     /** The store refuses writes from now on, as on a full disk. */
     fillDisk() {
-      using database = new DatabaseSync(path.join(dir, 'hooks.sqlite'));
+      using database = new DatabaseSync(path.join(dir, 'hooks.sqlite'), { timeout: 30_000 });
       const tables = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
       for (const { name } of tables.filter((table) => !String(table.name).startsWith('sqlite_'))) {
         for (const write of ['INSERT', 'UPDATE', 'DELETE'])

@@ -136,7 +136,9 @@ describe('two runners on one folder', () => {
     await prepared.hook(
       'pillar-changed',
       '10',
-      `flock -n ${prepared.dir}/lock sleep 0.02 || echo overlap >> $OUT; echo ran >> $OUT`,
+      `exec 9> ${prepared.dir}/lock; flock -n 9 || echo overlap >> $OUT
+      [ -s $OUT ] || { echo holds >> $OUT; exec sleep 600; }
+      sleep 0.02; echo ran >> $OUT`,
     );
     prepared.env.HOOKS_CONCURRENCY = '1';
     const one = await startProcess(prepared, 'one');
@@ -147,9 +149,11 @@ describe('two runners on one folder', () => {
     assert.equal(await leads(two), false);
     for (let i = 0; i < 10; i++) await prepared.publish('pillar.updated', `/pillars/${i}`, { pid: 'p' });
     await waitFor('a first hook', async () => (await prepared.out()).length > 0, { everyMs: 1 });
+    // The runner answers only after it has stored the hook's pid.
+    await fetch(`${one.url}/healthz`);
     await one.kill('SIGKILL');
     await waitFor('the other to lead', () => leads(two));
-    await waitFor('the rest', async () => (await prepared.out()).length >= 9, { limitMs: 30_000 });
+    await waitFor('the rest', async () => (await prepared.out()).length >= 10, { limitMs: 30_000 });
     assert.ok(!(await prepared.out()).includes('overlap'));
     await one[Symbol.asyncDispose]();
   });

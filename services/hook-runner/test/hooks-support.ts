@@ -1,4 +1,5 @@
-import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
+import { chmod, mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { tempDir } from '../../../test/support/temp.ts';
 import type { Ignored } from '../src/run/list-hooks.ts';
@@ -36,7 +37,8 @@ export async function hookFolder(): Promise<HookFolder> {
     path: folder,
     async add(name, script, mode = 0o755) {
       const file = path.join(folder, name);
-      await writeFile(file, `#!/bin/sh\n${script}\n`);
+      // A process that is forked while the file is open would make it fail with ETXTBSY.
+      writeFileSync(file, `#!/bin/sh\n${script}\n`);
       await chmod(file, mode);
       return file;
     },

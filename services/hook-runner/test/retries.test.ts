@@ -45,6 +45,8 @@ test('a new state folder gets the history and the waiting events from their copy
   await until('old', 'uncopied', 0);
   await passes('o-2');
   await until('old', 'retries', 1);
+  // The other event's retry has ended too, and its next one is ten seconds away.
+  await until('old', 'retries WHERE tries >= 2', 1);
   const history = (name: string) =>
     ["runs WHERE status = 'ok'", "results WHERE result ->> 'status' = 'ok'"].map((from) => rows(name, from));
   const before = history('old');

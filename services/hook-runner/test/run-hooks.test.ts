@@ -138,7 +138,7 @@ describe('a run of hooks', { concurrency: 4 }, () => {
 
   test('timeouts stated in the head take the place of the defaults, and bad ones are told of', async () => {
     await using hooks = await hookFolder();
-    await hooks.add('10', '# HOOK_WARN_TIMEOUT = 1 ms\n# HOOK_KILL_TIMEOUT = soon\nsleep 0.2');
+    await hooks.add('10', '# HOOK_WARN_TIMEOUT = 1 ms\n# HOOK_KILL_TIMEOUT = soon\nsleep 2');
     const { status, slow, headFaults, results } = await hooks.run();
     assert.equal(status, 'ok');
     assert.deepEqual(slow, ['10']);

@@ -7,6 +7,7 @@ import {
   encode,
   eventSubject,
   type HookRun,
+  hooksProgress,
   hooksRun,
   KEYS_SOURCE,
   startCall,
@@ -146,11 +147,15 @@ describe('a runner', () => {
 
   test('what warned, failed, was killed or slow is in the log, a metric and the audit', async () => {
     await prepared.hook('key-changed', '10', 'echo careful; exit 40');
-    await prepared.hook('key-changed', '20', '# HOOK_WARN_TIMEOUT = 1 ms\nsleep 0.1; exit 0');
+    const warned = path.join(prepared.dir, 'warned');
+    const untilWarned = `until [ -e ${warned} ]; do sleep 0.01; done`;
+    await prepared.hook('key-changed', '20', `# HOOK_WARN_TIMEOUT = 1 ms\n${untilWarned}`);
     await prepared.hook('key-changed', '30', 'exit 0');
     await prepared.hook('key-changed', '40', '# HOOK_KILL_TIMEOUT = 50 ms\nsleep 600');
     await prepared.hook('key-changed', '50', 'exit 0');
     await prepared.publish('key.activated', '/keys/k2', { kid: 'k2' });
+    await waitFor('the warning', () => prepared.logged('hook runs longer than its warn timeout').length > 0);
+    await writeFile(warned, '');
     const records = await waitFor('the records', async () => {
       const found = (await prepared.audited()).filter((record) => record.startsWith('key-changed'));
       return found.length >= 4 ? found : undefined;
@@ -246,6 +251,8 @@ describe('a runner', () => {
     );
     await assert.rejects(ask('c', 300), { code: 'unavailable' });
     const again = ask('c');
+    // The runner takes requests in order, so it now has the second one.
+    await prepared.api.request(hooksProgress, {}, startCall(30_000));
     await writeFile(path.join(prepared.dir, 'go'), '');
     assert.equal((await again).status, 'ok');
     assert.deepEqual(

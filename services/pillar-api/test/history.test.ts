@@ -441,9 +441,12 @@ describe('the history of a pillar', () => {
       await act(pidOf(second), 'rename', { name: 'last' }, '*');
       await remove(gone);
       const many = LIMITS.batchPillars + 5;
-      const made = Array.from({ length: many }, (_, i) => create(`many-${i}`, i, on('s4')));
-      made.push(create('gone', 'another', on('s4')));
-      for (const answer of await Promise.all(made)) assert.equal(answer.status, 201);
+      for (let from = 0; from < many; from += 20) {
+        const numbers = Array.from({ length: Math.min(20, many - from) }, (_, i) => from + i);
+        const made = await Promise.all(numbers.map((i) => create(`many-${i}`, i, on('s4'))));
+        for (const answer of made) assert.equal(answer.status, 201);
+      }
+      assert.equal((await create('gone', 'another', on('s4'))).status, 201);
 
       const limit = 90;
       const counts = { create: 0, update: 0, delete: 0 };

@@ -98,6 +98,8 @@ test('barring a version refuses what it has signed, and leaves what is closed in
   assertProblem(await post('/keys/identity/min-version', { version: 9 }), 404, 'not_found');
   const good = await newIdentity();
   await rotated('identity');
+  // Makes pillar-api read the keys now, so that it still trusts the barred one below.
+  assert.equal((await ask(good)).status, 200);
   assert.equal((await post('/keys/identity/min-version', { version: 3 })).status, 200);
   {
     await using store = await openSqliteStore({ path: world.storePath });

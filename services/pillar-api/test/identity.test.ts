@@ -54,6 +54,9 @@ describe('identities of workloads', () => {
       await sendPlain(who, 'PUT', '/tasks/template/deploy/defaults', {
         pillars: [{ name: 'saved', value, is_secret: true }],
       });
+    // crypto-kms lets no task through until it has seen two beats of pillar-api.
+    const first = as(identityOf(await newTask()).token);
+    await waitFor('tasks to be known', () => first.call('GET', '/identity/pillars'));
   });
   after(() => world[Symbol.asyncDispose]());
 

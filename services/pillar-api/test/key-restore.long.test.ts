@@ -17,9 +17,11 @@ const run = promisify(execFile);
 /** As docs/keys.md says it: the store, then the state folder, while everything runs. */
 async function backUp(world: { dir: string; storePath: string }, to: string): Promise<void> {
   await mkdir(to, { mode: 0o700 });
-  using db = new DatabaseSync(world.storePath);
+  using db = new DatabaseSync(world.storePath, { timeout: 30_000 });
   db.exec(`VACUUM INTO '${path.join(to, 'backup.db')}'`);
-  await run('tar', ['-C', path.join(world.dir, 'kms'), '-cf', path.join(to, 'kms-state.tar'), '.']);
+  const args = ['-C', path.join(world.dir, 'kms'), '-cf', path.join(to, 'kms-state.tar'), '.'];
+  // Exit code 1 says that the folder changed meanwhile. crypto-kms replaces its files whole.
+  await run('tar', args).catch((error) => assert.equal(error.code, 1, error.stderr));
 }
 
 async function pillarsKey(admin: ApiClient) {

@@ -250,10 +250,12 @@ describe('templates and tasks over HTTP', () => {
     assert.equal(gone.status, 204);
     assert.deepEqual(await forTarget(`tgt_type=task&tgt_id=${id}`), []);
     const wanted = ['task.created', 'task.state_changed', 'task.deleted', 'template.created'];
-    await waitFor('events', async () => {
+    const arePublished = async () => {
       const subjects = (await readStream(world.bus, EVENTS_STREAM)).map(({ subject }) => subject);
       return wanted.every((type) => subjects.includes(`colonnade.events.v1.${type}`));
-    });
+    };
+    // They wait behind the 1200 events of the template "wide".
+    await waitFor('events', arePublished, { limitMs: 180_000 });
     const published = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => data.toString());
     const recorded = JSON.stringify(await auditRecords(world.bus), (_, v) =>
       typeof v === 'bigint' ? String(v) : v,

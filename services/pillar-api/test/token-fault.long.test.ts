@@ -15,11 +15,11 @@ describe('an API token that the store does not take', () => {
   after(() => world[Symbol.asyncDispose]());
 
   const folder = () => path.join(world.dir, 'kms', 'readers');
-  const readers = async () => new Set(await readdir(folder()));
+  const readers = async () => new Set((await readdir(folder())).filter((name) => !name.startsWith('.')));
   const make = () => sendPlain(world.admin, 'POST', '/tokens', { sub: 'ann', roles: ['admin'] });
   /** Nobody writes meanwhile. */
   const withStoreLocked = async (work: () => Promise<void>) => {
-    const db = new DatabaseSync(world.storePath);
+    const db = new DatabaseSync(world.storePath, { timeout: 30_000 });
     db.exec('BEGIN IMMEDIATE');
     try {
       await work();

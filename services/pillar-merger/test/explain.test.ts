@@ -42,7 +42,7 @@ before(async () => {
   await world.addPillar(minionTarget('web-1', 'salt-1'), 'n', 1);
   merger = await world.startMerger();
   operator = await world.bus.as('operator');
-  await waitFor('an answer', async () => (await ask('web-1')) !== undefined);
+  await waitFor('an answer', async () => typeof (await ask('web-1')) === 'object');
 });
 after(() => world[Symbol.asyncDispose]());
 
@@ -260,7 +260,11 @@ test('a minion that is only looked at is answered for like a new one, and not re
 });
 
 test('ready, and metrics that tell what masters got', async () => {
-  const ready = (await (await fetch(`${merger.url}/readyz`)).json()) as {
+  const response = await waitFor('readiness', async () => {
+    const one = await fetch(`${merger.url}/readyz`);
+    return one.ok ? one : undefined;
+  });
+  const ready = (await response.json()) as {
     ok: boolean;
     checks: { name: string }[];
   };

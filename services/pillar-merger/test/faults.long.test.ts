@@ -21,7 +21,8 @@ before(async () => {
   master = await world.addMaster('salt-1');
   await world.addMinion('salt-1', 'web-1');
   await world.addSecret(rootTarget, 'password', 'sesame');
-  merger = await world.startMerger();
+  // An owner then counts as dead after 6 s, which no stall reaches.
+  merger = await world.startMerger({ MERGER_CLAIM_IDLE_MS: '3000' });
   await waitFor('an answer', works);
 });
 after(() => world[Symbol.asyncDispose]());
@@ -198,20 +199,28 @@ test('poison: the third delivery is answered internal once its last owner is dea
     const got = await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'first', 'COUNT', 1, 'STREAMS', key, '>');
     return got !== null;
   });
-  const twice = String(await world.admin.xadd(key, '*', 'data', text));
-  const once = String(await world.admin.xadd(key, '*', 'data', text));
+  // An entry's time begins with its id, so these two do not expire during the test.
+  const aheadMs = Date.now() + 30_000;
+  const twice = String(await world.admin.xadd(key, `${aheadMs}-0`, 'data', text));
+  const once = String(await world.admin.xadd(key, `${aheadMs}-1`, 'data', text));
   await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'first', 'COUNT', 10, 'STREAMS', key, '>');
   await world.admin.xclaim(key, BRIDGE_GROUP, 'second', 0, twice);
   await merger.kill('SIGCONT');
   const codeOf = async (id: string) => {
-    const popped = await world.admin.blpop(bridgeReplyKey('salt-2', id), 5);
+    const popped = await world.admin.blpop(bridgeReplyKey('salt-2', id), 20);
     return (JSON.parse(String(popped?.[1])) as { error: { code: string } }).error.code;
   };
+  // A read from 0 would deliver the entry again, and reset its idle time.
+  const showOwner = () => world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'second', 'STREAMS', key, twice);
+  await waitFor('the first reply', async () => {
+    await showOwner();
+    return await world.admin.exists(bridgeReplyKey('salt-2', once));
+  });
   assert.equal(await codeOf(once), 'unauthorized');
   // Its owner shows itself: it may only stand still, so nobody gives its entry up.
   const seenMs = Date.now();
   await waitFor('the entry to be long overdue', async () => {
-    await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'second', 'COUNT', 1, 'STREAMS', key, '0');
+    await showOwner();
     const [row] = (await world.admin.xpending(key, BRIDGE_GROUP, twice, twice, 1)) as [unknown[]];
     assert.equal(row?.[1], 'second');
     return Date.now() - seenMs > 3000;

@@ -41,7 +41,7 @@ before(async () => {
   merger = await world.startMerger();
   hookRunner = await world.bus.as('hook-runner');
   operator = await world.bus.as('operator');
-  await waitFor('an answer', async () => (await ask('web-0')) !== undefined);
+  await waitFor('an answer', async () => typeof (await ask('web-0')) === 'object');
 });
 after(() => world[Symbol.asyncDispose]());
 

@@ -7,7 +7,8 @@ import { fastify } from 'fastify';
 import { limitArrival } from './connection.ts';
 import { acceptStreams } from './streamed-route.ts';
 
-const SILENCE_MS = 1000;
+/** Longer than a busy machine holds up this process, which is the client too. */
+const SILENCE_MS = 2500;
 const TYPE = 'application/x-ndjson';
 const BYTES = 4 * 2 ** 20;
 

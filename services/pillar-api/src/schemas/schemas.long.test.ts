@@ -22,11 +22,11 @@ test('a pattern that would take for ever is ended, and the next questions are an
 });
 
 test('a question that took too long is refused from then on, and another of the same schema is not', async () => {
-  await using schemas = createSchemas({ waitLimitMs: 8000 });
+  await using schemas = createSchemas({ waitLimitMs: 15_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const ask = (value: string) => schemas.putDefaults('one', schema, new Map([['x', value]]));
   const first = ask(long);
-  const others = Array.from({ length: 8 }, () => ask(long));
+  const others = Array.from({ length: 15 }, () => ask(long));
   const order: string[] = [];
   void first.catch(() => order.push('first'));
   // In the queue behind all of them: run each, they would take longer than it may wait.
