@@ -7,6 +7,7 @@ import { EXIT } from '../errors.ts';
 import { type Session, trustAuthority } from '../session.ts';
 import type { Output } from '../terminal/output.ts';
 import { apiSettings, variable } from './profiles.ts';
+import { findWhoWorks } from './who-works.ts';
 
 const READY_LIMIT_MS = 5000;
 const MIB = 1024 * 1024;
@@ -34,19 +35,12 @@ export const status = defineCommand({
       ...(variable(session.env, 'COLONNADE_EXPECT') ?? '').split(/[ ,]+/u),
     ]);
     await using inspector = await session.inspector();
-    const [services, streams, consumers, apiFaults] = await Promise.all([
-      inspector.services(),
+    const needed = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name)).sort();
+    const [{ services, consumers, missing, unread }, streams, apiFaults] = await Promise.all([
+      findWhoWorks(inspector, needed),
       inspector.streams(),
-      inspector.consumers(),
       findApiFaults(session),
     ]);
-    const seen = new Set(services.map(({ name }) => name));
-    const missing = [...SERVICES]
-      .filter((name) => !seen.has(name) && (!OPTIONAL_SERVICES.has(name) || expected.has(name)))
-      .sort();
-    const unread = consumers
-      .filter(({ readers }) => readers === 0)
-      .map(({ stream, name }) => `${stream}/${name}`);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
     const faults = [...unreachable.map((name) => `the NATS server ${name} is unreachable`), ...apiFaults];
     if (session.json) {
