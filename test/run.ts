@@ -6,6 +6,7 @@ import process from 'node:process';
 import { toolsCache } from '@colonnade/embedded/servers';
 import { bundlePrograms } from './runner/bundle-programs.ts';
 import { readRunOptions, usage } from './runner/options.ts';
+import { startFilesInOwnSessions } from './runner/own-sessions.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
 import { prepareSlow } from './runner/prepare-slow.ts';
 import { printFile, printSlowest, printSummary } from './runner/print.ts';
@@ -79,6 +80,7 @@ await prepareServers(report);
 void prepareSlow(root, files, report);
 await using _bundles = await bundlePrograms(root, report);
 await using _mongo = await shareMongo(root, files, report);
+startFilesInOwnSessions();
 const start = Date.now();
 
 async function runAndPrint(file: string): Promise<void> {

@@ -1,0 +1,2 @@
+#!/bin/sh
+exec setsid "$COLONNADE_TEST_NODE" "$@"
