@@ -9,6 +9,8 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const LIMIT = { limitMs: 60_000 };
+/** Well above the records of the start, which may all wait on a busy machine. */
+const BACKLOG = 100;
 
 describe('hooks of what happens to the keys and to the audit, as it happens', () => {
   const owned = new AsyncDisposableStack();
@@ -20,24 +22,27 @@ describe('hooks of what happens to the keys and to the audit, as it happens', ()
     out = path.join(dir, 'out');
     webhook = owned.use(await startWebhook());
     const auditWebhookFile = await writeKubeconfig(dir, { server: webhook.url });
+    // Before the start, because an alert that no hook saw is not repeated for two minutes.
+    const hooksDir = path.join(dir, 'hooks.d');
+    const script =
+      '#!/bin/sh\nprintf "%s %s %s\\n" "$COLONNADE_EVENT_TYPE" "$COLONNADE_EVENT_SUBJECT" "$COLONNADE_EVENT_DATA"';
+    for (const event of ['key-changed', 'audit-alert']) {
+      const file = path.join(hooksDir, event, '20-tell');
+      await mkdir(path.dirname(file), { recursive: true });
+      await writeFile(file, `${script} >> ${out}\n`);
+      await chmod(file, 0o755);
+    }
     const env = async ({ name }: { name: string }): Promise<Record<string, string>> => {
       if (name === 'crypto-kms') return { KMS_KEY_PREPUBLISH_S: '1', KMS_IDENTITY_KEY_MAX_AGE_S: '5' };
+      if (name === 'hook-runner') return { HOOKS_DIR: hooksDir };
       if (name !== 'audit-sink') return {};
       return {
-        AUDIT_WEBHOOK_MAX_BACKLOG: '20',
+        AUDIT_WEBHOOK_MAX_BACKLOG: String(BACKLOG),
         AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '50',
         AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '50',
       };
     };
     world = owned.use(await stackForTests({ env, auditWebhookFile }));
-    const script =
-      '#!/bin/sh\nprintf "%s %s %s\\n" "$COLONNADE_EVENT_TYPE" "$COLONNADE_EVENT_SUBJECT" "$COLONNADE_EVENT_DATA"';
-    for (const event of ['key-changed', 'audit-alert']) {
-      const file = path.join(world.stack.hooksDir, event, '20-tell');
-      await mkdir(path.dirname(file), { recursive: true });
-      await writeFile(file, `${script} >> ${out}\n`);
-      await chmod(file, 0o755);
-    }
   });
   after(() => owned.disposeAsync());
   const ran = async () => (await readFile(out, 'utf8').catch(() => '')).split('\n').slice(0, -1);
@@ -57,7 +62,7 @@ describe('hooks of what happens to the keys and to the audit, as it happens', ()
 
   test('a webhook of the audit that takes nothing, until its backlog is near the limit', async () => {
     await webhook.stop();
-    for (let i = 0; i < 20; i += 1)
+    for (let i = 0; i < BACKLOG; i += 1)
       await world.api.call('POST', '/collections', fromPlain({ id: `c${i}`, name: `c${i}` }));
     await untilRan(/^colonnade\.audit\.alert\.v1 \/audit\/webhook \{"alert":"backend_failing"/u);
     await untilRan(/^colonnade\.audit\.alert\.v1 \/audit\/webhook \{"alert":"backlog".*"percent":\d+/u);
