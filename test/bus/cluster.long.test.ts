@@ -13,12 +13,13 @@ import {
   taskStateSubject,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
+import { cliProgram } from '../support/bundles.ts';
 import { startRealBus } from '../support/real-bus.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const CLI = cliProgram();
 const WAIT = { limitMs: 60_000 };
 
 test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and takes more', {

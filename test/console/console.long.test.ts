@@ -6,6 +6,7 @@ import { after, afterEach, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { createConsoleLink } from '@colonnade/embedded';
 import { orderedText, parseValue, type ValueObject } from '@colonnade/value';
+import { cliProgram } from '../support/bundles.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -26,7 +27,7 @@ import {
 } from './estate.ts';
 import { scenesOf } from './scenes.ts';
 
-const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const CLI = cliProgram();
 const ROOT = { tgt_type: 'root' };
 const PATIENT = { limitMs: 45_000, everyMs: 100 };
 const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BRIDGE_EVENT, bridgeReplyKey, writeBridgeRequest } from '@colonnade/contracts';
 import type { MasterCredentials } from '@colonnade/embedded';
 import { orderedText, parseValue, type ValueObject } from '@colonnade/value';
 import { Redis } from 'ioredis';
+import { cliProgram } from '../support/bundles.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 
 const VALUE = '{"zeta":1,"22":2,"*":3,"alpha":{"b":1,"a":2}}';
@@ -61,7 +61,7 @@ async function bulk(route: string, body?: string): Promise<string> {
 
 async function colonnade(words: string): Promise<string> {
   const { api, secrets } = world.stack;
-  const main = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+  const main = cliProgram();
   const env = { ...process.env, COLONNADE_URL: api.url, COLONNADE_TOKEN: secrets.adminToken };
   return (await promisify(execFile)(process.execPath, [main, ...words.split(' ')], { env })).stdout;
 }

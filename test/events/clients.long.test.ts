@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { environmentOf } from '../../packages/cli/test/support.ts';
+import { cliProgram } from '../support/bundles.ts';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
 import { ensureVenv } from '../support/python.ts';
 import { stackForTests } from '../support/stack.ts';
@@ -33,7 +34,7 @@ const codeIn = (language: string) =>
   Array.from(page.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gmsu')), ([, block]) => block).join(
     '\n',
   );
-const CLI = here('../../packages/cli/src/main.ts');
+const CLI = cliProgram();
 
 /** Builds one source file with the modules of the examples. */
 async function buildExample(name: string, source?: string): Promise<string> {

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { jetstream } from '@nats-io/jetstream';
+import { cliProgram } from '../support/bundles.ts';
 import { makeAuthority } from '../support/certificates.ts';
 import { startNatsCluster } from '../support/nats-cluster.ts';
 import { stackForTests } from '../support/stack.ts';
@@ -16,13 +17,7 @@ const ROOT = path.join(import.meta.dirname, '../..');
 
 /** The shipped configuration, set up as docs/events.md says, with the files of this folder. */
 async function configureExchange(dir: string) {
-  await promisify(execFile)(process.execPath, [
-    `${ROOT}/packages/cli/src/main.ts`,
-    'bus',
-    'exchange',
-    '--dir',
-    dir,
-  ]);
+  await promisify(execFile)(process.execPath, [cliProgram(), 'bus', 'exchange', '--dir', dir]);
   const authority = await makeAuthority(dir, 'ca');
   const { certFile, keyFile } = await authority.issue('exchange');
   const accounts = await readFile(`${dir}/exchange-accounts.conf`, 'utf8');

@@ -28,7 +28,9 @@ export async function bundlePrograms(root: string, report: Report): Promise<Asyn
   delete process.env.COLONNADE_TEST_BUNDLES;
   try {
     await bundleServices(root, dir.path);
-    await bundleCli(path.join(dir.path, 'colonnade.code.cjs'));
+    const cli = path.join(dir.path, 'colonnade.code.cjs');
+    await bundleCli(cli);
+    await writeFile(path.join(dir.path, 'colonnade.cjs'), starterOf(cli));
     process.env.COLONNADE_TEST_BUNDLES = dir.path;
   } catch (error) {
     report(`the tests run without bundles, and slower: ${(error as Error).message}`);

@@ -29,6 +29,14 @@ export function programOf(name: keyof typeof BUNDLED_PROGRAMS): string {
     : path.join(bundles, `${name}.cjs`);
 }
 
+/** The same for the command. */
+export function cliProgram(): string {
+  const bundles = process.env.COLONNADE_TEST_BUNDLES;
+  return bundles === undefined
+    ? path.join(checkout, 'packages', 'cli', 'src', 'main.ts')
+    : path.join(bundles, 'colonnade.cjs');
+}
+
 /** Writes the command as it is shipped, one file. */
 export async function bundleCli(file: string): Promise<void> {
   const script = path.join(checkout, 'scripts', 'bundle-cli.ts');

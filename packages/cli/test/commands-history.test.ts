@@ -23,6 +23,8 @@ describe('commands on the history', () => {
   after(() => owned.disposeAsync());
 
   testSteps(() => cli, HISTORY_STEPS);
+  // The other tests do not depend on the mode.
+  if (!MODES.includes('pipe')) return;
 
   test('a scope of more pillars than one transaction takes is restored in parts', async () => {
     const scope = 'minion_id:stays;master:salt';

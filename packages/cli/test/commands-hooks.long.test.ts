@@ -6,7 +6,7 @@ import { fromPlain, toPlain } from '@colonnade/value';
 import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { HOOK, HOOK_STEPS } from './steps/hooks.ts';
-import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
+import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
 
 const script = `#!/bin/sh
 # HOOK_KILL_TIMEOUT=9s
@@ -75,6 +75,8 @@ describe('commands for hooks and generations', () => {
   after(() => owned.disposeAsync());
 
   testSteps(() => cli, HOOK_STEPS, { kept: () => ({ generation }) });
+  // The other tests do not depend on the mode.
+  if (!MODES.includes('pipe')) return;
 
   test('a viewer sees hooks, and runs none', async () => {
     const body = fromPlain({ sub: 'ann', roles: ['viewer'] });

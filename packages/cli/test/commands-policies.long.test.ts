@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
 import { openShell, type Shell } from './shell.ts';
 import { POLICY_STEPS } from './steps/policies.ts';
-import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
+import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
 
 describe('commands for policies', () => {
   const owned = new AsyncDisposableStack();
@@ -23,6 +23,8 @@ describe('commands for policies', () => {
   after(() => owned.disposeAsync());
 
   testSteps(() => cli, POLICY_STEPS);
+  // The other tests do not depend on the mode.
+  if (!MODES.includes('pipe')) return;
 
   test('a reload takes only the commit, and a broken technique keeps its loaded version', async () => {
     await sh(`git init -q library; mkdir -p library/salt/techniques/c/{a,b}; cd library/salt

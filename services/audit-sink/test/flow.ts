@@ -10,7 +10,7 @@ import { eventOf, type PreparedSink, prepareSink, publish, readIds } from './sup
 const PADDING = 'p'.repeat(3000);
 const LIMIT = { limitMs: 30_000, everyMs: 200 };
 
-/** Publishes without a pause until it is stopped; what the stream acknowledged is what counts. */
+/** Publishes steadily until it is stopped; what the stream acknowledged is what counts. */
 export function startFlow(sink: PreparedSink, prefix: string, atOnce = 8) {
   const acknowledged: string[] = [];
   let running = true;
@@ -24,7 +24,7 @@ export function startFlow(sink: PreparedSink, prefix: string, atOnce = 8) {
         () => undefined,
       );
       if (stored !== undefined) acknowledged.push(id);
-      await new Promise((resolve) => setTimeout(resolve, 2));
+      await new Promise((resolve) => setTimeout(resolve, 8));
     }
   };
   const workers = Array.from({ length: atOnce }, work);

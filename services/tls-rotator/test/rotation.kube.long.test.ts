@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { cliProgram } from '../../../test/support/bundles.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import { startRealBus } from '../../../test/support/real-bus.ts';
@@ -17,7 +18,7 @@ import {
 import { fingerprintOf } from './pki.ts';
 import { startRotator } from './support.ts';
 
-const CLI = path.join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+const CLI = cliProgram();
 const LIMIT = { limitMs: 240_000, everyMs: 200 };
 
 describe('a control plane of three API servers', {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"github.com/nats-io/nats.go"
 	"os"
+	"time"
 )
 
 func main() {
@@ -18,7 +19,10 @@ func main() {
 	stream, _ := connection.JetStream()
 	inbox, _ := stream.PullSubscribe("", service, nats.Bind("INBOX_"+service, service), nats.SkipConsumerLookup())
 	for {
-		messages, _ := inbox.Fetch(10) // It fails if no event comes within five seconds.
+		messages, err := inbox.Fetch(10) // It fails if no event comes within five seconds.
+		if err != nil {
+			time.Sleep(100 * time.Millisecond)
+		}
 		for _, message := range messages {
 			var event struct{ ID string }
 			json.Unmarshal(message.Data, &event)
