@@ -137,25 +137,20 @@ if [ "${3:-}" = armed ]; then
   # The look checks that this process still watches.
   read -r boot at _ <"$home/deadline"
   printf '%s %s %s\n' "$boot" "$at" $$ >"$home/deadline.new" && mv "$home/deadline.new" "$home/deadline"
-  exec /bin/sh "$0" "$home" "$manifest"
 fi
 parked=$home/$(basename "$manifest")
-while [ -e "$parked" ]; do
+# The manifest may be parked at any time until the deadline. No exec: the look would find an empty command line.
+while :; do
   read -r boot at _ <"$home/deadline" || at=0
   now=$(cut -d ' ' -f 1 /proc/uptime | tr -d . | sed 's/$/0/')
   if [ "$boot" != "$(cat /proc/sys/kernel/random/boot_id)" ] || [ "$now" -ge "$at" ]; then
+    [ -e "$parked" ] || exit 0
     if [ -e "$manifest" ]; then rm -f "$parked"; else mv "$parked" "$manifest"; fi
     sync "$home" "$(dirname "$manifest")"
     exit 0
   fi
   sleep 1
 done
-# Not parked yet: wait for it as long as it may still come.
-read -r boot at _ <"$home/deadline" || exit 0
-now=$(cut -d ' ' -f 1 /proc/uptime | tr -d . | sed 's/$/0/')
-[ "$now" -lt "$at" ] || exit 0
-sleep 1
-exec /bin/sh "$0" "$home" "$manifest"
 RESTORER
 }
 

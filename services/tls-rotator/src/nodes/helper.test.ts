@@ -44,9 +44,11 @@ test('the journal stays as it is when the rotator dies before it has sent a whol
   const journal = path.join(dir.path, 'colonnade-tls', 'journal');
   mkdirSync(path.dirname(journal));
   writeFileSync(journal, '{"parks":0}\n');
+  const args = ['-c', helper, 'colonnade', 'note', manifest, '/none', '-'];
   for (const input of ['', '{"par']) {
-    const args = ['-c', helper, 'colonnade', 'note', manifest, '/none', '-'];
     assert.notEqual(spawnSync('/bin/sh', args, { input }).status, 0);
     assert.equal(readFileSync(journal, 'utf8'), '{"parks":0}\n');
   }
+  assert.equal(spawnSync('/bin/sh', args, { input: '{"parks":1}\n' }).status, 0);
+  assert.equal(readFileSync(journal, 'utf8'), '{"parks":1}\n');
 });
