@@ -73,8 +73,11 @@ export type AuditorOptions = {
   watch?: AuditWatch;
 };
 
-/** The bus repeats a message after two seconds without an acknowledgement. This leaves time for that second try. */
-const PUBLISH_BUDGET_MS = 4000;
+/**
+ * The bus repeats a message after two seconds without an acknowledgement. This leaves time for that second try, and
+ * for the refusal to reach a caller who waits five seconds.
+ */
+const PUBLISH_BUDGET_MS = 3000;
 const UNTIL_STORED_LINGER_MS = 25;
 /** As many as crypto-kms' record queue has in flight, so that no record waits for the timer. */
 const UNTIL_STORED_ENOUGH = 32;

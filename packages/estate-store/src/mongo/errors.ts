@@ -12,8 +12,9 @@ export const OTHER_INDEX =
 
 /** TransactionTooLarge, TransactionTooLargeForCache. */
 const TOO_LARGE = [257, 388];
-/** NoSuchTransaction, TransactionExceededLifetimeLimitSeconds. */
-const ABORTED = [251, 290];
+const NO_SUCH_TRANSACTION = 251;
+const LIFETIME_EXCEEDED = 290;
+const ABORTED = [NO_SUCH_TRANSACTION, LIFETIME_EXCEEDED];
 
 export const TOO_MUCH =
   "this is too much for one transaction of MongoDB, and nothing was written: import it in smaller parts, or raise MongoDB's cache and transactionLifetimeLimitSeconds";
@@ -118,7 +119,7 @@ export function isConflict(thrown: unknown): boolean {
 
 /** The server ended the transaction during an operation, because it was too old. The driver does not try again. */
 export function isOverdue(thrown: unknown): boolean {
-  return codeOf(thrown) === 290;
+  return codeOf(thrown) === LIFETIME_EXCEEDED;
 }
 
 /** The server has given a transaction up, as it does after a minute. */

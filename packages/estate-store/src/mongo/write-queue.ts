@@ -138,8 +138,8 @@ function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: W
 }
 
 /**
- * A long job that the server gives up twice, with no other writer to blame, does not fit the cache or the time of a
- * transaction. More runs would only keep the other writers waiting.
+ * A long job does not fit into a transaction if the server ends it for its age, or gives it up twice with no other
+ * writer to blame. More runs would only keep the other writers waiting.
  */
 function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
   let failures = 0;
