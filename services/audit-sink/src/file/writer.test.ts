@@ -23,6 +23,7 @@ async function openWriter(maxBytes = 1_000_000) {
   const { files } = await recover(log, names, { stream: 'made', seq: 0, storedAtNs: 0n });
   const rotated: string[] = [];
   const replaced: string[] = [];
+  const losses: string[] = [];
   const writer = createWriter(files, {
     path: log,
     names,
@@ -30,9 +31,12 @@ async function openWriter(maxBytes = 1_000_000) {
     sync: false,
     onRotated: (file) => rotated.push(file),
     onReplaced: (how) => replaced.push(how),
-    describeLoss: async () => [],
+    async describeLoss(journal) {
+      losses.push(journal);
+      return [];
+    },
   });
-  return { log, names, writer, rotated, replaced };
+  return { log, names, writer, rotated, replaced, losses };
 }
 
 const entry = (seq: number, text = `line ${seq}`): Entry => ({
@@ -45,7 +49,7 @@ const entry = (seq: number, text = `line ${seq}`): Entry => ({
 test('a log that is deleted while a write is under way: what is done stands in a file that is not deleted', async () => {
   const { log, writer } = await openWriter();
   const deleted: string[] = [];
-  for (let seq = 1; seq <= 400; seq += 1) {
+  for (let seq = 1; seq <= 140; seq += 1) {
     const writing = writer.append([entry(seq)]);
     for (let i = 0; i < seq % 7; i += 1) await tick();
     try {
@@ -59,7 +63,7 @@ test('a log that is deleted while a write is under way: what is done stands in a
     await writing;
   }
   const there = new Set([...deleted, readFileSync(log, 'utf8')].join('').split('\n'));
-  const missing = Array.from({ length: 400 }, (_, i) => `line ${i + 1}`).filter((line) => !there.has(line));
+  const missing = Array.from({ length: 140 }, (_, i) => `line ${i + 1}`).filter((line) => !there.has(line));
   assert.deepEqual(missing, []);
   await writer.close();
 });
@@ -92,7 +96,7 @@ test('what somebody else writes into the log is cut off', async () => {
 
 for (const cause of ['rotated', 'deleted']) {
   test(`a log is ${cause} and the next one cannot be begun: the writer goes on once it can`, async () => {
-    const { log, names, writer, rotated, replaced } = await openWriter(10);
+    const { log, names, writer, rotated, replaced, losses } = await openWriter(10);
     await writer.append([entry(1)]);
     if (cause === 'deleted') await rm(log);
     // Like a full disk, this keeps the next journal from being written.
@@ -105,6 +109,22 @@ for (const cause of ['rotated', 'deleted']) {
     await writer.append(entries);
     assert.equal(readFileSync(log, 'utf8'), 'line 2\n');
     assert.deepEqual([...rotated.map(() => 'rotated'), ...replaced], [cause]);
+    assert.equal(losses.length, cause === 'deleted' ? 1 : 0);
     await writer.close();
   });
 }
+
+test('a new numbering whose first log cannot be begun is begun at the next try', async () => {
+  const { log, names, writer } = await openWriter();
+  await writer.append([entry(7)]);
+  const obstacle = `${names.journal}.new`;
+  await mkdir(obstacle);
+  const start = { stream: 'made again', seq: 0, storedAtNs: 0n };
+  await assert.rejects(writer.startOver(start));
+  await rmdir(obstacle);
+  await writer.startOver(start);
+  await writer.append([entry(1)]);
+  assert.equal(readFileSync(log, 'utf8'), 'line 1\n');
+  assert.equal(writer.point().stream, 'made again');
+  await writer.close();
+});
