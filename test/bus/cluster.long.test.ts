@@ -53,6 +53,8 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   const namesIt = async () =>
     (await inspector.streams()).every(({ copies, behind }) => copies === 3 && behind.includes(leader));
   await waitFor('the operator to see which server is gone', namesIt, WAIT);
+  // Each consumer elects a leader of its own, and status asks them too.
+  await waitFor('the leaders of the consumers', () => inspector.consumers(), WAIT);
   await using home = await tempDir('status');
   const nkeyFile = path.join(home.path, 'operator.nk');
   await writeFile(nkeyFile, bus.nkeySeedOf('operator'), { mode: 0o600 });

@@ -177,7 +177,9 @@ describe('a durable consumer', () => {
         await new Promise((resolve) => setTimeout(resolve, patient.ackWaitMs * 1.3));
         return batch.map(() => DONE);
       },
-      async () => {
+      async (seen) => {
+        // The server counts a message as waiting a moment after it has acknowledged it.
+        await waitFor('the batch', () => seen.length > 0);
         await waitFor('it', async () => (await sink.consumerState(auditFileConsumer)).waiting === 0);
       },
     );

@@ -10,13 +10,14 @@ import { connectBus, createUserNkey, renderProductionNatsConfig } from '@colonna
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { findNatsServer, type NatsServer, startNats } from '@colonnade/embedded/servers';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
+import { cliProgram } from '../support/bundles.ts';
 import { type Certificate, makeAuthority } from '../support/certificates.ts';
 import { natsForTests, skipWithout } from '../support/servers.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const silent = { info: () => {}, warn: () => {}, error: () => {} };
-const cli = new URL('../../packages/cli/src/main.ts', import.meta.url).pathname;
+const cli = cliProgram();
 const creds = (dir: string, ...args: string[]) =>
   execFileSync(process.execPath, [cli, 'bus', 'creds', '--dir', dir, ...args]);
 

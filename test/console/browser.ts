@@ -71,6 +71,7 @@ export async function openTab(browser: Browser, url: string) {
 
 /** Waits until nothing on the page is loading. */
 export async function settle(page: Page): Promise<void> {
-  await page.locator('h1').waitFor();
+  // The sign-in page has a heading too, and stays until the token is checked.
+  await page.locator('main:not(.door) h1').waitFor();
   await page.locator('.skeleton, [aria-busy=true]').first().waitFor({ state: 'detached' });
 }

@@ -87,7 +87,8 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
 
   test('the kustomization starts, and a subscriber gets an event', async () => {
     await until('kubectl -n pillars wait --for=condition=Ready --timeout=5s pod/crypto-kms-0');
-    await until('colonnade service create billing');
+    // A try that fails during the start may have been stored.
+    await until('colonnade service create billing || colonnade service get billing');
     // The age of an installation is that of its streams, which cannot be listed while an inbox is made.
     const doctor = waitFor(
       'a report with the streams',
@@ -195,12 +196,13 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       async () => {
         const text = await runDoctor('drill');
         assert.match(text, /^ok +stream INBOX_billing +3 of 3 copies/mu);
+        // A copy of any stream can be behind for a moment.
+        assert.doesNotMatch(text, /FAULT (stream|certificates|tokens|mongodb)/u);
         return text;
       },
       PATIENTLY,
     );
     assert.match(report, /^ok +backup +the last one is from/mu);
     assert.match(report, /^ok +proven backup +the last one is from/mu);
-    assert.doesNotMatch(report, /FAULT (stream|certificates|tokens|mongodb)/u);
   });
 });

@@ -71,8 +71,13 @@ describe('the steps of a generation', () => {
     for (const step of [STEPS.startHooks, STEPS.readyHooks, STEPS.finishedHooks, STEPS.endHooks]) {
       assert.ok((second.get(step)?.seconds ?? 0) >= 0.05, `${step} has the time of its hooks`);
     }
-    const log = await readFile(path.join(world.stack.dir, 'logs', 'hook-runner.log'), 'utf8');
-    const lines = log.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
+    // The log is written a moment after the metrics.
+    const lines = await waitFor('the log of these generations', async () => {
+      const log = await readFile(path.join(world.stack.dir, 'logs', 'hook-runner.log'), 'utf8');
+      const found = log.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
+      const ended = found.filter(({ msg }) => msg === 'Timing summary, in all').length;
+      return ended >= (second.get(STEPS.readyHooks)?.count ?? 0) ? found : undefined;
+    });
     const told = lines.filter(
       ({ namespace, msg }) => namespace === 'policy.generation.timing' && msg === 'Timing summary',
     );

@@ -256,7 +256,13 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
         () => post('undestroy', { version: before }),
         async () => (await stateOf(before)) === 'retired',
       );
-      await post('destroy', { version: before });
+      // Nobody is told to die, but a replica may have died at the very end of the step before.
+      await through(
+        `version ${before} is destroyed again`,
+        { step, names: [] },
+        () => post('destroy', { version: before }),
+        async () => (await stateOf(before)) === 'destroyed',
+      );
     }
     // How much the clients did meanwhile depends on the machine.
     const hasWorked = () => merges > 50 && samples.length > 20;

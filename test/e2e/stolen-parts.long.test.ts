@@ -159,7 +159,8 @@ describe('who has stolen', () => {
     assert.deepEqual(revealed(text), []);
     for (const token of [adminToken, m1.token]) {
       assert.ok(!text.includes(token));
-      assert.ok(!text.includes(token.split(/[_.]/u).at(-1) ?? assert.fail()));
+      // The secret of an API token, or the end of a signature. Both may contain "_".
+      assert.ok(!text.includes(token.slice(-43)));
     }
     // A backup made now does not have it any more.
     const next = path.join(stack.stack.dir, 'next.db');

@@ -30,20 +30,29 @@ export function findTraces(place: string, bytes: Buffer, secrets: readonly strin
   );
 }
 
-/** Searches every file below a folder; one that goes away meanwhile is passed over. */
+/** Searches every file below a folder; a file or folder that goes away meanwhile is passed over. */
 export async function searchFolder(
   dir: string,
   secrets: readonly string[],
 ): Promise<{ files: number; traces: string[] }> {
   let files = 0;
   const traces: string[] = [];
-  for (const entry of await readdir(dir, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile()) continue;
+  const entries = await readdir(dir, { withFileTypes: true });
+  // The loop also visits the entries that it adds.
+  for (const entry of entries) {
     const file = path.join(entry.parentPath, entry.name);
+    if (entry.isDirectory())
+      entries.push(...(await readdir(file, { withFileTypes: true }).catch(noneIfGone)));
+    if (!entry.isFile()) continue;
     const bytes = await readFile(file).catch(() => undefined);
     if (bytes === undefined) continue;
     files += 1;
     traces.push(...findTraces(file, bytes, secrets));
   }
   return { files, traces };
+}
+
+function noneIfGone(error: NodeJS.ErrnoException): [] {
+  if (error.code !== 'ENOENT') throw error;
+  return [];
 }

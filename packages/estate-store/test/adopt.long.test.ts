@@ -4,7 +4,7 @@ import type { ErrorCode } from '@colonnade/contracts';
 import { openMongoStore } from '@colonnade/estate-store';
 import { adopt, planAdoption } from '@colonnade/estate-store/adopt';
 import { parseValue } from '@colonnade/value';
-import { type Db, type Document, Long, MongoClient, ObjectId } from 'mongodb';
+import { Collection, type Db, type Document, Long, MongoClient, ObjectId } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
 const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
@@ -281,7 +281,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.notEqual(now.confirm, beside);
   });
 
-  test('cut short beside the estate it is planned and confirmed again, and goes on; what is under a closed key does not fit', async () => {
+  test('cut short beside the estate it is planned and confirmed again, and goes on; what is under a closed key does not fit', async (t) => {
     const many = Array.from({ length: 110 }, (_, i) => root(`n${i}`));
     await insert([...many, root('secret', { $enc }, { is_secret: true })], 'theirs');
     const first = await planAdoption({ ...options, ...THEIRS });
@@ -293,6 +293,12 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
         .collection('pillars')
         .insertOne({ ...root('n109'), pid: 'p1', tick: Long.fromNumber(1) });
     };
+    // The adoption goes on only when the place is taken.
+    const { insertMany } = Collection.prototype;
+    t.mock.method(Collection.prototype, 'insertMany', async function (this: Collection, ...given: unknown[]) {
+      await isTaken;
+      return await Reflect.apply(insertMany, this, given);
+    });
     const cut = adopt({ ...options, ...THEIRS, confirm: first.confirm, onCommand });
     await refuses(cut, 'already_exists', /a record with this key exists/u);
     await isTaken;

@@ -83,8 +83,8 @@ test('what one replica gives up and what the other holds is everything, each onc
   await hasty.kill('SIGKILL');
   await store('meanwhile', 600);
   await hasty.restart();
-  // The killed one may have held two lists. Gap records wait too, and only 40 of them cause another skip.
-  await waitFor('little to wait again', async () => (await waiting()) <= 400 + 2 * BATCH + 40, LIMIT);
+  // While it skipped, the killed one may have held 400. Gap records wait too, and 40 cause the next skip.
+  await waitFor('little to wait again', async () => (await waiting()) <= 400 + 4 * BATCH + 40, LIMIT);
   const before = (await consumer()).delivered.consumer_seq;
   await store('quiet', 20);
   const measuredUntil = performance.now() + 5000;

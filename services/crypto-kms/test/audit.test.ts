@@ -18,9 +18,11 @@ import {
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { call, makeApiToken, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { call as callWithin, makeApiToken, type PreparedKms, prepareKms, rejects } from './support.ts';
 
 const BUFFER = 3;
+/** Without a stream, the service tries a record for seconds before it refuses. */
+const call = (budgetMs = 20_000) => callWithin(budgetMs);
 
 let kms: PreparedKms;
 let url: string;

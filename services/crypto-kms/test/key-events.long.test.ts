@@ -9,6 +9,7 @@ import {
   decode,
   EVENTS_STREAM,
   kmsDestroyKey,
+  kmsListKeys,
   kmsRotateKey,
   kmsSetMinVersion,
   kmsUndestroyKey,
@@ -57,18 +58,24 @@ const short = ({ type, data }: CloudEvent) => {
 const told = async () => (await stored()).map(({ event }) => short(event));
 const untilTold = (what: string) => waitFor(what, async () => (await told()).includes(what), LIMIT);
 
+/** A replica logs an event after it has stored that it was told. */
+const untilKept = (type: string) =>
+  waitFor(type, () => kms.logLines.some((l) => l.includes('event of a key published') && l.includes(type)));
+
 test('what becomes of a version is told, each once, by two replicas', async () => {
   await using _one = await kms.start(ROOT);
   await using _two = await kms.start(ROOT);
   const { version } = await rotate();
   await untilTold('rotated 2');
   await untilTold('activated 2');
+  await untilKept('key.activated');
   await setMinVersion(2);
   await untilTold('barred 2');
   await api.request(kmsDestroyKey, await asked(kmsDestroyKey, 1), call());
   await untilTold('destroyed 1');
   await api.request(kmsUndestroyKey, await asked(kmsUndestroyKey, 1), call());
   await untilTold('undestroyed 1');
+  await untilKept('key.undestroyed');
   await setMinVersion(1);
   await untilTold('unbarred 1');
   await rotate();
@@ -106,10 +113,8 @@ test('what the stream does not take is told when it does, also after a restart; 
   const next = await (async () => {
     await using _service = await kms.start(ROOT);
     // What the test before has rotated has to become active first.
-    await waitFor('no version to wait', async () => {
-      const newest = (await told()).findLast((one) => one.startsWith('rotated'))?.slice('rotated '.length);
-      return (await told()).includes(`activated ${newest}`);
-    });
+    const { keys } = await api.request(kmsListKeys, {}, call());
+    await untilTold(`activated ${keys.find(({ name }) => name === 'pillars')?.versions.at(-1)?.version}`);
     const witness = await kms.bus.witness();
     await witness.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
     await witness.close();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { chmod, copyFile, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
@@ -158,7 +159,7 @@ describe('a hook that', { concurrency: 4 }, () => {
   test('has an interpreter that is not there or not one is an error', async () => {
     await using hooks = await hookFolder();
     const bad = async (text: string) => {
-      await writeFile(await hooks.add('10', ''), text);
+      writeFileSync(await hooks.add('10', ''), text);
       return only(await hooks.run());
     };
     assert.match((await bad('#!/no/such/sh\nexit 0\n')).reason, /interpreter.*\(ENOENT\)$/u);
@@ -170,9 +171,9 @@ describe('a hook that', { concurrency: 4 }, () => {
 
   test('names no interpreter is run by the shell, as execvp does', async () => {
     await using hooks = await hookFolder();
-    await writeFile(await hooks.add('10', ''), 'exit 37\n');
+    writeFileSync(await hooks.add('10', ''), 'exit 37\n');
     assert.equal(only(await hooks.run()).code, 37);
-    await writeFile(await hooks.add('10', ''), '');
+    writeFileSync(await hooks.add('10', ''), '');
     assert.equal(only(await hooks.run()).code, 0);
   });
 

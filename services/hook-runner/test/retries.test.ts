@@ -40,8 +40,11 @@ test('a new state folder gets the history and the waiting events from their copy
   await until('old', "runs WHERE status = 'ok'", 1);
   await withoutCopy[Symbol.asyncDispose]();
   const old = await start('old');
-  for (const total of [2, 3]) await prepared.publishOfService('shop', 'order.placed', { total });
-  await until('old', 'retries', 2);
+  // One after the other: in one batch they would run at once, and either could come first in the history.
+  for (const total of [2, 3]) {
+    await prepared.publishOfService('shop', 'order.placed', { total });
+    await until('old', 'retries', total - 1);
+  }
   await until('old', 'uncopied', 0);
   await passes('o-2');
   await until('old', 'retries', 1);

@@ -1,4 +1,5 @@
-import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
+import { chmod, mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
   AUDIT_STREAM,
@@ -63,7 +64,8 @@ export async function prepareRunner() {
     async hook(event: HookEventName, name: string, script: string) {
       const file = path.join(hooksDir, event, name);
       await mkdir(path.dirname(file), { recursive: true });
-      await writeFile(file, `#!/bin/sh\nOUT=${dir}/out\n${script}\n`);
+      // A process that is forked while the file is open would make it fail with ETXTBSY.
+      writeFileSync(file, `#!/bin/sh\nOUT=${dir}/out\n${script}\n`);
       await chmod(file, 0o755);
     },
     /** What the hooks wrote to `$OUT`, line by line. */

@@ -192,7 +192,9 @@ describe('bad input is refused whole, with the reason', () => {
   /** A valid token is not limited by what strangers do from the same address. */
   async function strangers(): Promise<ApiAnswer> {
     for (let i = 0; i < 60; i += 1) await raw('GET', '/masters', undefined, { authorization: 'Bearer x' });
-    const answer = await raw('GET', '/masters', undefined, { authorization: 'Bearer x' });
+    const answer = await beyondLimit(401, () =>
+      raw('GET', '/masters', undefined, { authorization: 'Bearer x' }),
+    );
     assert.ok(answer.headers.get('retry-after'));
     assert.equal((await raw('GET', '/masters')).status, 200);
     return answer;
@@ -215,7 +217,15 @@ describe('bad input is refused whole, with the reason', () => {
   async function denied(): Promise<ApiAnswer> {
     for (let i = 0; i < 60; i += 1)
       assert.equal((await viewer.send('POST', '/tokens', parseValue('{}'))).status, 403);
-    return viewer.send('POST', '/tokens', parseValue('{}'));
+    return beyondLimit(403, () => viewer.send('POST', '/tokens', parseValue('{}')));
+  }
+
+  /** One more denial. After this file has run for a minute, the count may have begun again: then up to 60 more. */
+  async function beyondLimit(status: number, send: () => Promise<ApiAnswer>): Promise<ApiAnswer> {
+    let answer = await send();
+    for (let i = 0; i < 60 && answer.status === status && performance.now() > 60_000; i += 1)
+      answer = await send();
+    return answer;
   }
 
   async function changeSecret(): Promise<ApiAnswer> {

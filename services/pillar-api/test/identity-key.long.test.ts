@@ -114,7 +114,7 @@ test('barring a version refuses what it has signed, and leaves what is closed in
   const renewed = await createApiClient(world.api.url, good).send('POST', '/identity/renew');
   assertProblem(renewed, 403, 'kms_refused');
   const refused = async () => (await ask(good)).status === 401;
-  await waitFor('pillar-api to know', refused, { limitMs: 30_000 });
+  await waitFor('pillar-api to know', refused, SELDOM);
   assert.equal((await ask(await newIdentity())).status, 200);
 
   assert.equal((plain(await post('/keys/identity/destroy', { version: 1 })) as Version).state, 'destroyed');

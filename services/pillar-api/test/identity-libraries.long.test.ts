@@ -5,6 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt, decodeProtectedHeader, generateKeyPair, SignJWT } from 'jose';
 import { ensureVenv } from '../../../test/support/python.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 
 const REQUIREMENTS = ['pyjwt==2.15.1', 'joserfc==1.8.0', 'cryptography==50.0.2'];
@@ -41,6 +42,8 @@ describe('identities, checked by other libraries from the published keys', () =>
     const client = createApiClient(world.api.url, identity.token);
     const renew = async (body: object) =>
       String(plain(await sendPlain(client, 'POST', '/identity/renew', body)).token);
+    // crypto-kms lets no task through until it has seen two beats of pillar-api.
+    await waitFor('tasks to be known', () => client.call('POST', '/identity/renew'));
     const es256 = await renew({ algorithm: 'ES256' });
     const foreign = await renew({ audience: 'elsewhere', algorithm: 'ES256' });
     const audience = 'colonnade';

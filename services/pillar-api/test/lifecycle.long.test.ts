@@ -251,7 +251,12 @@ describe('the life of a minion', () => {
     const { token } = await world.tokenOf(['editor'], 'noisy');
     const most = LIMITS.failedInventoriesPerMinute;
     const before = (await failures()).length;
-    for (let i = 0; i < most + 20; i += 1) assert.equal((await post(`{ ${i}`, {}, token)).status, 400);
+    const startMs = performance.now();
+    // The limiter gives places back while the requests are sent.
+    const regained = () => Math.floor(((performance.now() - startMs) / 60_000) * most);
+    let sent = 0;
+    for (; sent < most + 20 + regained(); sent += 1)
+      assert.equal((await post(`{ ${sent}`, {}, token)).status, 400);
     assert.equal((await post('of another caller')).status, 400);
     const found = await waitFor('the last event', async () => {
       const all = await failures();
@@ -259,7 +264,7 @@ describe('the life of a minion', () => {
     });
     // A token that comes back while they are sent is one event more.
     const count = found.length - before - 1;
-    assert.ok(count >= most && count < most + 20, String(count));
+    assert.ok(count >= most && count < sent, `${count} of ${sent}`);
     const text = await (
       await fetch(`${world.api.url}/metrics`, { headers: { authorization: `Bearer ${world.adminToken}` } })
     ).text();

@@ -72,7 +72,7 @@ describe('the relay', () => {
       store,
       events,
       retention: {},
-      relay: createRelay({ store, bus: api, events, lease }),
+      relay: createRelay({ store, bus: api, events, lease, drainMs: 60_000 }),
     };
     const started = scope.use(startJob(pillarApiJobs(parts as unknown as JobParts).relayOutbox));
     return { started, told };

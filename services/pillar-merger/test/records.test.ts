@@ -92,7 +92,8 @@ test('the record of a slow merge or refusal says when its request was received',
 
 test('a merge that fails is on record too, with its code', async () => {
   await world.kms.kill('SIGKILL');
-  const reply = await ask('secret-1');
+  // NATS may still route to the dead one. The error then comes at the deadline, and may be dropped as late.
+  const reply = await waitFor('a reply', () => ask('secret-1'));
   assert.equal(outcomeOf(reply), 'kms_unavailable');
   await waitFor('its record', async () =>
     (await recordsOf('secret-1')).some(

@@ -25,6 +25,7 @@ import { SignJWT } from 'jose';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { redisForTests } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 import { call, createEstateWriter, type EstateWriter, type MasterFields } from './support-estate.ts';
 
 export { call };
@@ -222,4 +223,14 @@ async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
 /** The pillar of a good reply as ordinary data, or the code of a bad one. */
 export function outcomeOf(reply: BridgeReply): unknown {
   return reply.ok ? toPlain(reply.pillar) : reply.error.code;
+}
+
+/** A merger reads the keys of tokens at its first request, and does not wait long for them. So this may ask again. */
+export function firstReply<Reply extends Parameters<typeof outcomeOf>[0]>(
+  ask: () => Promise<Reply>,
+): Promise<Reply> {
+  return waitFor('the merger to have the keys', async () => {
+    const reply = await ask();
+    return outcomeOf(reply) === 'kms_unavailable' ? undefined : reply;
+  });
 }

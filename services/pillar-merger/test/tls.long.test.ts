@@ -6,7 +6,7 @@ import { makeAuthority } from '../../../test/support/certificates.ts';
 import { freePort } from '../../../test/support/free-port.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
+import { firstReply, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
 
 let dir: TempDir;
 let world: World;
@@ -58,7 +58,7 @@ test('over TLS, with the CA it was given, a merger answers', async () => {
     REDIS_CA_FILE: at('ca.crt'),
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  const reply = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto' });
+  const reply = await firstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
   assert.deepEqual(outcomeOf(reply), { role: 'any' });
   const list = String(await world.admin.call('CLIENT', 'LIST'));
   const own = list.split('\n').filter((line) => line.includes('user=pillar-merger'));

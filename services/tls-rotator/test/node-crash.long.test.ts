@@ -212,7 +212,7 @@ exec /etc/kubernetes/real-sync "$@"
       await node.exec('mount', '--bind', '-o', how, folder, folder);
       const before = await present();
       const end = await drive(`mounted ${how}\n`);
-      await node.exec('umount', folder);
+      await node.exec('umount', '--lazy', folder);
       assert.equal(end.end, 'waiting', JSON.stringify(end));
       assert.match(faults.at(-1) ?? '', reason);
       assert.equal(await present(), before);

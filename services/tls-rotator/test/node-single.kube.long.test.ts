@@ -101,6 +101,9 @@ describe('a control plane of one API server, which is the one the rotator talks 
   });
 
   test('is rotated while every connection to it drops, and the rest follows once it is back', async () => {
+    // A job logs five failures and then few. Slow answers in earlier tests may have used them up.
+    await rotator[Symbol.asyncDispose]();
+    rotator = await startRotator(plane.kubeconfig, plane.env);
     const before = await pid();
     const [next, from] = [plane.newMaterial('third'), rotator.log().length];
     await plane.cluster.setSecret('ingress', next);

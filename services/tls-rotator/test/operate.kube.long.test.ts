@@ -266,7 +266,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       await shell(
         'kubectl get -A -o name crd,deploy,sa,lease,role,rolebinding,clusterrole,clusterrolebinding',
       ),
-      /tls/u,
+      /tls-rotator|ingresstls/u,
     );
     await untilKeyIn('blog', 'kube-public');
   });

@@ -65,7 +65,7 @@ describe('a rotator on a real API server that writes down what it is asked', {
   });
 
   const audited = async (): Promise<AuditLine[]> => {
-    const lines = (await readFile(kube.auditLog, 'utf8')).trimEnd().split('\n');
+    const lines = (await readFile(kube.auditLog, 'utf8')).split('\n').slice(0, -1);
     return lines.map((line) => JSON.parse(line) as AuditLine).filter(({ user }) => user.username === ROTATOR);
   };
   const isWrite = ({ verb }: AuditLine) => !['get', 'list', 'watch'].includes(verb);

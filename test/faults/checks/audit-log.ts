@@ -18,15 +18,23 @@ export async function checkAuditLog(
   witness: NatsConnection,
   logPath: string,
 ): Promise<number> {
-  const drained = async () => (await readStreamInfo(witness, AUDIT_STREAM)).state.messages === 0;
-  await waitFor('AUDIT to be drained', drained, { limitMs: DRAIN_LIMIT_MS }).catch((error: Error) =>
-    violate(history, 'audit log', error.message),
+  const readState = async () => (await readStreamInfo(witness, AUDIT_STREAM)).state;
+  // The hooks of the last generations are still being recorded. A look counts only if no record came during it.
+  const look = async () => {
+    const { messages, last_seq } = await readState();
+    if (messages > 0) return undefined;
+    const found: History = { ...history, violations: [] };
+    const { fault } = await verifyLog(logPath, await readAnchors(witness));
+    if (fault !== undefined) violate(found, 'audit log', JSON.stringify(fault));
+    await checkJournal(found, `${logPath}.chain`, last_seq);
+    const lines = await checkRecords(found, logPath);
+    return (await readState()).last_seq === last_seq ? { lines, violations: found.violations } : undefined;
+  };
+  const { lines, violations } = await waitFor('AUDIT to be drained', look, { limitMs: DRAIN_LIMIT_MS }).catch(
+    (error: Error) => ({ lines: 0, violations: [{ kind: 'audit log', detail: error.message }] }),
   );
-  const { last_seq } = (await readStreamInfo(witness, AUDIT_STREAM)).state;
-  const { fault } = await verifyLog(logPath, await readAnchors(witness));
-  if (fault !== undefined) violate(history, 'audit log', JSON.stringify(fault));
-  await checkJournal(history, `${logPath}.chain`, last_seq);
-  return await checkRecords(history, logPath);
+  history.violations.push(...violations);
+  return lines;
 }
 
 /** Every sequence of the stream once, without a hole. */

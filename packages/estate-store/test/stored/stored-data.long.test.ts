@@ -73,18 +73,20 @@ test('so does a database of MongoDB, and its documents are the same field by fie
   await using client = new MongoClient(url, auth);
   const kept = BSON.EJSON.parse(String(await fixture('estate.mongo.json')), { relaxed: false }) as Documents;
   const [from, to] = [mongo.freshDatabase(), mongo.freshDatabase()];
+  const open = (database: string) =>
+    openMongoStore({ url, user, password, database, selectTimeoutMs: 30_000 });
   // Made first, so that it has its indexes.
-  await (await openMongoStore({ url, user, password, database: from }))[Symbol.asyncDispose]();
+  await (await open(from))[Symbol.asyncDispose]();
   for (const [name, documents] of Object.entries(kept)) {
     await client.db(from).collection(name).deleteMany({});
     if (documents.length > 0) await client.db(from).collection(name).insertMany(documents);
   }
   {
-    await using store = await openMongoStore({ url, user, password, database: from });
+    await using store = await open(from);
     assert.equal(await dump(store), expected);
   }
   {
-    await using store = await openMongoStore({ url, user, password, database: to });
+    await using store = await open(to);
     await fill(store);
     assert.equal(await dump(store), expected);
   }

@@ -22,6 +22,8 @@ type RelayOptions = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
   events: Pick<Events, 'relayed' | 'relayLeads'>;
   lease: LeaseTerms<Lease>;
+  /** How long `finish` goes on publishing, milliseconds. */
+  drainMs?: number;
 };
 
 export type Relay = {
@@ -79,7 +81,7 @@ export function createRelay(options: RelayOptions): Relay {
         throw thrown;
       }),
     async finish() {
-      const late = AbortSignal.timeout(DRAIN_MS);
+      const late = AbortSignal.timeout(options.drainMs ?? DRAIN_MS);
       try {
         for (let more = true; more && !late.aborted; ) more = (await publishBatch(late)) === 'more';
       } finally {
