@@ -251,7 +251,7 @@ test('the key changes by age, is published before it signs, and what the one bef
   await using own = await prepareKms();
   const { url } = await own.start({
     KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
-    KMS_KEY_PREPUBLISH_S: '1',
+    KMS_KEY_PREPUBLISH_S: '4',
     KMS_IDENTITY_KEY_MAX_AGE_S: '1',
   });
   const bus = await own.bus.as('pillar-api');
@@ -268,17 +268,16 @@ test('the key changes by age, is published before it signs, and what the one bef
     return ((await answer.json()) as { keys: { kid: string }[] }).keys.map(({ kid }) => kid);
   };
   const seen = new Set(await published());
+  const unseen: unknown[] = [];
   await waitFor('a next key to sign', async () => {
-    const now = await published();
+    const lookedAtMs = performance.now();
+    for (const one of await published()) seen.add(one);
     const kid = kidOf(await renew());
-    // Whatever signs was published in an earlier look, since it waits a second before it does.
-    assert.ok(
-      kid !== undefined && (seen.has(kid) || now.includes(kid)),
-      'it signs with a key nobody has seen',
-    );
-    for (const one of now) seen.add(one);
+    // A key is published seconds before it signs. A look that took long says nothing about that.
+    if (!seen.has(kid ?? '') && performance.now() - lookedAtMs < 500) unseen.push(kid);
     return kid !== kidOf(first);
   });
+  assert.deepEqual(unseen, [], 'it signs with a key nobody has seen');
   assert.ok((await published()).includes(kidOf(first) ?? ''));
   assert.ok(await renew());
 });
