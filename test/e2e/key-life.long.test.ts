@@ -219,7 +219,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     (await versions()).find((one) => one.version === version)?.state ?? 'none';
   const left = async () => ((await get('/keys/pillars/rewrap')) as { left: number }).left;
 
-  test('each key is made, replaced, barred, destroyed and taken back', { timeout: 300_000 }, async () => {
+  test('each key is made, replaced, barred, destroyed and taken back', async () => {
     const busy = [mergeAllTheTime(), sealAllTheTime()];
     for (const [life, step] of STEPS.entries()) {
       const [before, next] = [life + 1, life + 2];

@@ -2,8 +2,11 @@ import path from 'node:path';
 import { type EventData, run } from 'node:test';
 import type { Failure, FileResult, Skip } from './tally.ts';
 
-/** One test may take this long. */
-const testLimitMs = 300_000;
+/**
+ * One test may take this long, unless it names a limit itself: the limit of its `describe` does not count for it.
+ * The longest tests need five minutes, and some machines are three times slower.
+ */
+const testLimitMs = 900_000;
 /** A file in which nothing begins or ends for longer than any test may take is stuck. */
 const silenceMs = testLimitMs + 30_000;
 

@@ -80,7 +80,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     assert.equal(await store.getMinion('m1', 'a'), undefined);
   });
 
-  test('comes to its end though another process writes all the time', { timeout: 240_000 }, async () => {
+  test('comes to its end though another process writes all the time', async () => {
     const options = place();
     await using store = await openMongoStore(options);
     await using other = await openMongoStore(options);
@@ -110,7 +110,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     await other.write({ mutations: [create('last')], events: [], by: 'eve', atMs: 1 });
   });
 
-  test('killed in its switch leaves nothing, and others go on', { timeout: 240_000 }, async () => {
+  test('killed in its switch leaves nothing, and others go on', async () => {
     const options = place();
     await using store = await openMongoStore(options);
     const auth = { username: options.user ?? '', password: options.password ?? '' };

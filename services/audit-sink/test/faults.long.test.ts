@@ -11,7 +11,7 @@ describe('while records flow', () => {
   });
   after(() => sink?.[Symbol.asyncDispose]());
 
-  test(`kill -9 of the sink, ${KILLS} times`, { timeout: 280_000 }, async () => {
+  test(`kill -9 of the sink, ${KILLS} times`, async () => {
     await using flow = startFlow(sink, 'kill');
     for (let i = 0; i < KILLS; i += 1) {
       await flow.more(100);

@@ -157,7 +157,7 @@ async function fillUp(filler: string, dir: string): Promise<void> {
   await writeFile(filler, Buffer.alloc(Math.max(0, bavail * bsize - 1024 * 1024))).catch(() => {});
 }
 
-test('while records flow, it is rotated every few milliseconds', { timeout: 120_000 }, async () => {
+test('while records flow, it is rotated every few milliseconds', async () => {
   await using sink = await prepareSink({ maxAuditBytes: 64 * 1024 * 1024, maxFileBytes: 256 * 1024 * 1024 });
   const bus = await sink.bus.as('audit-sink');
   const telemetry = createTelemetry(
