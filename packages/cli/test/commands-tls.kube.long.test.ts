@@ -38,7 +38,7 @@ describe('commands that ask tls-rotator', { skip }, () => {
     await applyManifests(kube.call);
     cluster = createCluster(kube.call);
     const ca = makeCa(dir.path, 'ca');
-    const leaf = ca.issue('ingress');
+    const leaf = ca.issue('ingress', { names: ['DNS:shop.test'] });
     for (const name of ['ingress', 'shop', 'other', 'bare']) await cluster.namespace(name);
     const texts = { 'tls.crt': leaf.cert, 'tls.key': leaf.key };
     await cluster.secret('ingress', { ...texts, 'ca.crt': ca.cert });

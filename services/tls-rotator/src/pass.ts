@@ -71,7 +71,7 @@ export function servedSince({ trust }: Status, source: Source | undefined): numb
 
 /** Whether a host serves another certificate than the source. Nodes then keep the old CA, which that certificate may need. */
 export function keepsOldCa(status: Status): boolean {
-  return servedVerdict(status).status === 'False';
+  return servedVerdict(status).reason === 'OtherCertificate';
 }
 
 /** From when `dropOldCAAfterSeconds` counts, in epoch milliseconds. Undefined: the old CA stays. */

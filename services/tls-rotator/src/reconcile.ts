@@ -1,4 +1,5 @@
 import { cleanUp, deleteAllOurs } from './clean-up.ts';
+import { readConfirmedSource } from './confirmation.ts';
 import { FINALIZER, ingressTlsPath, MERGE_PATCH } from './kube/client.ts';
 import type { RollResult } from './nodes/plan-node.ts';
 import {
@@ -14,7 +15,7 @@ import {
 import { withRemedy } from './remedies.ts';
 import { dropAt } from './rules/rollout.ts';
 import type { SyncJob, SyncResult } from './secrets/sync.ts';
-import { readSource, type Source, type SourceResult } from './source.ts';
+import type { Source, SourceResult } from './source.ts';
 import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
 import { nextConditions, nowInSeconds, type Status, sameStatus, statusPatch } from './status.ts';
 import { type Draft, judge } from './verdicts.ts';
@@ -46,7 +47,7 @@ async function pass(ingress: IngressTls, deps: PassDeps): Promise<Draft> {
   const status = (ingress.status ?? {}) as Status;
   const { spec, refused } = judgeSpec(ingress, deps.allowed);
   if (refused !== undefined) return { refused };
-  const found = await readSource(deps.client, spec);
+  const found = await readConfirmedSource(ingress, spec, deps);
   const source = found.ok ? found.source : undefined;
   const served = servedSince(status, source);
   const isOutdated = watchChanges(ingress, spec, deps);
@@ -58,6 +59,8 @@ async function pass(ingress: IngressTls, deps: PassDeps): Promise<Draft> {
     ...(nodes === undefined ? {} : { nodes, againMs: nodes.againMs }),
   };
   const { enabled } = spec.apiServerOIDC;
+  if (!found.ok && found.validAtMs !== undefined)
+    base.againMs = Math.min(base.againMs ?? deps.resyncMs, Math.max(SOON_MS, found.validAtMs - Date.now()));
   if (!found.ok || spec.paused || (enabled && nodes?.state !== 'done')) return base;
   if (served === undefined && status.trust !== undefined) await forgetTrust(ingress, deps);
   const job = await syncJobFor(ingress, spec, found.source, deps);
@@ -136,9 +139,17 @@ async function syncSecrets(
  * Runs before the first Secret changes, since old and new certificates are served from then on. Otherwise a source that
  * went back would count as served all along, and the CA of the written certificate would be dropped at once.
  */
-async function forgetTrust({ metadata }: IngressTls, { client, watches }: PassDeps): Promise<void> {
+function forgetTrust(ingress: IngressTls, deps: PassDeps): Promise<void> {
+  return patchStatus(ingress, { trust: null }, deps);
+}
+
+async function patchStatus(
+  { metadata }: IngressTls,
+  status: object,
+  { client, watches }: PassDeps,
+): Promise<void> {
   const path = ingressTlsPath(metadata.name, 'status');
-  const body = { status: { trust: null } };
+  const body = { status };
   watches.ingresses.note(await client.request<IngressTls>('PATCH', path, { body, type: MERGE_PATCH }));
 }
 
@@ -179,17 +190,11 @@ async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): P
   const conditions = nextConditions(before.conditions ?? [], advised, generation, nowInSeconds());
   const after: Status = { ...fields, observedGeneration: generation, conditions };
   deps.telemetry.statusIs({ name: ingress.metadata.name, status: after });
-  if (sameStatus(before, after)) return after;
-  const body = { status: statusPatch(before, after) };
-  const written = await deps.client.request<IngressTls>(
-    'PATCH',
-    ingressTlsPath(ingress.metadata.name, 'status'),
-    {
-      body,
-      type: MERGE_PATCH,
-    },
-  );
-  deps.watches.ingresses.note(written);
-  await deps.recorder.statusChanged(ingress, before, after);
+  const isSame = sameStatus(before, after);
+  if (isSame && !draft.secrets?.written.length) return after;
+  if (!isSame) await patchStatus(ingress, statusPatch(before, after), deps);
+  // Events tell what this pass wrote.
+  const told = draft.secrets === undefined ? after : { ...after, targets: draft.secrets.counts };
+  await deps.recorder.statusChanged(ingress, before, told);
   return after;
 }

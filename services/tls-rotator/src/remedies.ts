@@ -13,7 +13,8 @@ const MAX_CAUSE = 600;
  */
 export function withRemedy(verdicts: Verdicts, ingress: IngressTls, namespace: string): Verdicts {
   const { Degraded, SecretsSynced } = verdicts;
-  if (Degraded.status !== 'True') return verdicts;
+  // The message of an unconfirmed source has its command already.
+  if (Degraded.status !== 'True' || Degraded.reason === 'SourceUnconfirmed') return verdicts;
   const { reason } = Degraded.reason === 'TargetsNotEqual' ? SecretsSynced : Degraded;
   const message = `${Degraded.message?.slice(0, MAX_CAUSE)}. ${remedyFor(reason, ingress, namespace)}`;
   return { ...verdicts, Degraded: { ...Degraded, message } };
@@ -52,6 +53,8 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
       return `With createIfMissing, this is enough: kubectl -n NAMESPACE delete secret ${secretName}`;
     case 'OtherCertificate':
       return `No node drops an old CA meanwhile. Read the log of the ingress controller, or restart it. Then run: ${retry}`;
+    case 'HostNotNamed':
+      return `Have the source issued for that host too, or give its Ingress another Secret. Then run: ${retry}`;
     case 'HostKeyRefused':
       return `Store the verified host keys of all nodes: ${store(oidc?.ssh?.knownHostsSecretRef)}`;
     case 'SSHKeyRefused':

@@ -9,9 +9,10 @@ import {
   tlsStatus,
   toColonnadeError,
 } from '@colonnade/contracts';
+import { readConfirmedSource } from './confirmation.ts';
 import { dropCountsFrom, keepsOldCa, type PassDeps, servedSince, syncJobFor } from './pass.ts';
 import { dropAt } from './rules/rollout.ts';
-import { readSource, type Source } from './source.ts';
+import type { Source } from './source.ts';
 import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
 import type { Status } from './status.ts';
 
@@ -61,7 +62,7 @@ async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<Found> {
     return blocked('Deleting', 'the IngressTLS is being deleted');
   const { spec, refused } = judgeSpec(ingress, deps.allowed);
   if (refused !== undefined) return { ...NOTHING, blocked: refused };
-  const found = await readSource(deps.client, spec);
+  const found = await readConfirmedSource(ingress, spec, deps);
   if (!found.ok) return blocked(found.reason, found.message);
   const { source } = found;
   const status = (ingress.status ?? {}) as Status;

@@ -12,7 +12,15 @@ export type Source = {
   caKey: string | undefined;
 };
 
-export type SourceResult = { ok: true; source: Source } | { ok: false; reason: string; message: string };
+export type SourceResult =
+  | { ok: true; source: Source }
+  | {
+      ok: false;
+      reason: string;
+      message: string;
+      /** The source becomes valid by itself at this moment, milliseconds since 1970. */
+      validAtMs?: number;
+    };
 
 /**
  * Reads and checks the source Secret. Nothing of it is kept beyond one pass.
@@ -54,7 +62,10 @@ function judge({ data = {} }: Secret, { apiServerOIDC }: Spec, where: string): S
   );
   if (!verdict.ok) {
     const message = verdict.faults.map(({ check, reason }) => `${check}: ${reason}`).join('; ');
-    return { ok: false, reason: 'SourceInvalid', message };
+    const validAtMs = Math.max(...verdict.faults.map((fault) => fault.untilMs ?? Number.POSITIVE_INFINITY));
+    if (!Number.isFinite(validAtMs)) return { ok: false, reason: 'SourceInvalid', message };
+    const waits = `${message}. Nothing needs to be done: tls-rotator writes it then`;
+    return { ok: false, reason: 'SourceNotYetValid', message: waits, validAtMs };
   }
   const { facts } = verdict;
   const encode = (written: string) => Buffer.from(written).toString('base64');

@@ -41,7 +41,7 @@ export type NodeStatus = {
   finishedAt?: string;
 };
 
-/** What one address showed for one ingress host: the SHA-256 of its certificate, or why it showed none. */
+/** What one address showed for one ingress host: the SHA-256 of its certificate, and why a client would fail. */
 export type ServedHost = {
   namespace: string;
   host: string;
@@ -55,6 +55,7 @@ export type Served = {
   /** SHA-256 of the source's certificate at that time. */
   expected: string;
   matching: number;
+  /** Hosts with another certificate, or with one that does not name them. */
   other: number;
   unreachable: number;
   /** The first hundred: those with another certificate, then unreachable ones, then the rest. */

@@ -26,3 +26,13 @@ test('what only some clients or controllers accept is Ready, and Degraded says w
     assert.equal(Degraded.status, reason === 'AsExpected' ? 'False' : 'True');
   }
 });
+
+test('targets are counted for the present source', () => {
+  const quiet = draftOf([], []);
+  const written = { ...counts, updated: 1, unchanged: 0 };
+  const of = (fingerprint: string) => ({ source: { fingerprint, notAfter: '' }, targets: written });
+  assert.deepEqual(judge(of('a'), quiet).fields.targets, written);
+  assert.deepEqual(judge(of('earlier'), quiet).fields.targets, counts);
+  const { secrets: _, ...stopped } = quiet;
+  assert.equal(judge(of('earlier'), stopped).fields.targets?.updated, 0);
+});

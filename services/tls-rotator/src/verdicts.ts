@@ -1,5 +1,5 @@
 import type { RollResult } from './nodes/plan-node.ts';
-import type { SyncResult } from './secrets/sync.ts';
+import { COUNTED, type Counts, type SyncResult } from './secrets/sync.ts';
 import { overdueVerdict, servedVerdict } from './served/verdict.ts';
 import type { SourceResult } from './source.ts';
 import type { Spec } from './spec.ts';
@@ -30,6 +30,8 @@ export const EXPIRY_WARNING_MS = 21 * 24 * 60 * 60_000;
 export function judge(before: Status, draft: Draft): { fields: Status; verdicts: Verdicts } {
   const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
   const facts = source?.ok ? source.source.facts : undefined;
+  const isNew = facts !== undefined && facts.leafFingerprint !== before.source?.fingerprint;
+  const counted = isNew ? undefined : before.targets;
   const fields: Status = {
     ...pick(before, ['source', 'targets', 'failures', 'nodes', 'trust']),
     ...(facts === undefined
@@ -37,7 +39,10 @@ export function judge(before: Status, draft: Draft): { fields: Status; verdicts:
       : {
           source: { fingerprint: facts.leafFingerprint, notAfter: new Date(facts.notAfterMs).toISOString() },
         }),
-    ...(secrets === undefined ? {} : { targets: secrets.counts, failures: secrets.failures }),
+    ...(isNew && before.targets !== undefined ? { targets: NO_TARGETS, failures: [] } : {}),
+    ...(secrets === undefined
+      ? {}
+      : { targets: addCounts(counted, secrets.counts), failures: secrets.failures }),
     ...(nodes === undefined ? {} : { nodes: nodes.nodes }),
     ...(nodes?.stopped === undefined ? {} : { stopped: nodes.stopped }),
   };
@@ -60,6 +65,16 @@ export function judge(before: Status, draft: Draft): { fields: Status; verdicts:
       Served: proof,
     },
   };
+}
+
+const NO_TARGETS = Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
+
+/** A Secret that an earlier pass wrote for the same source is unchanged in this pass, and still counts as written. */
+function addCounts(earlier: Counts = NO_TARGETS, pass: Counts): Counts {
+  const created = Math.min(earlier.created, pass.unchanged);
+  const updated = Math.min(earlier.updated, pass.unchanged - created);
+  const unchanged = pass.unchanged - created - updated;
+  return { ...pass, created: pass.created + created, updated: pass.updated + updated, unchanged };
 }
 
 function pick(status: Status, keys: readonly (keyof Status)[]): Status {
@@ -112,7 +127,7 @@ function degradedVerdict(
   unserved: Verdict | undefined,
 ): Verdict {
   if (refused !== undefined) return { status: 'True', ...refused };
-  if (source !== undefined && !source.ok)
+  if (source !== undefined && !source.ok && source.validAtMs === undefined)
     return { status: 'True', reason: source.reason, message: source.message };
   if (nodes?.state === 'stopped') return { status: 'True', reason: nodes.reason, message: nodes.message };
   if (nodes?.obstacle !== undefined) return { status: 'True', ...nodes.obstacle };

@@ -1,4 +1,5 @@
 import {
+  CONFIRM,
   INGRESS_TLS_PATH,
   type KubeClient,
   type KubeObject,
@@ -101,5 +102,12 @@ function startIngresses(
 
 function signOf({ metadata }: KubeObject): string {
   const { uid, generation, deletionTimestamp, finalizers, annotations } = metadata;
-  return JSON.stringify([uid, generation, deletionTimestamp, finalizers, annotations?.[RETRY]]);
+  return JSON.stringify([
+    uid,
+    generation,
+    deletionTimestamp,
+    finalizers,
+    annotations?.[RETRY],
+    annotations?.[CONFIRM],
+  ]);
 }

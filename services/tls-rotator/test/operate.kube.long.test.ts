@@ -9,7 +9,7 @@ import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { kubectlFor, type Shell } from '../../../test/support/kubectl.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { fingerprintOf, makeCa } from './pki.ts';
+import { fingerprintOf, type Issued, makeCa } from './pki.ts';
 import { makeSourceKinds } from './source-kinds.ts';
 import {
   type Cluster,
@@ -109,6 +109,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       await t.test(name, async () => {
         await cluster.remove(cluster.secretPath('ingress'));
         await cluster.secret('ingress', texts, { type });
+        if (name === 'self-signed') await follow(await degraded('SourceUnconfirmed', /is self-signed/u));
         await untilHolds(leaf);
         await ready();
         const {
@@ -126,6 +127,29 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
           kube.dir,
         );
       });
+  });
+
+  const replaceSource = ({ cert, key }: Issued) =>
+    cluster.setSecret('ingress', { 'tls.crt': cert, 'tls.key': key });
+
+  test('a certificate that drops a host is written only once it is confirmed', async () => {
+    const before = await cluster.textsOf('shop');
+    const other = makeCa(kube.dir, 'other').issue('wiki', { names: ['DNS:wiki.test'] });
+    await replaceSource(other);
+    const message = await degraded('SourceUnconfirmed', /does not name 127\.0\.0\.1, localhost,/u);
+    await cluster.until('common', 'Ready', 'False SourceUnconfirmed');
+    assert.deepEqual(await cluster.textsOf('shop'), before);
+    await follow(message);
+    await untilHolds(other.cert);
+    await ready();
+  });
+
+  test('a certificate that is not valid yet is written when it is', async () => {
+    const notBefore = new Date(Date.now() + 4000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
+    const dates = { notBefore, notAfter: '20991231000000Z' };
+    const early = makeCa(kube.dir, 'fast').issue('wiki', { names: ['DNS:wiki.test'], ...dates });
+    await replaceSource(early);
+    await untilHolds(early.cert);
   });
 
   test('exclusions and labels decide where the key goes', async () => {
@@ -166,9 +190,14 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       'OtherCertificate',
       new RegExp(`^shop.test at 127.0.0.1 .*${fingerprintOf(old.cert)}`, 'u'),
     );
-    const { 'tls.crt': cert = '', 'tls.key': key } = (await cluster.textsOf('shop')) ?? {};
-    context = createSecureContext({ cert, key });
+    const { 'tls.crt': unnamed = '', 'tls.key': key } = (await cluster.textsOf('shop')) ?? {};
+    context = createSecureContext({ cert: unnamed, key });
     await follow(message);
+    await cluster.until('common', 'Served', 'False HostNotNamed', /^shop.test at 127.0.0.1 /u);
+    const named = old.issue('ingress', { names: ['DNS:*.test'] });
+    const { cert } = named;
+    context = createSecureContext(named);
+    await replaceSource(named);
     await cluster.until('common', 'Served', 'True Served');
     const host = {
       namespace: 'shop',

@@ -104,7 +104,6 @@ describe('a rotator on a real API server that writes down what it is asked', {
       async () => (await cluster.condition('common', 'Ready')) === 'True Rotated',
       LIMIT,
     );
-    // The counts of the pass that wrote are told once more, as unchanged.
     await after(20);
     const before = { lines: await audited(), heap: heapMb() };
     assert.ok(before.lines.some(isWrite), 'the log shows what is written');

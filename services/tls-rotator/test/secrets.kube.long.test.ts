@@ -4,7 +4,7 @@ import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type Authority, makeCa } from './pki.ts';
+import { type Authority, fingerprintOf, makeCa } from './pki.ts';
 import {
   applyManifests,
   type Cluster,
@@ -114,7 +114,10 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     await cluster.setSecret('ingress', material);
     for (const namespace of ['shop', 'empty', 'later', 'default']) await untilEqual(namespace);
     await until('common', 'Ready', 'True Rotated');
-    await waitFor('a quiet pass', async () => (await cluster.status('common')).targets?.updated === 0);
+    await waitFor(
+      'the status of this source',
+      async () => (await cluster.status('common')).source?.fingerprint === fingerprintOf(material['tls.crt']),
+    );
     const all = ['shop', 'empty', 'later', 'default'];
     const before = await versions(all);
     const passes = () => rotator.service.url && metric('colonnade_tls_passes_total{outcome="ok"');

@@ -252,6 +252,8 @@ export const CREATED_FOR = `${GROUP}/created-for`;
 export const FINALIZER = `${GROUP}/finish`;
 /** A change of it lets a rollout that stopped begin again. */
 export const RETRY = `${GROUP}/retry`;
+/** Annotation of an IngressTLS: the SHA-256 of a certificate that may drop hosts, or be self-signed. */
+export const CONFIRM = `${GROUP}/confirm`;
 
 export function secretPath(namespace: string, name?: string): string {
   const base = `/api/v1/namespaces/${encodeURIComponent(namespace)}/secrets`;

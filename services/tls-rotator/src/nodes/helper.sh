@@ -26,11 +26,21 @@ fail() {
   exit 3
 }
 
+# Seconds with any fraction or none, as milliseconds. Programs differ in whether they obey a width, or know %N at all.
+to_ms() {
+  case $1 in *.[0-9]*) fraction=${1#*.}000 ;; *) fraction=000 ;; esac
+  echo "${1%%.*}${fraction%"${fraction#???}"}"
+}
+
 # Ages instead of times: nothing here is ever compared with another machine's clock.
 age_ms() {
-  now=$(date +%s%3N)
-  changed=$(stat -c %.3Z "$1" | tr -d .)
-  echo $((now - changed))
+  # The fraction of %z is the same in every stat, unlike that of %.3Z.
+  fraction=$(stat -c %z "$1" | sed -n 's/^[^.]*\.\([0-9]*\).*/\1/p')
+  changed=$(to_ms "$(stat -c %Z "$1").$fraction")
+  age=$(($(to_ms "$(date +%s.%N)") - changed))
+  # A date without a fraction is up to a second behind.
+  if [ "$age" -lt 0 ] && [ "$age" -gt -1000 ]; then age=0; fi
+  echo "$age"
 }
 
 sum() {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -25,7 +25,13 @@ test('what look prints is read; what is cut off is refused', () => {
     armed: true,
     journal,
   });
-  for (const bad of ['', text.slice(0, -5), 'end\n'])
+  for (const bad of [
+    '',
+    text.slice(0, -5),
+    'end\n',
+    text.replace('1500', '1798311152123456789'),
+    text.replace('1500', ''),
+  ])
     assert.throws(() => parseLook(bad), { code: 'unprocessable' });
 });
 
@@ -51,4 +57,21 @@ test('the journal stays as it is when the rotator dies before it has sent a whol
   }
   assert.equal(spawnSync('/bin/sh', args, { input: '{"parks":1}\n' }).status, 0);
   assert.equal(readFileSync(journal, 'utf8'), '{"parks":1}\n');
+});
+
+test('ages are right with a date that ignores widths, and with one that has no fraction', async () => {
+  await using dir = await tempDir('helper');
+  const manifest = path.join(dir.path, 'kube-apiserver.yaml');
+  writeFileSync(manifest, '');
+  const changedMs = Number(statSync(manifest, { bigint: true }).ctimeMs);
+  const now = Math.floor(changedMs / 1000) + 60;
+  for (const [fraction, ms] of [
+    ['045678912', 45],
+    ['', 0],
+    ['%N', 0],
+  ] as const) {
+    const date = `date() { echo "$1" | sed 's/^+%s/${now}/; s/%3*N/${fraction}/'; }\n`;
+    const look = runTool('/bin/sh', '-c', date + helper, 'colonnade', 'look', manifest, '/none', '-');
+    assert.equal(parseLook(look).manifest.ageMs, now * 1000 + ms - changedMs);
+  }
 });

@@ -70,6 +70,15 @@ export function quote(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
+/** @throws ColonnadeError `unprocessable` for an age that no file can have: every decision on a node rests on ages */
+function readAge(text: string): number {
+  if (/^-?\d{1,13}$/u.test(text)) return Number(text);
+  throw new ColonnadeError(
+    'unprocessable',
+    'look: the node gives an impossible age: check its clock, and its programs date and stat',
+  );
+}
+
 /** What `look` printed. @throws ColonnadeError `unprocessable`: it is not whole */
 export function parseLook(text: string): NodeFacts {
   const lines = text.trimEnd().split('\n');
@@ -83,11 +92,11 @@ export function parseLook(text: string): NodeFacts {
   const processes: NodeProcess[] = [];
   for (const line of lines) {
     const [word, first = '', second = ''] = line.split(' ');
-    if (word === 'ca') ca = { hash: first, ageMs: Number(second) };
+    if (word === 'ca') ca = { hash: first, ageMs: readAge(second) };
     else if (word === 'key') keyHash = first;
     else if (word === 'manifest')
-      manifest = { where: first as NodeFacts['manifest']['where'], ageMs: Number(second) };
-    else if (word === 'process') processes.push({ id: first, ageMs: Number(second) });
+      manifest = { where: first as NodeFacts['manifest']['where'], ageMs: readAge(second) };
+    else if (word === 'process') processes.push({ id: first, ageMs: readAge(second) });
     else if (word === 'armed') armed = true;
     else if (word === 'journal') journal = parseJournal(Buffer.from(first, 'base64').toString('utf8'));
   }

@@ -35,6 +35,24 @@ describe('the source', () => {
     return verdict.facts.warnings.map(({ reason }) => reason);
   };
 
+  test('a curve that is spelled out is refused, in the certificate and in the key', () => {
+    const key = runTool(
+      'openssl',
+      'ecparam',
+      '-name',
+      'prime256v1',
+      '-param_enc',
+      'explicit',
+      '-genkey',
+      '-noout',
+    );
+    const faults = faultsOf({ crt: root.issue('explicit', { key }).cert, key });
+    assert.deepEqual(
+      faults.map((fault) => fault.split(' spells out')[0]),
+      ['pem: certificate 1 of tls.crt', 'key: tls.key'],
+    );
+  });
+
   test('a whole one is taken', () => {
     const verdict = checkSource(good, Date.now());
     assert.ok(verdict.ok);

@@ -36,12 +36,21 @@ export type SourceFacts = {
 export type SourceVerdict = { ok: true; facts: SourceFacts } | { ok: false; faults: readonly Fault[] };
 
 /** What is wrong; `check` is stable, the reason is for people and never repeats the material. */
-export type Fault = { check: CheckName; reason: string };
+export type Fault = {
+  check: CheckName;
+  reason: string;
+  /** When it ends by itself, milliseconds since 1970. */
+  untilMs?: number;
+};
 export type CheckName = 'pem' | 'key' | 'chain' | 'dates' | 'ca-bundle';
 
 const MAX_BYTES = 256 * 1024;
 /** Certificates in one file; beyond that somebody has put a trust store in. */
 const MAX_CERTIFICATES = 64;
+/** DER of an elliptic-curve key whose parameters are a sequence, and not the name of a curve. */
+const EXPLICIT_CURVE = Buffer.from('06072a8648ce3d020130', 'hex');
+const NAME_THE_CURVE =
+  'spells out its elliptic curve, which programs in Go cannot read: use a key with a named curve';
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/gu;
 
 /**
@@ -124,6 +133,8 @@ function readCertificates(text: string, what: string): { certificates: X509Certi
     } catch {
       return fail(`block ${index + 1} of ${what} is not a readable certificate`);
     }
+    if (certificates.at(-1)?.raw.includes(EXPLICIT_CURVE))
+      return fail(`certificate ${index + 1} of ${what} ${NAME_THE_CURVE}`);
   }
   return { certificates, faults: [] };
 }
@@ -134,7 +145,9 @@ function readKey(text: string, what: string): KeyObject | string {
     return `${what} does not hold exactly one private key in PEM`;
   if (/ENCRYPTED/u.test(text)) return `${what} is encrypted; store it without a passphrase`;
   try {
-    return createPrivateKey(writeBlocks(text));
+    const key = createPrivateKey(writeBlocks(text));
+    const isExplicit = key.export({ type: 'pkcs8', format: 'der' }).includes(EXPLICIT_CURVE);
+    return isExplicit ? `${what} ${NAME_THE_CURVE}` : key;
   } catch {
     return `${what} is not a readable private key`;
   }
@@ -194,7 +207,13 @@ function dateFaults(certificates: readonly X509Certificate[], what: string, nowM
     if (Date.parse(certificate.validTo) <= nowMs)
       return [{ check: 'dates', reason: `${at} expired at ${certificate.validTo}` }];
     if (Date.parse(certificate.validFrom) > nowMs)
-      return [{ check: 'dates', reason: `${at} is not valid before ${certificate.validFrom}` }];
+      return [
+        {
+          check: 'dates',
+          reason: `${at} is not valid before ${certificate.validFrom}`,
+          untilMs: Date.parse(certificate.validFrom),
+        },
+      ];
     return [];
   });
 }

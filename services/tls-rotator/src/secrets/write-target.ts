@@ -9,6 +9,7 @@ import {
   undefinedIfNotFound,
 } from '../kube/client.ts';
 import { hashOf } from '../rules/certificates.ts';
+import { type Leaf, readLeaf } from '../rules/replacement.ts';
 
 /** What is remembered of a Secret: hashes instead of keys, so that no private key stays in memory. */
 export type TargetView = {
@@ -16,6 +17,8 @@ export type TargetView = {
   resourceVersion: string;
   /** The hash of `tls.crt` and `tls.key` as they stand in the object. */
   hash: string;
+  /** Undefined: `tls.crt` holds no certificate. */
+  leaf?: Leaf | undefined;
   immutable: boolean;
   /** Such as `kubernetes.io/tls`; it can never change. */
   type: string;
@@ -30,12 +33,21 @@ export const TLS_TYPE = 'kubernetes.io/tls';
 /** The two fields of a target, base64, as the source has them. */
 export type TargetData = { 'tls.crt': string; 'tls.key': string };
 
+/** Thousands of targets hold the same certificate, so it is read once. */
+let last: { crt: string; leaf: Leaf | undefined } = { crt: '', leaf: undefined };
+
+function leafOf(crt: string): Leaf | undefined {
+  if (last.crt !== crt) last = { crt, leaf: readLeaf(Buffer.from(crt, 'base64')) };
+  return last.leaf;
+}
+
 export function viewOf(secret: Secret): TargetView {
   const { metadata, immutable, type, data } = secret;
   return {
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
     hash: dataHash({ 'tls.crt': data?.['tls.crt'] ?? '', 'tls.key': data?.['tls.key'] ?? '' }),
+    leaf: leafOf(data?.['tls.crt'] ?? ''),
     immutable: immutable === true,
     type: type ?? 'Opaque',
     createdFor: metadata.annotations?.[CREATED_FOR],

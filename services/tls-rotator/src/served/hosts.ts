@@ -3,6 +3,7 @@ import { connect } from 'node:tls';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { KubeClient, KubeList, KubeObject } from '../kube/client.ts';
 import { hashOf } from '../rules/certificates.ts';
+import { namesHost, readLeaf } from '../rules/replacement.ts';
 import type { Spec } from '../spec.ts';
 import type { Served, ServedHost } from '../status.ts';
 
@@ -49,18 +50,20 @@ export async function checkHosts(client: KubeClient, check: HostCheck, stop: Abo
   await Promise.all(Array.from({ length: AT_ONCE }, work));
   const {
     other = [],
+    unnamed = [],
     unreachable = [],
     matching = [],
-  } = Object.groupBy(hosts, ({ fingerprint }) => {
+  } = Object.groupBy(hosts, ({ fingerprint, error: fault }) => {
     if (fingerprint === undefined) return 'unreachable';
-    return fingerprint === expected ? 'matching' : 'other';
+    if (fingerprint !== expected) return 'other';
+    return fault === undefined ? 'matching' : 'unnamed';
   });
   return {
     expected,
     matching: matching.length,
-    other: other.length,
+    other: other.length + unnamed.length,
     unreachable: unreachable.length,
-    hosts: [...other, ...unreachable, ...matching].slice(0, MAX_SHOWN),
+    hosts: [...other, ...unnamed, ...unreachable, ...matching].slice(0, MAX_SHOWN),
     ...(error === undefined ? {} : { error }),
   };
 }
@@ -113,7 +116,12 @@ async function handshake(
   const timer = setTimeout(() => socket.destroy(new Error('no answer')), HANDSHAKE_MS);
   try {
     await new Promise((resolve, reject) => socket.on('secureConnect', resolve).on('error', reject));
-    return { fingerprint: hashOf(socket.getPeerCertificate().raw) };
+    const { raw } = socket.getPeerCertificate();
+    const isNamed = namesHost(readLeaf(raw) ?? { hosts: [] }, host);
+    return {
+      fingerprint: hashOf(raw),
+      ...(isNamed ? {} : { error: 'the certificate does not name this host' }),
+    };
   } catch (thrown) {
     const { code, message } = thrown as NodeJS.ErrnoException;
     return { error: `port ${port}: ${code ?? message}` };

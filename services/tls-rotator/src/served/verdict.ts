@@ -6,6 +6,10 @@ export function servedVerdict({ served, source }: Status): Verdict {
     return { status: 'Unknown', reason: 'NotChecked' };
   const [first] = served.hosts;
   const where = [first?.host, first?.address].filter(Boolean).join(' at ');
+  if (served.other > 0 && first?.fingerprint === served.expected) {
+    const message = `${where} serves the certificate of the source, which does not name that host`;
+    return { status: 'False', reason: 'HostNotNamed', message };
+  }
   if (served.other > 0) {
     const message = `${where} serves the certificate ${first?.fingerprint}, not that of the source`;
     return { status: 'False', reason: 'OtherCertificate', message };

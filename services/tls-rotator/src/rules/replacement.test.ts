@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { makeCa } from '../../test/pki.ts';
+import { findLoss, namesHost, readLeaf } from './replacement.ts';
+
+const issued = (...hosts: string[]) => ({ fingerprint: '', hosts, isSelfSigned: false });
+
+test('a certificate names its hosts, and one label for a wildcard', async () => {
+  await using dir = await tempDir('leaf');
+  const ca = makeCa(dir.path, 'ca');
+  const names = ['DNS:*.Apps.example', 'IP:10.0.0.1', 'IP:fd00::1'];
+  const leaf = readLeaf(ca.issue('cn.example', { names }).cert) ?? assert.fail();
+  for (const host of ['SHOP.apps.example', '*.apps.example', '10.0.0.1', 'fd00:0::1'])
+    assert.ok(namesHost(leaf, host), host);
+  for (const host of ['apps.example', 'a.b.apps.example', 'cn.example', '10.0.0.2'])
+    assert.ok(!namesHost(leaf, host), host);
+  assert.deepEqual(
+    [leaf.isSelfSigned, readLeaf(ca.cert)?.isSelfSigned, readLeaf('old')],
+    [false, true, undefined],
+  );
+});
+
+test('a lost host or a lost issuer speaks against a certificate, and a wider one does not', () => {
+  const own = { ...issued('a.example'), isSelfSigned: true };
+  assert.match(findLoss([issued('*.example')], issued('a.example')) ?? '', /does not name \*\.example,/u);
+  assert.match(findLoss([issued('a.example')], own) ?? '', /^the new certificate is self-signed/u);
+  assert.equal(findLoss([issued('a.example')], issued('*.example', 'b.test')), undefined);
+  assert.equal(findLoss([own], own), undefined);
+  assert.equal(findLoss([], own), undefined);
+});
