@@ -57,6 +57,8 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
       OTEL_EXPORTER_OTLP_ENDPOINT: `http://${host}:${(server.address() as AddressInfo).port}`,
       OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
       OTEL_BSP_SCHEDULE_DELAY: '50',
+      // Traces must stay whole, whatever this says.
+      OTEL_PROPAGATORS: 'b3',
     },
     async untilPath(traceId, pattern) {
       const trace = () => spans.filter((span) => span.traceId === traceId);

@@ -8,6 +8,10 @@ import { readTlsMaterial, type TlsMaterial } from './tls-material.ts';
 /** Where the webhook is and how it is spoken to, as a kubeconfig file says. */
 export type WebhookTarget = {
   url: URL;
+  /** The HTTP proxy on the way there. */
+  proxyUrl?: string;
+  /** The credentials cross the network without TLS. A kube-apiserver would send none. */
+  isInClear?: true;
   /** Absent for `http://`. */
   tls?: TlsMaterial;
   /** The `Authorization` header; a token file is read each time, since it is rotated. Throws if there is no token. */
@@ -23,7 +27,11 @@ const zCluster = z.object({
   'certificate-authority-data': z.string().optional(),
   'tls-server-name': z.string().optional(),
   'insecure-skip-tls-verify': z.boolean().optional(),
-  'proxy-url': z.undefined('proxies are not supported').optional(),
+  'proxy-url': z
+    .string()
+    .regex(/^(?:https?:\/\/.+)?$/u, 'must be an http:// or https:// proxy')
+    .refine((url) => url === '' || URL.canParse(url), 'is not a URL')
+    .optional(),
 });
 const zUser = z.object({
   token: z.string().optional(),
@@ -71,14 +79,17 @@ export function readKubeconfig(file: string): WebhookTarget {
   const authorization = authorizationOf(file, user);
   const tls = readTlsMaterial(file, { cluster, user, isUsed: url.protocol === 'https:' });
   // Without TLS client-go reads no token, so a missing one shows with the first delivery.
-  if (tls === undefined) return { url, authorization };
+  const proxyUrl = cluster['proxy-url'];
+  const target = { url, authorization, ...(proxyUrl && { proxyUrl }) };
+  if (tls === undefined)
+    return user.token || user.tokenFile || user.username ? { ...target, isInClear: true } : target;
   if (user.tokenFile && user.username) throw fault(TWO_WAYS);
   try {
     authorization();
   } catch {
     throw fault(`tokenFile names ${user.tokenFile}, which cannot be read or is empty`);
   }
-  return { url, authorization, tls };
+  return { ...target, tls };
 }
 
 function parse(file: string): z.infer<typeof zKubeconfig> {

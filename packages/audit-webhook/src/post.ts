@@ -17,7 +17,9 @@ const MAX_RETRY_AFTER_MS = 10 * 60 * 1000;
 export function createPoster(target: WebhookTarget): Poster {
   const secure = target.url.protocol === 'https:';
   const { ca, ...tls } = target.tls ?? {};
-  const options = { keepAlive: true, maxSockets: 2 };
+  const { proxyUrl } = target;
+  const proxy = proxyUrl === undefined ? {} : { proxyEnv: { HTTP_PROXY: proxyUrl, HTTPS_PROXY: proxyUrl } };
+  const options = { keepAlive: true, maxSockets: 2, ...proxy };
   const agent = secure
     ? new https.Agent({ ...options, ...tls, ...(ca === undefined ? {} : { ca: [...ca] }) })
     : new http.Agent(options);

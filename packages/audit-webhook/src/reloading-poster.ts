@@ -8,6 +8,8 @@ export type ReloadingPoster = Disposable & {
   post(body: Uint8Array, giveUp?: AbortSignal): Promise<Answer>;
   /** Reads the files again; when they cannot be used, what was read before stays. */
   reload(): void;
+  /** Whether the file, as it was at the start, has credentials for an address without TLS. */
+  isInClear: boolean;
 };
 
 /** Kubernetes' client: the whole request, with its answer. */
@@ -18,8 +20,10 @@ export function createReloadingPoster(
   file: string,
   onBadFile: (error: ColonnadeError) => void,
 ): ReloadingPoster {
-  let poster: Poster = createPoster(readKubeconfig(file));
+  const first = readKubeconfig(file);
+  let poster: Poster = createPoster(first);
   return {
+    isInClear: first.isInClear === true,
     post: (body, giveUp) => poster.post(body, TIMEOUT_MS, giveUp),
     reload() {
       try {

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import http from 'node:http';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
@@ -64,6 +66,30 @@ describe('a kubeconfig file', () => {
     const data = (await readFile(authority.certFile)).toString('base64');
     await post(await writeKubeconfig(dir.path, { server: url, 'certificate-authority-data': data }));
     await post(await writeKubeconfig(dir.path, { server: url, 'insecure-skip-tls-verify': true }));
+  });
+
+  test('names a proxy, through which the webhook is reached', async () => {
+    const tunnels: unknown[] = [];
+    await using proxy = http.createServer().on('connect', (request, socket) => {
+      tunnels.push(request.url);
+      socket.write('HTTP/1.1 200 OK\r\n\r\n');
+      const onward = connect(Number(new URL(url).port), '127.0.0.1');
+      for (const end of [socket, onward])
+        end.on('error', () => {}).on('close', () => [socket.destroy(), onward.destroy()]);
+      socket.pipe(onward).pipe(socket);
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    const through = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    await post(await writeKubeconfig(dir.path, { ...withCa(), 'proxy-url': through }));
+    assert.deepEqual(tunnels, [new URL(url).host]);
+  });
+
+  test('with credentials and without TLS is pointed out', async () => {
+    const isInClear = async (server: string, user: Record<string, string>) =>
+      readKubeconfig(await writeKubeconfig(dir.path, { server }, user)).isInClear;
+    assert.equal(await isInClear('http://127.0.0.1:1', { token: 't' }), true);
+    assert.equal(await isInClear('http://127.0.0.1:1', {}), undefined);
+    assert.equal(await isInClear(url, { token: 't' }), undefined);
   });
 
   test('without the CA the webhook is not trusted', async () => {
@@ -174,7 +200,7 @@ describe('a kubeconfig file', () => {
       [await text(withCa(), { 'client-certificate': 'ca.crt' }), /needs its key/u],
       ...(await refusedByKubernetes()),
       [await text(withCa(), { exec: { command: 'x' } }), /plugins are not supported/u],
-      [await text({ ...withCa(), 'proxy-url': 'http://x' }), /proxies are not supported/u],
+      [await text({ ...withCa(), 'proxy-url': 'socks5://x' }), /must be an http:\/\/ or https:\/\/ proxy/u],
     ];
     await mkdir(path.join(dir.path, 'bad'));
     for (const [content, message] of bad) {

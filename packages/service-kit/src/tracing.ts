@@ -5,6 +5,8 @@ import type { Logger } from './telemetry.ts';
 
 /** A collector that is down holds up the end of a service no longer than this. */
 const FLUSH_MS = 2000;
+/** Only versions after 00 may have further fields. */
+const TRACEPARENT = /^(?!ff|00.{53}-)[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(?:-.*)?$/u;
 
 /** Whether the standard `OTEL_*` variables name a place for spans. */
 function isTracingOn(env: NodeJS.ProcessEnv): boolean {
@@ -40,8 +42,15 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
   };
 }
 
+/** Services pass on nothing but W3C's `traceparent`, so the propagators that OTEL_PROPAGATORS chooses must not read it. */
+function continueTrace({ ROOT_CONTEXT, isSpanContextValid, trace }: typeof OpenTelemetry, traceparent = '') {
+  const [, traceId = '', spanId = '', flags = ''] = TRACEPARENT.exec(traceparent.trim()) ?? [];
+  const parent = { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };
+  return isSpanContextValid(parent) ? trace.setSpanContext(ROOT_CONTEXT, parent) : ROOT_CONTEXT;
+}
+
 function createTracer(api: typeof OpenTelemetry): Tracer {
-  const { context, propagation, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } = api;
+  const { context, SpanKind, SpanStatusCode, trace } = api;
   const tracer = trace.getTracer('colonnade');
   const kinds = {
     server: SpanKind.SERVER,
@@ -51,10 +60,7 @@ function createTracer(api: typeof OpenTelemetry): Tracer {
   };
   return {
     start(name, options) {
-      const parent =
-        'traceparent' in options
-          ? propagation.extract(ROOT_CONTEXT, { traceparent: options.traceparent })
-          : context.active();
+      const parent = 'traceparent' in options ? continueTrace(api, options.traceparent) : context.active();
       const kind = options.kind === undefined ? SpanKind.INTERNAL : kinds[options.kind];
       const span = tracer.startSpan(name, { kind, attributes: options.attributes }, parent);
       return {

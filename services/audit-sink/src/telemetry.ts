@@ -133,6 +133,8 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       logger.warn({ err: error }, 'an alert cannot be published; trying again'),
     kubeconfigBad: (error: unknown) =>
       logger.error({ err: error }, 'the kubeconfig of the webhook cannot be used'),
+    credentialsInClear: () =>
+      logger.warn({}, 'the credentials of the webhook are sent without TLS: use https:// in its kubeconfig'),
     lagUnknown: (error: unknown) => logger.warn({ err: error }, 'the state of the stream is unknown'),
     webhookAnswered: (answer: string) => requests.inc({ answer }),
     ingestAnswered: (code: number) => ingested.inc({ code: String(code) }),

@@ -52,8 +52,16 @@ export async function* readEventFiles(
     try {
       for await (const { bytes } of readRawLines(file)) {
         line += 1;
-        // `trim` also takes off a byte order mark.
-        const text = bytes.toString('utf8').trim();
+        // logrotate's copytruncate leaves zero bytes before the first event. `trim` also takes off a byte order mark.
+        const text = bytes
+          .toString(
+            'utf8',
+            Math.max(
+              0,
+              bytes.findIndex((byte) => byte !== 0),
+            ),
+          )
+          .trim();
         if (line === 1) requireJsonLines(file, text);
         for (const read of text === '' ? [] : readMessage(Buffer.from(text))) {
           if (read.ok) yield read;

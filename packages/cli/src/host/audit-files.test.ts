@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { readEventFiles } from './audit-files.ts';
+
+test('the event behind the zero bytes that copytruncate leaves is read', async () => {
+  await using dir = await tempDir('audit-files');
+  const file = path.join(dir.path, 'audit.log');
+  const at = '2026-01-01T00:00:00.000000Z';
+  const event = {
+    ...{ kind: 'Event', apiVersion: 'audit.k8s.io/v1', level: 'Metadata', stage: 'ResponseComplete' },
+    ...{ auditID: 'first', verb: 'get', requestURI: '/api', user: { username: 'someone' } },
+    ...{ requestReceivedTimestamp: at, stageTimestamp: at },
+  };
+  await writeFile(file, `${'\0'.repeat(100_000)}${JSON.stringify(event)}\n`);
+  const read = await Array.fromAsync(readEventFiles([file], assert.fail));
+  assert.deepEqual(
+    read.map((one) => one.event.auditID),
+    ['first'],
+  );
+});
