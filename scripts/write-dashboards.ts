@@ -1,5 +1,6 @@
-// Writes the Grafana dashboards in infra/monitoring.
-import { writeFile } from 'node:fs/promises';
+// Writes the Grafana dashboards and the alert rules of health in infra/monitoring.
+import { readFile, writeFile } from 'node:fs/promises';
+import { withHealthAlerts } from './dashboards/alerts.ts';
 import { dashboardText } from './dashboards/grafana.ts';
 import { DASHBOARDS } from './dashboards/panels.ts';
 
@@ -9,3 +10,6 @@ for (const [name, panels] of Object.entries(DASHBOARDS)) {
     dashboardText(name, panels),
   );
 }
+
+const alerts = new URL('../infra/monitoring/alerts.yaml', import.meta.url);
+await writeFile(alerts, withHealthAlerts(await readFile(alerts, 'utf8')));

@@ -172,3 +172,90 @@ groups:
         annotations:
           summary: "An audit record became a dead letter."
           runbook: docs/audit.md#dead-letters
+  # "npm run generate" writes the rest, from packages/contracts/src/health-checks.ts.
+  - name: colonnade-health
+    rules:
+      - alert: PartDoesNotAnswer
+        expr: max by (about) (colonnade_health_problem{check="service"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "{{ $labels.about }} does not answer pillar-api."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: DiskFills
+        expr: max by (about) (colonnade_health_problem{check="disk"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The disk of {{ $labels.about }} is nearly full."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: BackupIsOld
+        expr: max by (about) (colonnade_health_problem{check="backup"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The last backup of the {{ $labels.about }} is over a week old."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: StreamIsMissing
+        expr: max by (about) (colonnade_health_problem{check="provisioned"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "NATS lacks {{ $labels.about }}."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: NatsStoresNothing
+        expr: max by (about) (colonnade_health_problem{check="storing"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "NATS stores nothing in {{ $labels.about }}."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: StreamFills
+        expr: max by (about) (colonnade_health_problem{check="stream"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The stream {{ $labels.about }} is nearly full."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: CopiesAreLost
+        expr: max by (about) (colonnade_health_problem{check="copies"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Streams lack their copy on {{ $labels.about }}."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: ReaderIsBehind
+        expr: max by (about) (colonnade_health_problem{check="reader"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The reader {{ $labels.about }} has stopped, or is far behind."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: InboxFills
+        expr: max by (about) (colonnade_health_problem{check="inbox"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The inbox of {{ $labels.about }} is nearly full."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: SubscriberHasDeadLetters
+        expr: max by (about) (colonnade_health_problem{check="dead_letters"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "{{ $labels.about }} has dead letters."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: OwnCertificateExpires
+        expr: max by (about) (colonnade_health_problem{check="own_certificate"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The certificate {{ $labels.about }} expires within 14 days."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: MasterTokenExpires
+        expr: max by (about) (colonnade_health_problem{check="master_token"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The token {{ $labels.about }} expires within 14 days."
+          runbook: docs/monitoring.md#what-health-checks

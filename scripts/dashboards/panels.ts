@@ -15,6 +15,13 @@ export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
     highest('Audit records that wait', 'colonnade_audit_sink_lag', 'backend', 'short'),
     highest('Certificates expire in', 'colonnade_tls_certificate_expiry_seconds - time()', 'ingresstls', 's'),
     highest('Tokens expire in', 'colonnade_api_token_expiry_seconds - time()', 'token', 's'),
+    highest('Streams, inboxes and disks, used', 'colonnade_health_used_ratio', 'about', 'percentunit'),
+    highest(
+      'Own certificates, tokens and backup end in',
+      'colonnade_health_expiry_seconds - time()',
+      'about',
+      's',
+    ),
   ],
   services: [
     { ...rate('Processor', `process_cpu_seconds_total${OURS}`, 'service'), unit: 'percentunit' },

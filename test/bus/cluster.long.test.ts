@@ -13,6 +13,7 @@ import {
   taskStateSubject,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
+import { judgeCopies } from '../../services/pillar-api/src/health/judge-streams.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { startRealBus } from '../support/real-bus.ts';
 import { skipWithout } from '../support/servers.ts';
@@ -55,6 +56,11 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   await waitFor('the operator to see which server is gone', namesIt, WAIT);
   // Each consumer elects a leader of its own, and status asks them too.
   await waitFor('the leaders of the consumers', () => inspector.consumers(), WAIT);
+  const inHealth = async () => judgeCopies('NATS server', (await api.survey()).streams)[0]?.problem?.title;
+  assert.match(
+    await waitFor('health to name it', inHealth, WAIT),
+    new RegExp(`^The NATS server ${leader} lacks`, 'u'),
+  );
   await using home = await tempDir('status');
   const nkeyFile = path.join(home.path, 'operator.nk');
   await writeFile(nkeyFile, bus.nkeySeedOf('operator'), { mode: 0o600 });

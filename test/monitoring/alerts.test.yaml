@@ -35,3 +35,15 @@ tests:
       - expr: count(ALERTS{alertname=~".*Tls.*|Kubernetes.*",alertstate="firing"})
         eval_time: 65m
         exp_samples: [{ labels: '{}', value: 3 }]
+  - name: a problem of health alerts once for all processes, and is critical when something has stopped
+    interval: 1m
+    input_series:
+      - { series: 'colonnade_health_problem{check="stream",about="AUDIT",instance="a"}', values: 1+0x10 2+0x10 }
+      - { series: 'colonnade_health_problem{check="stream",about="AUDIT",instance="b"}', values: 1+0x10 2+0x10 }
+    promql_expr_test:
+      - expr: count by (severity) (ALERTS{alertname="StreamFills",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{ labels: '{severity="warning"}', value: 1 }]
+      - expr: count by (severity) (ALERTS{alertname="StreamFills",alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{ labels: '{severity="critical"}', value: 1 }]

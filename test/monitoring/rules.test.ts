@@ -3,7 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { findOnPath } from '@colonnade/embedded/servers';
+import { withHealthAlerts } from '../../scripts/dashboards/alerts.ts';
 import { dashboardText } from '../../scripts/dashboards/grafana.ts';
 import { DASHBOARDS } from '../../scripts/dashboards/panels.ts';
 import { tempDir } from '../support/temp.ts';
@@ -48,6 +50,13 @@ test('the dashboards are what npm run generate writes', () => {
   for (const [name, panels] of Object.entries(DASHBOARDS)) {
     assert.equal(read(`infra/monitoring/${name}.generated.json`), dashboardText(name, panels));
   }
+});
+
+test('each check of health has an alert, and a row in the manual that names it', () => {
+  const rules = read('infra/monitoring/alerts.yaml');
+  assert.equal(rules, withHealthAlerts(rules), 'run npm run generate');
+  for (const [check, { alert }] of Object.entries(HEALTH_CHECKS))
+    assert.ok(read('docs/monitoring.md').includes(`| \`${check}\` | \`${alert}\` |`), check);
 });
 
 const skip =

@@ -4,24 +4,28 @@ import {
   type AUDIT_DEAD_STREAM,
   type AuditAnchor,
   type Call,
-  CONSUMERS,
   type DeadLetter,
   decode,
   type Endpoint,
   type EVENTS_DEAD_STREAM,
+  POSSIBLE_CONSUMERS,
   POSSIBLE_STREAMS,
   zAuditAnchor,
   zDeadLetter,
 } from '@colonnade/contracts';
-import { jetstreamManager, type PeerInfo, type StoredMsg } from '@nats-io/jetstream';
+import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
 import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
 import type { z } from 'zod';
 import { type BusOptions, openConnection } from './connect.ts';
+import { findUnreachable } from './copies.ts';
+import { readDeployNotes } from './deploy-notes.ts';
 import { isNotFound } from './not-found.ts';
 import { request } from './request.ts';
 import { createAnswerKeys } from './sealed-answer.ts';
-import { fromNatsError, isNoResponders } from './wire-error.ts';
+import { findUnstored } from './unanswered.ts';
+import { collectVitals } from './vitals.ts';
+import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
 
 /** One process of a NATS micro service, as PING, INFO and STATS tell it. */
 export type ServiceInstance = {
@@ -43,6 +47,8 @@ export type StreamFill = {
   maxBytes: number;
   firstSeq: number;
   lastSeq: number;
+  /** When it stored its last message, milliseconds since 1970. */
+  lastAtMs: number;
   /** How many servers should have it, and the names of those that are unreachable. */
   copies: number;
   behind: string[];
@@ -56,6 +62,8 @@ export type ConsumerLag = {
   unacknowledged: number;
   readers: number;
   redelivered: number;
+  /** Every message up to this one is acknowledged. */
+  handledSeq: number;
 };
 
 type DeadLetterStream = typeof AUDIT_DEAD_STREAM | typeof EVENTS_DEAD_STREAM;
@@ -72,7 +80,10 @@ export type StoredDeadLetter = {
 
 /** What an operator may look at: services, streams, consumers, the anchors of the audit log and its dead letters. Changes nothing. */
 export type Inspector = AsyncDisposable & {
-  services(): Promise<ServiceInstance[]>;
+  /** Those that answer within `waitMs`, a second by default. */
+  services(waitMs?: number): Promise<ServiceInstance[]>;
+  /** The streams, and the names of those in which NATS stores nothing. It takes a second. */
+  storage(): Promise<{ streams: StreamFill[]; unstored: string[] }>;
   /** Those that are there, of all there should be. */
   streams(): Promise<StreamFill[]>;
   consumers(): Promise<ConsumerLag[]>;
@@ -90,8 +101,6 @@ export type Inspector = AsyncDisposable & {
 /** A service that takes longer to answer is not seen. */
 const WAIT_MS = 1000;
 const CONNECT_MS = 5000;
-/** The servers of a stream hear from each other every second. */
-const SILENT_MS = 3000;
 const READ_AT_ONCE = 64;
 const NS_PER_MS = 1e6;
 /** A reader looks absent between two pulls. So the consumers are checked up to this many times, all within WAIT_MS. */
@@ -100,11 +109,17 @@ const LOOK_AGAIN_MS = 80;
 
 /** Connects as `operator`; a person waits for it, so for a server that hangs it waits five seconds. @throws ColonnadeError `bus_unavailable` */
 export async function connectInspector(options: Omit<BusOptions, 'user'>): Promise<Inspector> {
-  const connection = await openConnection({ limitMs: CONNECT_MS, ...options, user: 'operator' });
+  const { limitMs = CONNECT_MS } = options;
+  const connection = await openConnection({ ...options, limitMs, user: 'operator' });
   return {
-    services: () => listServices(connection),
-    streams: () => listStreams(connection),
-    consumers: () => listConsumers(connection),
+    services: (waitMs) => listServices(connection, waitMs),
+    async storage() {
+      const vitals = await collectVitals(connection, WAIT_MS);
+      const streams = await listStreams(connection, limitMs);
+      return { streams, unstored: findUnstored(streams, vitals) };
+    },
+    streams: () => listStreams(connection, limitMs),
+    consumers: () => listConsumers(connection, limitMs),
     anchors: () => readAnchors(connection),
     ask: (endpoint, message, call) => request(connection, endpoint, message, call, createAnswerKeys()),
     deadLetters: (stream) => readDeadLetters(connection, stream),
@@ -112,19 +127,27 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
   };
 }
 
-/** Services, streams and readers at one moment. It takes a second. @throws ColonnadeError `bus_unavailable` */
+/** Services with their vitals, streams and readers at one moment. It takes a second. @throws ColonnadeError `bus_unavailable` */
 export async function survey(connection: NatsConnection) {
-  const [services, streams, consumers] = await Promise.all([
+  const [services, vitals, before, consumers, notes] = await Promise.all([
     listServices(connection),
+    collectVitals(connection, WAIT_MS),
     listStreams(connection),
-    lookAtConsumers(connection),
+    listConsumers(connection),
+    readDeployNotes(connection),
   ]);
-  return { services, streams, consumers };
+  // A new leader has not heard from the others yet, so a copy is lost only if it is so a second later too.
+  const wasBehind = (name: string) => before.find((one) => one.name === name)?.behind ?? [];
+  const streams = (await listStreams(connection)).map((one) => ({
+    ...one,
+    behind: one.behind.filter((server) => wasBehind(one.name).includes(server)),
+  }));
+  return { services, vitals, streams, consumers, notes };
 }
 
-async function listServices(connection: NatsConnection): Promise<ServiceInstance[]> {
+async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promise<ServiceInstance[]> {
   const began = performance.now();
-  const client = new Svcm(connection).client({ strategy: 'timer', maxWait: WAIT_MS });
+  const client = new Svcm(connection).client({ strategy: 'timer', maxWait: waitMs });
   const heard = new Map<string, number>();
   const listen = async () => {
     for await (const { id } of await client.ping()) heard.set(id, performance.now() - began);
@@ -145,7 +168,7 @@ async function listServices(connection: NatsConnection): Promise<ServiceInstance
       version,
       started,
       description: infoOf.get(id)?.description ?? '',
-      rttMs: heard.get(id) ?? WAIT_MS,
+      rttMs: heard.get(id) ?? waitMs,
       requests: endpoints.reduce((sum, one) => sum + one.num_requests, 0),
       endpoints: endpoints.map((one) => ({
         name: one.name,
@@ -161,46 +184,52 @@ async function collect<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
   return await Array.fromAsync(await answers);
 }
 
-async function listStreams(connection: NatsConnection): Promise<StreamFill[]> {
-  const manager = await jetstreamManager(connection, { checkAPI: false });
+async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Promise<StreamFill[]> {
+  const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
   const found = POSSIBLE_STREAMS.map(async (name): Promise<StreamFill[]> => {
     const info = await manager.streams.info(name).catch(whenMissing(name));
     if (info === undefined) return [];
     const { messages, bytes, first_seq: firstSeq, last_seq: lastSeq } = info.state;
-    const isBehind = ({ offline, current, active }: PeerInfo) =>
-      offline || (!current && (active === 0 || active / NS_PER_MS > SILENT_MS));
-    const behind = (info.cluster?.replicas ?? []).filter(isBehind).map((peer) => peer.name);
     return [
       {
         name,
         copies: info.config.num_replicas,
-        behind,
+        behind: findUnreachable(info),
         messages,
         bytes,
         maxBytes: info.config.max_bytes,
         firstSeq,
         lastSeq,
+        lastAtMs: Math.max(0, Date.parse(info.state.last_ts)),
       },
     ];
   });
   return (await Promise.all(found)).flat();
 }
 
-async function listConsumers(connection: NatsConnection): Promise<ConsumerLag[]> {
+async function listConsumers(connection: NatsConnection, timeout = CONNECT_MS): Promise<ConsumerLag[]> {
+  const seen = new Map<string, ConsumerLag>();
   for (let look = 1; ; look++) {
-    const found = await lookAtConsumers(connection);
+    for (const one of await lookAtConsumers(connection, timeout)) {
+      const key = `${one.stream}/${one.name}`;
+      if (!seen.get(key)?.readers) seen.set(key, one);
+    }
+    const found = [...seen.values()];
     if (look === LOOKS || found.every(({ readers }) => readers > 0)) return found;
     await sleep(LOOK_AGAIN_MS);
   }
 }
 
-async function lookAtConsumers(connection: NatsConnection): Promise<ConsumerLag[]> {
-  const manager = await jetstreamManager(connection, { checkAPI: false });
-  const found = CONSUMERS.map(async ({ stream, durable: name }): Promise<ConsumerLag[]> => {
-    const info = await manager.consumers.info(stream, name).catch(whenMissing(name));
+async function lookAtConsumers(connection: NatsConnection, timeout: number): Promise<ConsumerLag[]> {
+  const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
+  const found = POSSIBLE_CONSUMERS.map(async ({ stream, durable: name }): Promise<ConsumerLag[]> => {
+    const info = await manager.consumers
+      .info(stream, name)
+      .catch((thrown) => (isNotPermitted(thrown) ? undefined : whenMissing(name)(thrown)));
     if (info === undefined) return [];
     const { num_pending: pending, num_ack_pending: unacknowledged, num_waiting: readers } = info;
-    return [{ stream, name, pending, unacknowledged, readers, redelivered: info.num_redelivered }];
+    const [redelivered, handledSeq] = [info.num_redelivered, info.ack_floor.stream_seq];
+    return [{ stream, name, pending, unacknowledged, readers, redelivered, handledSeq }];
   });
   return (await Promise.all(found)).flat();
 }

@@ -63,6 +63,13 @@ export function isNoResponders(thrown: unknown): boolean {
   );
 }
 
+/** Whether the server's configuration lacks the right, as that of an earlier version may. */
+export function isNotPermitted(thrown: unknown): boolean {
+  return [thrown, (thrown as Error | undefined)?.cause].some(
+    (one) => one instanceof errors.PermissionViolationError,
+  );
+}
+
 /** Whether the answer came too late, or never. The message may have arrived. */
 export function isTimeout(thrown: unknown): boolean {
   return (

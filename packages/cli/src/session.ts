@@ -19,7 +19,7 @@ export type Session = {
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
   /** As the NATS user `operator`. @throws ColonnadeError `misconfigured` | `bus_unavailable` */
-  inspector(): Promise<Inspector>;
+  inspector(limitMs?: number): Promise<Inspector>;
 };
 
 /** The server's own budget is 5 s; a purge rewrites the store's file and may take long. */
@@ -46,7 +46,7 @@ export function createSession(
       api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS });
       return api;
     },
-    async inspector() {
+    async inspector(limitMs) {
       const { url, nkeySeed, caFile } = busSettings(env, chosen);
       const silent = { info: () => {}, warn: () => {}, error: () => {} };
       // Most commands never need a NATS client.
@@ -56,6 +56,7 @@ export function createSession(
         nkeySeed,
         name: 'colonnade',
         logger: silent,
+        ...(limitMs && { limitMs }),
         caFile,
       });
     },

@@ -66,7 +66,7 @@ export const touchesConsumer: ConsumerDefinition = { ...hooksConsumer, durable: 
 /** Services' events have a consumer of their own, so that many of them do not delay the estate's events. */
 export const serviceHooksConsumer: ConsumerDefinition = { ...hooksConsumer, stream: SERVICE_EVENTS_STREAM };
 
-/** The durable consumers that provisioning and `status` look for in every installation. */
+/** The durable consumers that provisioning looks for in every installation. */
 export const CONSUMERS: readonly ConsumerDefinition[] = [
   auditFileConsumer,
   auditWebhookConsumer,
@@ -75,7 +75,7 @@ export const CONSUMERS: readonly ConsumerDefinition[] = [
   serviceHooksConsumer,
 ];
 
-/** Every durable consumer there can be; rights are made from this list. */
+/** Every durable consumer there can be; rights, `status` and `health` are made from this list. */
 export const POSSIBLE_CONSUMERS: readonly ConsumerDefinition[] = [...CONSUMERS, auditCopyConsumer];
 
 /** What the reader of a consumer may publish: ask for the next messages, look, acknowledge. */

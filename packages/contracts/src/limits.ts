@@ -90,6 +90,10 @@ export const LIMITS = {
   healthWarningMs: 14 * 86_400_000,
   /** Messages waiting for one reader before `colonnade health` warns. */
   healthBacklog: 10_000,
+  /** Free space of a disk below which `colonnade health` and `doctor` warn. */
+  freeDiskBytes: 2 * 1024 ** 3,
+  /** Age of the last backup at which `colonnade health` and `doctor` warn. A weekly job may be a day late. */
+  backupAgeMs: 8 * 86_400_000,
   /** Latest runs of each event in which `colonnade health` looks for a failed hook. */
   healthHookRuns: 50,
   /** Differences shown between two values. */

@@ -1,21 +1,19 @@
 import { X509Certificate } from 'node:crypto';
 import { readdirSync } from 'node:fs';
-import { quantity } from '@colonnade/contracts';
+import { LIMITS, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
 import { daysUntil } from './certificates.ts';
 import { checkClock, checkDisk, checkRights } from './hosts/checks.ts';
 import { runOn } from './hosts/shell.ts';
-import { addressesOf, hostsOf, type Installation, instancesOf } from './installation.ts';
-import { CONFIG_ROOT } from './parts.ts';
+import { addressesOf, hostsOf, type Installation, type Instance, instancesOf } from './installation.ts';
+import { type Finding, look, withDuration } from './look.ts';
+import { CONFIG_ROOT, isNats } from './parts.ts';
 import { findApi, listApi } from './servers/http.ts';
-import { copiesOf, listAllStreams } from './servers/nats.ts';
+import { checkNatsVersion, checkStoring, copiesOf, listAllStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
 import { messageOf } from './text.ts';
-
-/** `detail` says what was seen, or what is wrong. A `warning` is no fault yet. */
-export type Finding = { check: string; ok: boolean; warning?: boolean; detail: string };
 
 type Master = { id: string; token_ids: string[] };
 type Token = { name: string; created_at: string; expires_at: string | null };
@@ -23,11 +21,10 @@ type Token = { name: string; created_at: string; expires_at: string | null };
 const DAY_MS = 86_400_000;
 const WARN_DAYS = 30;
 const MAX_FILL_PERCENT = 80;
-/** A weekly job may be a day late. */
-const MAX_BACKUP_DAYS = 8;
 
 /** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
-export async function examine(site: Installation): Promise<Finding[]> {
+export async function examine(described: Installation, timeoutMs: number): Promise<Finding[]> {
+  const site = { ...described, timeoutMs };
   const { secrets } = site;
   secrets.adminToken();
   const ownCertificates = () =>
@@ -36,8 +33,9 @@ export async function examine(site: Installation): Promise<Finding[]> {
       .map((name) => secrets.get(name));
   const streams = listAllStreams(site);
   const findings = await Promise.all([
-    ...instancesOf(site).map((one) => look(`${one.part} on ${one.host}`, () => probe(site, one))),
+    ...instancesOf(site).map((one) => examineProcess(site, one, timeoutMs)),
     examineStreams(site, streams),
+    look('storage of nats', () => checkStoring(site)),
     examineAccess(site),
     ...site.hosts.flatMap((host) => [
       look(`clock of ${host}`, () => checkClock(site, host)),
@@ -55,12 +53,13 @@ export async function examine(site: Installation): Promise<Finding[]> {
   return findings.flat();
 }
 
-async function look(check: string, see: () => Promise<string> | string): Promise<Finding> {
-  try {
-    return { check, ok: true, detail: await see() };
-  } catch (thrown) {
-    return { check, ok: false, detail: messageOf(thrown) };
-  }
+async function examineProcess(site: Installation, one: Instance, timeoutMs: number): Promise<Finding[]> {
+  const { part, host } = one;
+  const startMs = performance.now();
+  const probed = await look(`${part} on ${host}`, () => probe(site, one));
+  const finding = withDuration(probed, performance.now() - startMs, timeoutMs);
+  if (!isNats(part) || !finding.ok) return [finding];
+  return [finding, await look(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host))];
 }
 
 async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {
@@ -85,8 +84,10 @@ function checkStream(site: Installation, stream: StreamInfo): string {
   const percent = Math.max(0, Math.round((100 * stream.state.bytes) / stream.config.max_bytes));
   const text = `${copies} of ${quantity(wanted, 'copy', 'copies')}${stream.config.max_bytes > 0 ? `, ${percent} % full` : ''}`;
   if (copies < wanted) throw new Error(text);
-  if (percent > MAX_FILL_PERCENT && stream.config.discard === 'new')
-    throw new Error(`${text}: see its readers in "colonnade status"`);
+  // Handled events of services make room when it is needed. "colonnade health" knows how many are not handled.
+  const refusesWhenFull = stream.config.discard === 'new' && stream.config.name !== SERVICE_EVENTS_STREAM;
+  if (percent > MAX_FILL_PERCENT && refusesWhenFull)
+    throw new Error(`${text}: "colonnade health" says what to do`);
   return text;
 }
 
@@ -152,7 +153,7 @@ async function examineBackups({ secrets }: Installation, listed: Promise<StreamI
   const judge = (check: string, file: string, command: string): Finding => {
     const last = secrets.find(file);
     const days = Math.max(0, Math.floor((Date.now() - (last ? Date.parse(last) : installedMs)) / DAY_MS));
-    const ok = days < MAX_BACKUP_DAYS;
+    const ok = days * DAY_MS < LIMITS.backupAgeMs;
     const seen = last ? `the last one is from ${last}, ${quantity(days, 'day')} old` : 'none yet';
     if (ok && last) return { check, ok, detail: seen };
     return { check, ok, warning: ok, detail: `${seen}: run "colonnade backup ${command}"` };

@@ -24,6 +24,8 @@ export type Installation = Caller & {
   isCluster: boolean;
   /** Where clients reach the API. */
   url: string;
+  /** How long a server may take to answer. Left out: the usual time for its kind. */
+  timeoutMs?: number;
 };
 
 /** One process of a part. With Kubernetes, `host` is the name of a pod or a Service. */

@@ -119,7 +119,7 @@ test('Redis has the settings of infra/redis', async (t) => {
 test('commands refuse a folder that is not theirs', async (t) => {
   const site = await siteOf(t, ONE, false);
   assert.throws(() => writeFiles(site, site.dir), /has other files/u);
-  await assert.rejects(examine(site), /admin-token is missing/u);
+  await assert.rejects(examine(site, 1000), /admin-token is missing/u);
   await assert.rejects(verifyBackup(site.dir), /not a complete backup/u);
 });
 

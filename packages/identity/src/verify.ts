@@ -77,7 +77,12 @@ export function createWorkloadCheck<K extends VerifyKey>({
 }
 
 /** A master's credential: its subject (`master:NAME`), and its id among the master's tokens. */
-export type MasterCredential = { sub: string; tokenId: string };
+export type MasterCredential = {
+  sub: string;
+  tokenId: string;
+  /** Only of a token that an admin made. An identity renews itself. */
+  expiresAtMs?: number;
+};
 
 /**
  * A verifier for what masters come with: the token an admin made, or the identity a host enrolled for, whose `sid` stands in place

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { createAuditWatch, openPolicySource } from '@colonnade/audit';
 import { type EventFilter, filterBy } from '@colonnade/audit-log';
 import { createReloadingPoster } from '@colonnade/audit-webhook';
@@ -11,6 +12,7 @@ import {
   type Running,
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import { type Alerts, createAlerts, raisingAlerts } from './alerts.ts';
 import { createFileBackend, type LogBackend } from './backends/file.ts';
 import { createStdoutBackend } from './backends/stdout.ts';
@@ -46,7 +48,11 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
   // Pages of one search must come from one log.
   const routes = config.logCopy ? [] : [searchRoute(config)];
-  started.use(await bus.serve({ ...SERVICE, maxInFlight: LIMITS.auditSearches }, routes));
+  const readVitals = createVitalsReader({
+    folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
+    certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
+  });
+  started.use(await bus.serve({ ...SERVICE, readVitals, maxInFlight: LIMITS.auditSearches }, routes));
   const health = createHealth();
   const { opsHost: host, opsPort: port } = config;
   const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
@@ -125,9 +131,11 @@ function webhookBackend(
   filter: EventFilter | undefined,
 ): WebhookBackend | undefined {
   if (config.webhookConfigFile === undefined) return undefined;
+  const poster = createReloadingPoster(config.webhookConfigFile, telemetry.kubeconfigBad);
+  if (poster.isInClear) telemetry.credentialsInClear();
   return createWebhookBackend(
     {
-      poster: createReloadingPoster(config.webhookConfigFile, telemetry.kubeconfigBad),
+      poster,
       batchMaxWaitMs: config.webhookBatchMaxWaitMs,
       throttleQps: config.webhookThrottleQps,
       throttleBurst: config.webhookThrottleBurst,

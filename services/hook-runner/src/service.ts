@@ -12,6 +12,7 @@ import {
   untilAborted,
 } from '@colonnade/service-kit';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
 import { restoreHistory } from './copy-history.ts';
@@ -113,16 +114,22 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
     retryRoute(retries),
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),
   ];
-  await using _served = await serve(bus, routes, telemetry);
+  await using _served = await serve(bus, routes, config.stateDir, telemetry);
   await untilAborted(stop.taking);
   // Requests are answered until the last hook has ended.
   await jobs[Symbol.asyncDispose]();
 }
 
-function serve(bus: Bus, routes: readonly Route[], telemetry: Telemetry): Promise<ServedService> {
+function serve(
+  bus: Bus,
+  routes: readonly Route[],
+  stateDir: string,
+  telemetry: Telemetry,
+): Promise<ServedService> {
   const description = 'Compiles policies, and runs the executables of hooks.d.';
+  const readVitals = createVitalsReader({ folders: [stateDir] });
   return bus.serve(
-    { name: 'hook-runner', version: '0.1.0', description, onHandled: telemetry.handled },
+    { name: 'hook-runner', version: '0.1.0', description, readVitals, onHandled: telemetry.handled },
     routes,
   );
 }

@@ -1,5 +1,5 @@
 // Everything that pillar-api does by itself. packages/service-kit/README.md explains the fields.
-import { toColonnadeError } from '@colonnade/contracts';
+import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { untilAborted } from '@colonnade/service-kit';
 import { type Job, type JobTable, runTogether, startJob, startJobs } from '@colonnade/service-kit/jobs';
@@ -8,6 +8,7 @@ import type { PillarApiConfig } from './config.ts';
 import type { Changes } from './estate/changes/changes.ts';
 import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
+import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
@@ -42,6 +43,7 @@ export type JobParts = {
   rewrap: Rewrap;
   subscriptions: Subscriptions;
   denials: DenialLimit;
+  examine: Examine;
   events: Events;
   /** Wakes the job `deliverEvents`. */
   wakeDelivery(): void;
@@ -117,6 +119,13 @@ export function pillarApiJobs(parts: JobParts) {
       everyMs: 300_000,
       run: () => measureTokenEnds(store, events),
       logFailure: (error) => events.jobFailed('measureTokenEnds', error),
+    },
+    // At the start, the other services may still be starting.
+    measureHealth: {
+      everyMs: 60_000,
+      waitsFirst: true,
+      run: async () => void (await parts.examine(startCall(5000))),
+      logFailure: (error) => events.jobFailed('measureHealth', error),
     },
     sweepImports: {
       everyMs: 60_000,

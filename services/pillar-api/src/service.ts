@@ -24,6 +24,8 @@ import { createEstate } from './estate/estate.ts';
 import { createRelay } from './estate/outbox-relay.ts';
 import { createRetention } from './estate/retention.ts';
 import { totalsRoute } from './estate/totals.ts';
+import { createExaminer } from './health/examine.ts';
+import { createOwnVitals } from './health/own-vitals.ts';
 import { createApp } from './http/app.ts';
 import { createAudit, recordSuppressed } from './http/audit.ts';
 import { createDenialLimit } from './http/denials.ts';
@@ -103,6 +105,7 @@ export async function createPillarApi(
         ),
     }),
   );
+  const examine = createExaminer({ store, bus, subscriptions, config, events });
   const wakeDelivery = (): void => jobs.deliverEvents.wake();
   const jobs = stack.use(
     startJobs(
@@ -116,6 +119,7 @@ export async function createPillarApi(
         rewrap,
         subscriptions,
         denials,
+        examine,
         events,
         wakeDelivery,
       }),
@@ -134,7 +138,7 @@ export async function createPillarApi(
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
-  stack.use(await serveBus(bus, [register, listTouchedRoute(store), totalsRoute(store)], events));
+  stack.use(await serveBus(bus, [register, listTouchedRoute(store), totalsRoute(store)], config, events));
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config);
   const idempotency = createIdempotency(store, kms);
@@ -152,6 +156,7 @@ export async function createPillarApi(
     eventRates,
     events,
     schemas,
+    examine,
     lifecycle,
     identities,
     subscriptions,
@@ -182,8 +187,8 @@ export async function createPillarApi(
   return { url, announce: { url }, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }
 
-function serveBus(bus: Bus, routes: readonly Route[], events: Events) {
-  return bus.serve({ ...SERVICE, onHandled: events.busHandled }, routes);
+function serveBus(bus: Bus, routes: readonly Route[], config: PillarApiConfig, events: Events) {
+  return bus.serve({ ...SERVICE, readVitals: createOwnVitals(config), onHandled: events.busHandled }, routes);
 }
 
 function addChecks(health: Health, store: EstateStore, bus: Bus, outboxMaxAgeMs: number): void {

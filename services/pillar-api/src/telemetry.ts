@@ -3,6 +3,7 @@ import type { RewrapProgress } from '@colonnade/estate-store';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createDeliveryTelemetry } from './delivery-telemetry.ts';
+import { createHealthTelemetry } from './health-telemetry.ts';
 
 /** One function for each thing that happens: the log line and the metric together. Labels stay low in cardinality. */
 export type Events = ReturnType<typeof createEvents>;
@@ -33,6 +34,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
   const relay = createRelayEvents(logger, metrics);
   return {
     ...relay,
+    examined: createHealthTelemetry(metrics),
     delivery: createDeliveryTelemetry(logger, metrics),
     answered(e: {
       method: string;

@@ -6,7 +6,6 @@ import type { AuditEntry, Explained, HealthReport } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { judgeEnds, judgeStreams } from '../src/health/judge.ts';
 import { assertProblem, plain, sendPlain } from './support.ts';
 
 type Version = { op: string; name: string; value: unknown; clock: number; previous?: Version };
@@ -166,23 +165,4 @@ test('health names a failed hook and a stopped service', async () => {
   await write.minion('salt', 'new', []);
   await world.stack.sink[Symbol.asyncDispose]();
   await shows('audit-sink does not answer,The hook 20-fail failed');
-});
-
-test('ends within two weeks, a filling audit stream and a long backlog are problems', () => {
-  const ends = ['01', '08', '30'].map(
-    (day) => ({ kind: 'certificate', name: day, at: `2026-01-${day}` }) as const,
-  );
-  const streams = ['AUDIT', 'EVENTS'].map((name) => ({ name, bytes: 75, maxBytes: 100 }));
-  const readers = [5, 10_000].map((pending) => ({ stream: 'AUDIT', name: 'file', pending }));
-  assert.deepEqual(
-    [...judgeEnds(ends, Date.parse('2026-01-02')), ...judgeStreams(streams, readers)].map(
-      ({ title }) => title,
-    ),
-    [
-      'The certificate 01 has ended',
-      'The certificate 08 ends within 6 days',
-      'The stream AUDIT is 75 % full',
-      '10000 messages of AUDIT wait for file',
-    ],
-  );
 });

@@ -32,6 +32,7 @@ import { mergerJobs } from './jobs.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { createTokenVerifier } from './verify-token.ts';
+import { createMergerVitals, type MergerVitals } from './vitals.ts';
 
 export type Merger = Running & { url: string };
 
@@ -64,14 +65,15 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   });
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
+  const vitals = createMergerVitals(config);
   const wakeSession = (): void => jobs.beat.wake();
   const bridge = work.use(
-    openBridge(config, { bus, auditor, reader, estate, refusals, telemetry, wakeSession }),
+    openBridge(config, { bus, auditor, reader, estate, refusals, telemetry, vitals, wakeSession }),
   );
   const jobs = work.use(startJobs(mergerJobs({ bridge, estate, masters, refusals, telemetry })));
   // The other jobs go on during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain()])));
-  work.use(await serveBus(config, bus, estate, bridge, telemetry));
+  work.use(await serveBus(config, { bus, estate, telemetry, vitals }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
@@ -97,6 +99,7 @@ type BridgeParts = {
   estate: EstateCache;
   telemetry: Telemetry;
   refusals: Refusals;
+  vitals: MergerVitals;
   wakeSession(): void;
 };
 
@@ -126,11 +129,11 @@ function openBridge(config: MergerConfig, parts: BridgeParts): Bridge {
   });
 }
 
-function createMergeDeps(config: MergerConfig, { bus, auditor, estate }: BridgeParts): MergeDeps {
+function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }: BridgeParts): MergeDeps {
   const keys = createKeySet({ fetchKeys: (call) => bus.request(kmsJwks, {}, call) });
   return {
     estate,
-    verifyToken: createTokenVerifier(keys),
+    verifyToken: createTokenVerifier(keys, Date.now, vitals.noteToken),
     openFromBundles: createBundleOpener(bus, config.cacheBytes * BUNDLES_SHARE),
     askKms: (request, call) => bus.request(kmsOpenForMerger, request, call),
     askAccepted: (minion, call) => bus.request(hooksAccepted, minion, call),
@@ -143,10 +146,8 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate }: BridgeP
 
 function serveBus(
   config: MergerConfig,
-  bus: Bus,
-  estate: EstateCache,
+  { bus, estate, telemetry, vitals }: Pick<BridgeParts, 'bus' | 'estate' | 'telemetry' | 'vitals'>,
   bridge: Pick<Bridge, 'addRefresh'>,
-  telemetry: Telemetry,
 ) {
   const deps = { estate, policy: config.pillarenvPolicy };
   const queueCompile = createLowPriorityQueue();
@@ -156,6 +157,7 @@ function serveBus(
       name: 'pillar-merger',
       version: '0.1.0',
       description: 'Merges pillars, explains a merge, and tells masters whom to refresh.',
+      readVitals: vitals.read,
       onHandled: telemetry.handled,
     },
     [

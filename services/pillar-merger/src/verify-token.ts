@@ -4,16 +4,25 @@ import { createMasterVerifier, createWorkloadVerifier, type KeySet } from '@colo
 /** Checks a master's token. @throws ColonnadeError `unauthorized`, `kms_unavailable` */
 export type VerifyToken = (token: string, master: string) => Promise<{ tokenId: string }>;
 
-/** A verifier for what crypto-kms signs for masters. Whether it was revoked is for the estate to say. */
-export function createTokenVerifier(keys: KeySet, nowMs: () => number = Date.now): VerifyToken {
+/**
+ * A verifier for what crypto-kms signs for masters. Whether it was revoked is for the estate to say.
+ * @param onUse gets each good token that its master cannot renew by itself
+ */
+export function createTokenVerifier(
+  keys: KeySet,
+  nowMs: () => number = Date.now,
+  onUse?: (token: { master: string; id: string; ends_at_ms: number }) => void,
+): VerifyToken {
   const verify = createMasterVerifier({
     findKey: keys.findOfMasters,
     verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE, nowMs }),
     nowMs,
   });
   return async (token, master) => {
-    const { sub, tokenId } = await verify(token);
-    if (sub === masterSubject(master)) return { tokenId };
-    throw new ColonnadeError('unauthorized', "the master's token is another master's");
+    const { sub, tokenId, expiresAtMs } = await verify(token);
+    if (sub !== masterSubject(master))
+      throw new ColonnadeError('unauthorized', "the master's token is another master's");
+    if (expiresAtMs !== undefined) onUse?.({ master, id: tokenId, ends_at_ms: expiresAtMs });
+    return { tokenId };
   };
 }

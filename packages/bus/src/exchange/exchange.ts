@@ -1,5 +1,6 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
+import { findUnreachable } from '../copies.ts';
 import {
   type Admit,
   disconnectClients,
@@ -21,6 +22,7 @@ export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
 export type Inbox = ReturnType<Exchange['inboxOf']>;
 
 const LIMIT_MS = 5000;
+const NEW_INBOX_MS = 60_000;
 
 /** Connects pillar-api to the exchange, and answers logins and publications until disposed. @throws ColonnadeError `bus_unavailable` */
 export async function connectExchange(options: ExchangeOptions) {
@@ -60,6 +62,12 @@ export async function connectExchange(options: ExchangeOptions) {
       return streams
         .filter((name) => name.startsWith(INBOX_PREFIX))
         .map((name) => name.slice(INBOX_PREFIX.length));
+    },
+    /** The servers that lack their copy, for each inbox. The copies of a new inbox may still be on their way. */
+    async listCopies(): Promise<{ behind: string[] }[]> {
+      const inboxes = await Array.fromAsync(manager.streams.list());
+      const isSettled = ({ created }: { created: string }) => Date.now() - Date.parse(created) > NEW_INBOX_MS;
+      return inboxes.filter(isSettled).map((inbox) => ({ behind: findUnreachable(inbox) }));
     },
     disconnect: (isRevoked: (client: ExchangeClient) => Promise<boolean>) =>
       disconnectClients(system, isRevoked),

@@ -4,6 +4,7 @@ import manifest from '../../../../package.json' with { type: 'json' };
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { secondsIfGiven } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 
 const FILE = {
@@ -78,12 +79,18 @@ export const DEPLOY = [
     path: 'doctor',
     summary: 'check the installation of colonnade.yaml',
     details:
-      'Checks every process, majorities, copies of streams, users of Redis, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
-    options: FILE,
+      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
+    options: {
+      ...FILE,
+      timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },
+    },
     examples: [['doctor', 'one line for each check, faults last']],
     async run(session, { options }) {
       const { deploy, site } = await open(session, options.file);
-      const findings = await deploy.examine(site);
+      const findings = await deploy.examine(
+        site,
+        Number(secondsIfGiven('timeout', options.timeout) ?? 15n) * 1000,
+      );
       const faults = findings.filter(({ ok }) => !ok);
       const mark = ({ ok, warning }: Finding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
       const row = (one: Finding) => [`${mark(one)} ${one.check}`, one.detail] as const;

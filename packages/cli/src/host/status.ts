@@ -1,21 +1,22 @@
 import { createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, ServiceInstance, StreamFill } from '@colonnade/bus';
-import { ColonnadeError, OPTIONAL_SERVICES, SERVICES } from '@colonnade/contracts';
+import { ColonnadeError, OPTIONAL_SERVICES, RESTART_NATS, SERVICES } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { type Session, trustAuthority } from '../session.ts';
+import { secondsIfGiven } from '../terminal/option-values.ts';
 import type { Output } from '../terminal/output.ts';
 import { apiSettings, variable } from './profiles.ts';
-import { findWhoWorks } from './who-works.ts';
+import { findWhoWorks, PROMPT_MS } from './who-works.ts';
 
-const READY_LIMIT_MS = 5000;
+const TIMEOUT_S = 5n;
 const MIB = 1024 * 1024;
 export const status = defineCommand({
   path: 'status',
   summary: 'show all services, streams and readers, asked over NATS',
   details:
-    'It shows the running services, how full each stream is, and how far each reader is behind. Exit code 8: a service, a NATS server, the exchange or the store does not answer, or nobody reads a stream. tls-rotator is optional: it counts as missing only if --expect or COLONNADE_EXPECT names it. The command connects as the NATS user "operator". Set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
+    'It shows the running services, how full each stream is, and how far each reader is behind. Exit code 8: a service, a NATS server, the exchange or the store does not answer, nobody reads a stream, or NATS stores nothing. A slow service is named, and is no fault. tls-rotator is optional: it counts as missing only if --expect or COLONNADE_EXPECT names it. The command connects as the NATS user "operator". Set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
   options: {
     expect: {
       help: 'an optional service that must answer too',
@@ -23,6 +24,7 @@ export const status = defineCommand({
       choices: [...OPTIONAL_SERVICES],
       repeat: true,
     },
+    timeout: { value: 'SPAN', help: `how long to wait for a slow part (default: ${TIMEOUT_S}s)` },
   },
   examples: [
     ['status', 'everything'],
@@ -34,21 +36,28 @@ export const status = defineCommand({
       ...options.expect,
       ...(variable(session.env, 'COLONNADE_EXPECT') ?? '').split(/[ ,]+/u),
     ]);
-    await using inspector = await session.inspector();
+    const timeoutMs = Number(secondsIfGiven('timeout', options.timeout) ?? TIMEOUT_S) * 1000;
+    await using inspector = await session.inspector(timeoutMs);
     const needed = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name)).sort();
-    const [{ services, consumers, missing, unread }, streams, apiFaults] = await Promise.all([
-      findWhoWorks(inspector, needed),
-      inspector.streams(),
-      findApiFaults(session),
+    const [{ services, consumers, missing, unread }, { streams, unstored }, apiFaults] = await Promise.all([
+      findWhoWorks(inspector, needed, timeoutMs),
+      inspector.storage(),
+      findApiFaults(session, timeoutMs),
     ]);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
-    const faults = [...unreachable.map((name) => `the NATS server ${name} is unreachable`), ...apiFaults];
+    const faults = [
+      ...unreachable.map((name) => `the NATS server ${name} is unreachable`),
+      ...unstored.map((name) => `NATS stores nothing in ${name}. ${RESTART_NATS}`),
+      ...apiFaults,
+    ];
     if (session.json) {
       await session.out.json(fromPlain({ services, streams, consumers, missing, unread, faults }));
     } else {
       await showServices(session.out, services);
       await showStreams(session.out, streams);
       await showConsumers(session.out, consumers);
+      for (const { name, rttMs } of services.filter((one) => one.rttMs > PROMPT_MS))
+        session.out.note(`${name} is slow: it answered after ${(rttMs / 1000).toFixed(1)} s`);
       for (const name of missing) session.out.note(`${name} does not answer`);
       for (const name of unread) session.out.note(`nobody reads ${name}`);
       for (const fault of faults) session.out.note(fault);
@@ -65,11 +74,11 @@ const FAULT_OF_CHECK: Readonly<Record<string, string>> = {
 const UNCHECKED = 'the store and the exchange were not checked';
 
 /** The faults of the store and the exchange, as pillar-api sees them. Without an address of pillar-api, only a note. */
-async function findApiFaults({ env, chosen, out }: Session): Promise<string[]> {
+async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
     const { url, token, caFile } = apiSettings(env, chosen);
     trustAuthority(caFile);
-    const answer = await createApiClient(url, token, { timeoutMs: READY_LIMIT_MS }).send('GET', '/readyz');
+    const answer = await createApiClient(url, token, { timeoutMs }).send('GET', '/readyz');
     const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
       return [

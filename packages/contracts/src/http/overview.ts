@@ -9,6 +9,7 @@ import { operation } from './operation.ts';
 const zCount = int({ min: 0 });
 
 const zHealthProblem = z.strictObject({
+  /** Disks and backups count as `service`. */
   kind: z.enum(['service', 'stream', 'hook', 'generation', 'certificate', 'token']),
   /** `now`: something does not work. `soon`: something will stop working. */
   urgency: z.enum(['now', 'soon']),
@@ -59,7 +60,7 @@ export const OVERVIEW_OPERATIONS = [
   }),
   operation('GET /health', {
     summary:
-      'Shows what needs attention: services, streams, subscribers, hooks, generations, and the expiry of ingress certificates and API tokens',
+      'Shows what needs attention: services, disks, streams, subscribers, hooks, generations, the last backup, and the expiry of certificates and tokens',
     permission: 'metrics:read',
     scope: 'estate',
     audited: { verb: 'get' },

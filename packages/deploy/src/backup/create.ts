@@ -5,8 +5,8 @@ import { untilReady } from '../apply.ts';
 import { pause } from '../hosts/pause.ts';
 import { downloadFrom } from '../hosts/shell.ts';
 import { type Installation, instancesOf } from '../installation.ts';
-import { listAllStreams } from '../servers/nats.ts';
-import { digest } from '../text.ts';
+import { listAllStreams, noteBackup } from '../servers/nats.ts';
+import { digest, messageOf } from '../text.ts';
 import { saveEstate } from './estate.ts';
 import { reachCluster } from './kubernetes.ts';
 import { FOLDERS, foldersOf, LAST_BACKUP, type Manifest, PAUSED, writeManifest } from './manifest.ts';
@@ -27,6 +27,10 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
   const facts = { created_at: await save(site, source, dir), streams: await streamsIn(dir) };
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...facts });
   await source.remember(manifest.created_at);
+  // The backup is whole, whether or not NATS answers now.
+  await source
+    .noteBackup(manifest.created_at)
+    .catch((failed) => site.say(`"colonnade health" was not told of this backup: ${messageOf(failed)}`));
   await source.untilReady(PAUSED);
   return manifest;
 }
@@ -59,6 +63,7 @@ function reachHosts(site: Installation): Source {
     },
     saveFolder: ({ host, pack }, file) => downloadFrom(site, host, pack, file),
     remember: async (moment) => site.secrets.put(LAST_BACKUP, moment),
+    noteBackup: (moment) => noteBackup(site, moment),
     async untilReady(parts) {
       for (const instance of instancesOf(site, parts)) await untilReady(site, instance);
     },

@@ -6,7 +6,7 @@ import { provisionReplicaSet } from '../apply.ts';
 import { instancesOf, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
 import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/pods.ts';
-import { listAllStreams, provisionStreams } from '../servers/nats.ts';
+import { listAllStreams, noteBackup, provisionStreams } from '../servers/nats.ts';
 import { probe } from '../servers/probe.ts';
 import { messageOf } from '../text.ts';
 import { loadEstate, saveEstate } from './estate.ts';
@@ -59,6 +59,7 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   guard,
   check: () => listAllStreams(open()),
   save,
+  note: (moment) => noteBackup(open(), moment),
   load,
 };
 

@@ -55,6 +55,7 @@ export async function reachCluster(site: Installation): Promise<Source> {
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
     remember: (moment) => remember(site, LAST_BACKUP, moment),
+    noteBackup: (moment) => readOutput(pod.start(`node ${IN_POD} note ${moment}`)),
     untilReady: (parts) => untilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.leave() : await pod[Symbol.asyncDispose]()),
   };

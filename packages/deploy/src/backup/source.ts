@@ -12,5 +12,7 @@ export type Source = AsyncDisposable & {
   saveFolder(folder: Folder, file: string): Promise<void>;
   /** Tells `doctor` the moment of the last backup. */
   remember(moment: string): Promise<unknown>;
+  /** Tells `colonnade health` that moment. */
+  noteBackup(moment: string): Promise<unknown>;
   untilReady(parts: readonly Part[]): Promise<void>;
 };

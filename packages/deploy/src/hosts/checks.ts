@@ -1,22 +1,23 @@
 import { once } from 'node:events';
+import { LIMITS } from '@colonnade/contracts';
 import { type Installation, partsOn, stateDir } from '../installation.ts';
 import { configDir } from '../parts.ts';
 import { runtimeOf } from './install.ts';
 import { runOn, startOn } from './shell.ts';
 
 const MAX_SKEW_MS = 2000;
-const MIN_FREE_GIB = 2;
 
 /** @throws Error if the host's clock is more than two seconds from ours */
 export async function checkClock(site: Installation, host: string): Promise<string> {
   // The time of the login must not count, so the clock is asked on an open connection.
-  const { input, output, ended } = startOn(site, host, 'echo; read -r go; date +%s%3N');
+  const { input, output, ended } = startOn(site, host, 'echo; read -r go; date +%s');
   const next = () => Promise.race([once(output, 'data'), ended]);
   await next();
   const asked = Date.now();
   input.end('\n');
-  const theirs = Number(String(await next()));
-  const skewMs = Math.max(0, asked - theirs, theirs - Date.now());
+  // Programs differ in how they print a fraction. So the host's time is somewhere within this second.
+  const theirs = Number(String(await next())) * 1000;
+  const skewMs = Math.max(0, asked - (theirs + 1000), theirs - Date.now());
   await ended;
   if (skewMs <= MAX_SKEW_MS) return 'agrees with this machine';
   throw new Error(
@@ -34,7 +35,7 @@ export async function checkDisk(site: Installation, host: string): Promise<strin
   );
   const [kib, dir] = least.split(/\s+/u);
   const gib = Number(kib) / 2 ** 20;
-  if (gib >= MIN_FREE_GIB) return `${Math.floor(gib)} GiB free`;
+  if (gib * 2 ** 30 >= LIMITS.freeDiskBytes) return `${Math.floor(gib)} GiB free`;
   throw new Error(
     dir ? `only ${gib.toFixed(1)} GiB free for ${dir}` : 'nothing is installed: run "colonnade deploy apply"',
   );

@@ -18,7 +18,7 @@ async function send(site: Installation, url: string, options: RequestOptions = {
     const request = (url.startsWith('https:') ? https : http).request(url, {
       ca,
       agent: false,
-      signal: AbortSignal.timeout(LIMIT_MS),
+      signal: AbortSignal.timeout(site.timeoutMs ?? LIMIT_MS),
       ...options,
     });
     const [answer] = (await once(request.on('error', () => {}).end(body), 'response')) as [IncomingMessage];

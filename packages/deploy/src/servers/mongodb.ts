@@ -6,7 +6,7 @@ import { PORTS } from '../parts.ts';
 
 const directUrl = (host: string) => `mongodb://${host}:${PORTS.mongodb}/?directConnection=true`;
 
-function connect({ secrets }: Installation, url: string, asMember = false): MongoClient {
+function connect({ secrets, timeoutMs = 3000 }: Installation, url: string, asMember = false): MongoClient {
   // Before the first user exists, only the members' key opens the replica set from another host.
   const login = asMember && {
     auth: { username: '__system', password: secrets.get('mongodb-members') },
@@ -17,14 +17,14 @@ function connect({ secrets }: Installation, url: string, asMember = false): Mong
     ...login,
     tls: true,
     ca: secrets.get('ca.crt'),
-    serverSelectionTimeoutMS: 3000,
+    serverSelectionTimeoutMS: timeoutMs,
     socketTimeoutMS: 60_000,
   });
 }
 
 async function hello(site: Installation, host: string) {
   await using client = connect(site, directUrl(host));
-  return await client.db('admin').command({ hello: 1 }, { timeoutMS: 5000 });
+  return await client.db('admin').command({ hello: 1 }, { timeoutMS: site.timeoutMs ?? 5000 });
 }
 
 /** @throws Error unless this member is the primary, or a secondary that knows one */

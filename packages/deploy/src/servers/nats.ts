@@ -1,10 +1,14 @@
-import { connectBus, exchangeUser } from '@colonnade/bus';
-import { ColonnadeError } from '@colonnade/contracts';
+import { connectBus, connectInspector, exchangeUser } from '@colonnade/bus';
+import { ColonnadeError, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
+import { LAST_BACKUP } from '../backup/manifest.ts';
 import { natsUrl } from '../config/nats.ts';
 import { addressesOf, hostsOf, type Installation } from '../installation.ts';
 import { type NatsPart, PORTS } from '../parts.ts';
+import { listUnseenCertificates } from '../unseen-certificates.ts';
+
+const LEAST_IN_CLUSTER = '2.15.3';
 
 /** A logger for the bus of a command, which reports faults itself. */
 export const QUIET = { info() {}, warn() {}, error() {} };
@@ -26,7 +30,7 @@ export async function withNats<T>(
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
     tls: { ca: site.secrets.get('ca.crt') },
-    timeout: 5000,
+    timeout: site.timeoutMs ?? 5000,
     reconnect: false,
   });
   try {
@@ -38,14 +42,16 @@ export async function withNats<T>(
 
 /** Every stream of NATS and of the exchange. @throws Error if one of them does not answer */
 export async function listAllStreams(site: Installation): Promise<StreamInfo[]> {
-  const inboxes = site.description.exchange ? await withNats(site, 'exchange', listStreams) : [];
-  return [...(await withNats(site, 'backup', listStreams)), ...inboxes];
+  const inboxes = site.description.exchange ? await withNats(site, 'exchange', listStreams(site)) : [];
+  return [...(await withNats(site, 'backup', listStreams(site))), ...inboxes];
 }
 
-async function listStreams(nats: NatsConnection): Promise<StreamInfo[]> {
-  const manager = await jetstreamManager(nats, { checkAPI: false });
-  const names = await Array.fromAsync(manager.streams.names());
-  return await Promise.all(names.map((name) => manager.streams.info(name)));
+function listStreams({ timeoutMs: timeout = 5000 }: Installation) {
+  return async (nats: NatsConnection): Promise<StreamInfo[]> => {
+    const manager = await jetstreamManager(nats, { checkAPI: false, timeout });
+    const names = await Array.fromAsync(manager.streams.names());
+    return await Promise.all(names.map((name) => manager.streams.info(name)));
+  };
 }
 
 /** The hosts that have a current copy of a stream. */
@@ -57,24 +63,64 @@ export function copiesOf(site: Installation, { cluster }: StreamInfo): readonly 
 
 /** @throws Error unless this server has a current copy of every stream */
 export async function probeNats(site: Installation, part: NatsPart, host: string): Promise<string> {
-  const streams = await withNats(site, part === 'nats' ? 'operator' : part, listStreams, host);
+  const streams = await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), host);
   const behind = streams.filter((stream) => !copiesOf(site, stream).includes(host));
   if (behind.length > 0)
     throw new Error(`no current copy of ${behind.map(({ config }) => config.name).join(', ')}`);
   return `${streams.length} streams`;
 }
 
+/** @throws Error if this server is too old for a cluster */
+export async function checkNatsVersion(site: Installation, part: NatsPart, host: string): Promise<string> {
+  const read = async ({ info }: NatsConnection) => info?.version ?? '';
+  return judgeNatsVersion(
+    await withNats(site, part === 'nats' ? 'operator' : part, read, host),
+    site.isCluster,
+  );
+}
+
+/** @returns the version @throws Error if it is too old for a cluster */
+export function judgeNatsVersion(version: string, isCluster: boolean): string {
+  const [release = '', candidate] = version.split('-');
+  const order = release.localeCompare(LEAST_IN_CLUSTER, 'en', { numeric: true });
+  if (!isCluster || order > 0 || (order === 0 && candidate === undefined)) return version;
+  throw new Error(
+    `with ${version}, a change of leader can empty a copy of a stream: install ${LEAST_IN_CLUSTER} or later, and restart one server at a time`,
+  );
+}
+
+/** @throws Error if a stream leaves the messages of a service unanswered */
+export async function checkStoring(site: Installation): Promise<string> {
+  await using inspector = await connectInspector({
+    ...loginOf(site, 'operator'),
+    limitMs: site.timeoutMs ?? 5000,
+  });
+  const { unstored } = await inspector.storage();
+  if (unstored.length === 0) return 'no service waits in vain for a stream';
+  throw new Error(`NATS stores nothing in ${unstored.join(', ')}. ${RESTART_NATS}`);
+}
+
+/** Tells `colonnade health` the moment of a backup. @throws Error if NATS does not answer */
+export async function noteBackup(site: Installation, moment: string): Promise<void> {
+  await using bus = await connectBus({ ...loginOf(site, 'provisioner'), user: 'provisioner' });
+  await bus.writeDeployNotes({ backupAt: moment });
+}
+
+function loginOf(site: Installation, user: 'operator' | 'provisioner') {
+  const { secrets } = site;
+  return {
+    servers: natsUrl(site),
+    nkeySeed: secrets.nkey(user).seed,
+    name: 'deploy',
+    caFile: secrets.path('ca.crt'),
+    logger: QUIET,
+  };
+}
+
 /** Creates or updates the streams. @throws ColonnadeError `misconfigured` if that removes space or a reader, without `mayRemove` */
 export async function provisionStreams(site: Installation, mayRemove: boolean): Promise<void> {
   const { streams, settings } = site.description;
-  await using bus = await connectBus({
-    servers: natsUrl(site),
-    user: 'provisioner',
-    nkeySeed: site.secrets.nkey('provisioner').seed,
-    name: 'deploy',
-    caFile: site.secrets.path('ca.crt'),
-    logger: QUIET,
-  });
+  await using bus = await connectBus({ ...loginOf(site, 'provisioner'), user: 'provisioner' });
   const plan = await bus.planStreams({
     replicas: hostsOf(site, 'nats').length,
     maxAuditBytes: streams.audit_mib * 2 ** 20,
@@ -93,5 +139,9 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
     );
   }
   await plan.apply();
+  await bus.writeDeployNotes({
+    backupAt: site.secrets.find(LAST_BACKUP) || undefined,
+    certificates: listUnseenCertificates(site),
+  });
   if (plan.changes.length > 0) site.say(`NATS: ${plan.changes.length} changes to streams and readers`);
 }

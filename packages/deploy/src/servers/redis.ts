@@ -8,7 +8,7 @@ const LOGINS = {
   sentinel: ['colonnade-sentinel', 'sentinel'],
 } as const;
 
-async function connect({ secrets }: Installation, part: keyof typeof LOGINS, host: string) {
+async function connect({ secrets, timeoutMs = 5000 }: Installation, part: keyof typeof LOGINS, host: string) {
   const [username, secret] = LOGINS[part];
   const redis = new Redis(PORTS[part], host, {
     username,
@@ -18,8 +18,8 @@ async function connect({ secrets }: Installation, part: keyof typeof LOGINS, hos
     lazyConnect: true,
     enableReadyCheck: false,
     retryStrategy: () => null,
-    connectTimeout: 5000,
-    commandTimeout: 5000,
+    connectTimeout: timeoutMs,
+    commandTimeout: timeoutMs,
   });
   // `connect` says only that the connection is closed. The event has the reason.
   await new Promise((resolve, reject) => redis.on('error', reject).connect().then(resolve, reject));

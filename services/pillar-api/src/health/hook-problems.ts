@@ -2,7 +2,6 @@ import type { Bus } from '@colonnade/bus';
 import {
   type Call,
   clipText,
-  type HealthProblem,
   hooksGenerations,
   hooksHistory,
   hooksList,
@@ -12,6 +11,7 @@ import {
   type zHookRunView,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
+import type { Finding } from './finding.ts';
 
 type Run = z.output<typeof zHookRunView>;
 
@@ -22,7 +22,7 @@ const DETAIL_CHARS = 400;
  * Hooks that failed within a day and have not succeeded since, and a last generation that left minions behind.
  * @throws ColonnadeError `unavailable`
  */
-export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): Promise<HealthProblem[]> {
+export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): Promise<Finding[]> {
   const { events } = await bus.request(hooksList, {}, call);
   // A hook that refuses a deletion does its job.
   const used = events.filter(
@@ -39,11 +39,11 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
   const said = [last.status === 'failed' && outcome, `"colonnade generation get ${last.id}" says why.`];
   const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
-  return [...problems, { kind: 'generation', urgency: 'now', title, detail }];
+  return [...problems, { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } }];
 }
 
 /** @param runs of one event, the newest first */
-function judgeRuns(runs: readonly Run[]): HealthProblem[] {
+function judgeRuns(runs: readonly Run[]): Finding[] {
   const failed = runs.find(
     (run, index) =>
       run.status === 'error' &&
@@ -56,8 +56,9 @@ function judgeRuns(runs: readonly Run[]): HealthProblem[] {
   const title = result === undefined ? `The hooks of ${event} did not run` : `The hook ${result.hook} failed`;
   const about = subject.replace(/^\/masters\/([^/]+)\/minions\/([^/]+)$/u, '$2 on $1');
   const said = [`${event} for ${about}`, result?.reason ?? fault, result?.message].filter(Boolean).join(': ');
+  const detail = clipText(said, DETAIL_CHARS);
   return [
-    { kind: 'hook', urgency: 'now', title, detail: clipText(said, DETAIL_CHARS), run: { event, subject } },
+    { check: 'hook', about: event, problem: { urgency: 'now', title, detail, run: { event, subject } } },
   ];
 }
 

@@ -1,7 +1,6 @@
 import { auditSearch } from '@colonnade/contracts';
 import { explainNow } from '../explain/explain.ts';
-import { reportHealth, shareSurvey } from '../health/report.ts';
-import { findSubscriberProblems } from '../health/subscriber-problems.ts';
+import { reportHealth } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
 import { pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -11,9 +10,7 @@ import { pillarsOf } from './pillars.ts';
 import { viewVersion } from './versions.ts';
 
 /** What sums up the estate and the installation: the audit log, health, counts, and a minion's recent changes. */
-export function overviewRoutes({ estate, bus, subscriptions, config }: Parts): readonly Route[] {
-  const survey = shareSurvey(bus);
-  const askExchange = () => findSubscriberProblems({ estate, subscriptions, config });
+export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
@@ -22,7 +19,7 @@ export function overviewRoutes({ estate, bus, subscriptions, config }: Parts): r
       return { body: { ...page, next_cursor: writeCursor(next) } };
     }),
     implement('GET /health', async ({ principal, call }) => ({
-      body: await reportHealth({ store: estate.store, bus, survey, askExchange }, principal, call),
+      body: reportHealth(await examine(call), principal),
     })),
     implement('GET /counts', async () => ({ body: await countMinions(estate.store) })),
     implement('GET /pillars/:pid/impact', async (input) => ({

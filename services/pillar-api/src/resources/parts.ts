@@ -5,6 +5,7 @@ import type { PillarApiConfig } from '../config.ts';
 import type { Changes } from '../estate/changes/changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { HistoryRetention } from '../estate/retention.ts';
+import type { Examine } from '../health/examine.ts';
 import type { Idempotency } from '../http/idempotency.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Lifecycle } from '../minions/lifecycle.ts';
@@ -20,7 +21,7 @@ export type Parts = {
   kms: Kms;
   bus: Pick<
     Bus,
-    'request' | 'survey' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
+    'request' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
   >;
   /** Limits the events of each service. */
   eventRates: RateLimiter;
@@ -47,6 +48,7 @@ export type Parts = {
     | 'mongodbImportMaxMib'
   >;
   schemas: Schemas;
+  examine: Examine;
   lifecycle: Lifecycle;
   identities: TaskIdentities;
 };

@@ -1,0 +1,43 @@
+import { hostname } from 'node:os';
+import {
+  decode,
+  encodeOrdered,
+  type OwnVitals,
+  VITALS_SUBJECT,
+  type Vitals,
+  zVitals,
+} from '@colonnade/contracts';
+import type { NatsConnection, Subscription } from '@nats-io/transport-node';
+import type { BusLogger } from './logger.ts';
+import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
+
+/** Answers for one process, until the subscription ends. */
+export function answerVitals(
+  connection: NatsConnection,
+  service: string,
+  read: () => Promise<OwnVitals & Partial<Pick<Vitals, 'unanswered'>>>,
+  logger: BusLogger,
+): Subscription {
+  const nothing = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
+  return connection.subscribe(VITALS_SUBJECT, {
+    callback(error, message) {
+      if (error) return;
+      read()
+        .then((own) =>
+          message.respond(encodeOrdered(zVitals, { service, host: hostname(), ...nothing, ...own })),
+        )
+        .catch((err) => logger.warn({ err }, 'the vitals could not be sent'));
+    },
+  });
+}
+
+/** The vitals of every process that answers in time. @throws ColonnadeError `bus_unavailable` */
+export async function collectVitals(connection: NatsConnection, waitMs: number): Promise<Vitals[]> {
+  try {
+    const answers = await connection.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: waitMs });
+    return await Array.fromAsync(answers, ({ data }) => decode(zVitals, data));
+  } catch (thrown) {
+    if (isNoResponders(thrown) || isNotPermitted(thrown)) return [];
+    throw fromNatsError(thrown, 'services');
+  }
+}

@@ -1,0 +1,25 @@
+import { z } from 'zod';
+import { int } from './codec.ts';
+
+/** Every process of every service answers here, as it answers `$SRV.PING`. */
+export const VITALS_SUBJECT = '$SRV.VITALS';
+
+const zAmount = int({ min: 0 });
+
+/** What only a process itself can see. Unknown fields are ignored, so that later versions can add some. */
+export const zVitals = z.object({
+  service: z.string(),
+  host: z.string(),
+  /** The file systems that it writes to. */
+  disks: z.array(z.object({ folder: z.string(), free_bytes: zAmount, total_bytes: zAmount })),
+  /** Those in its files, and those that its servers show. */
+  certificates: z.array(z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int() })),
+  /** The tokens with which Salt masters came lately. */
+  master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
+  /** The streams that left its last message unanswered, and when it sent that message. */
+  unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
+});
+export type Vitals = z.infer<typeof zVitals>;
+
+/** The part of the vitals that a service hands to the bus. */
+export type OwnVitals = Partial<Pick<Vitals, 'disks' | 'certificates' | 'master_tokens'>>;

@@ -1,0 +1,25 @@
+import { X509Certificate } from 'node:crypto';
+import type { Vitals } from '@colonnade/contracts';
+import { hostsOf, type Installation } from './installation.ts';
+import type { Part } from './parts.ts';
+
+/** The certificates in use to which no service connects, so that `colonnade health` has to be told of them. */
+export function listUnseenCertificates(site: Installation): Vitals['certificates'] {
+  const filesOf = (part: Part, prefix: string = part) =>
+    hostsOf(site, part).map((host) => `${prefix}-${host}`);
+  const routesOf = (part: Part, prefix: string) =>
+    hostsOf(site, part).length > 1 ? [`${prefix}s-ca`, ...filesOf(part, prefix)] : [];
+  const files = [
+    ...filesOf('proxy'),
+    // Mergers know only the addresses of the Sentinels.
+    ...(site.isCluster ? filesOf('redis') : []),
+    ...routesOf('nats', 'route'),
+    ...routesOf('exchange', 'exchange-route'),
+  ];
+  return files.flatMap((name) => {
+    const pem = site.secrets.find(`${name}.crt`);
+    if (!pem) return [];
+    const { ca, validToDate } = new X509Certificate(pem);
+    return { name, is_ca: ca, ends_at_ms: validToDate.getTime() };
+  });
+}

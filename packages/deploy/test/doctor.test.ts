@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { withDuration } from '../src/look.ts';
+import { judgeNatsVersion } from '../src/servers/nats.ts';
+
+test('a process that answers late is slow, and one that runs out of time may be', () => {
+  const after = (ok: boolean, ms: number) => withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
+  assert.deepEqual(after(true, 4000), {
+    check: 'redis',
+    ok: true,
+    detail: 'said, but slow: it answered after 4 s',
+  });
+  assert.deepEqual([after(true, 100).detail, after(false, 100).detail], ['said', 'said']);
+  assert.match(after(false, 15_000).detail, /^no answer within 15 s.*--timeout/u);
+});
+
+test('a cluster needs nats-server 2.15.3, and a single server does not', () => {
+  for (const version of ['2.15.3', '2.15.10', '2.16.0', '3.0.0'])
+    assert.equal(judgeNatsVersion(version, true), version);
+  for (const version of ['2.9.25', '2.12.1', '2.15.2', '2.15.3-RC.1'])
+    assert.throws(() => judgeNatsVersion(version, true), /install 2\.15\.3 or later/u, version);
+  assert.equal(judgeNatsVersion('2.11.0', false), '2.11.0');
+});

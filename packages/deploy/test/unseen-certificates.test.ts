@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { filesOf } from '../src/config/files.ts';
+import { openInstallation } from '../src/installation.ts';
+import { listUnseenCertificates } from '../src/unseen-certificates.ts';
+
+test('health is told of the certificates of proxies, routes and Redis, under the names that they are issued with', async () => {
+  await using dir = await tempDir('unseen');
+  const file = path.join(dir.path, 'colonnade.yaml');
+  await writeFile(file, 'hosts: [a, b, c]\nrelease: r.tar.gz\nexchange: true\n');
+  const { signal } = new AbortController();
+  const site = openInstallation(file, { version: '0', signal, say() {}, createSecrets: true });
+  for (const part of ['proxy', 'redis', 'nats', 'exchange'] as const) filesOf(site, { part, host: 'a' });
+  assert.deepEqual(
+    listUnseenCertificates(site).map(({ name, is_ca }) => `${name}${is_ca ? ' (CA)' : ''}`),
+    ['proxy-a', 'redis-a', 'routes-ca (CA)', 'route-a', 'exchange-routes-ca (CA)', 'exchange-route-a'],
+  );
+});

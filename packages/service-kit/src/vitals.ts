@@ -1,0 +1,106 @@
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { readFile, statfs } from 'node:fs/promises';
+import net from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import tls from 'node:tls';
+import type { OwnVitals, Vitals } from '@colonnade/contracts';
+
+/** A server that a service reaches over TLS. */
+export type TlsServer = {
+  /** Such as `Redis`. */
+  name: string;
+  host: string;
+  port: number;
+  /** The server sends a line before the handshake, as NATS does. */
+  greets?: boolean;
+};
+
+/** What a service depends on. Undefined stands for a setting that is not set. */
+export type Dependencies = {
+  folders?: readonly (string | undefined)[];
+  certificateFiles?: readonly (string | undefined)[];
+  servers?: readonly TlsServer[];
+};
+
+type Certificate = Vitals['certificates'][number];
+
+const HANDSHAKE_MS = 5000;
+const KEPT_MS = 30_000;
+/** The caller collects answers for a second, so a slow server must not hold up the rest. */
+const PATIENCE_MS = 300;
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
+
+/** @returns a function that reads free space and expiry dates. It leaves out what it cannot read, and never throws */
+export function createVitalsReader(dependencies: Dependencies): () => Promise<OwnVitals> {
+  const { folders = [], certificateFiles = [], servers = [] } = dependencies;
+  const shown = new Map<TlsServer, Certificate>();
+  let asked = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve<unknown>(undefined) };
+  // A server that is away keeps its last known certificate.
+  const ask = async (server: TlsServer) => shown.set(server, await readServerCertificate(server));
+  return async () => {
+    if (performance.now() - asked.atMs > KEPT_MS)
+      asked = { atMs: performance.now(), done: Promise.allSettled(servers.map(ask)) };
+    const [disks, inFiles] = await Promise.all([
+      readEach(folders, readDisk),
+      readEach(certificateFiles, readCertificateFile),
+      Promise.race([asked.done, sleep(PATIENCE_MS, undefined, { ref: false })]),
+    ]);
+    return { disks, certificates: [...inFiles.flat(), ...shown.values()] };
+  };
+}
+
+async function readEach<T>(paths: readonly (string | undefined)[], read: (path: string) => Promise<T>) {
+  const results = await Promise.allSettled(paths.filter((path) => path !== undefined).map(read));
+  return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+}
+
+async function readDisk(folder: string): Promise<Vitals['disks'][number]> {
+  const { bavail, blocks, bsize } = await statfs(folder);
+  // Network file systems claim exabytes.
+  const bytesOf = (count: number) => Math.min(count * bsize, Number.MAX_SAFE_INTEGER);
+  return { folder, free_bytes: bytesOf(bavail), total_bytes: bytesOf(blocks) };
+}
+
+/** A CA that was renewed stands in a bundle twice, and its later end counts. A CA that has ended beside others is a leftover. */
+async function readCertificateFile(file: string): Promise<Certificate[]> {
+  const all = ((await readFile(file, 'utf8')).match(PEM) ?? [])
+    .map((pem) => new X509Certificate(pem))
+    .map((one) => describe(one, (one.subject ?? file).split('\n').at(-1)?.replace(/^CN=/u, '') ?? file))
+    .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
+  const latest = [...new Map(all.map((one) => [one.name, one])).values()];
+  const inUse = latest.filter(({ is_ca, ends_at_ms }) => !is_ca || ends_at_ms > Date.now());
+  return inUse.length > 0 ? inUse : latest;
+}
+
+/** Nothing is sent after the handshake, so the certificate need not be trusted. */
+async function readServerCertificate({ name, host, port, greets }: TlsServer): Promise<Certificate> {
+  const signal = AbortSignal.timeout(HANDSHAKE_MS);
+  const plain = net.connect({ host, port }).unref();
+  let socket: net.Socket = plain.on('error', () => {});
+  try {
+    await once(plain, greets ? 'data' : 'connect', { signal });
+    const servername = net.isIP(host) === 0 ? host : '';
+    const secure = tls.connect({ socket: plain, servername, rejectUnauthorized: false });
+    socket = secure.on('error', () => {});
+    await once(secure, 'secureConnect', { signal });
+    const leaf = new X509Certificate(secure.getPeerCertificate().raw);
+    return { ...describe(leaf, `${name} at ${host}:${port}`), is_ca: false };
+  } finally {
+    socket.end(() => socket.destroy());
+    if (socket.connecting || signal.aborted) plain.destroy();
+  }
+}
+
+function describe({ ca, validToDate }: X509Certificate, name: string): Certificate {
+  return { name, is_ca: ca, ends_at_ms: validToDate.getTime() };
+}
+
+/** The servers of a list such as `tls://a:4222,b`. */
+export function listServers(name: string, addresses: string, usualPort: number): TlsServer[] {
+  return addresses.split(',').flatMap((address) => {
+    const url = URL.parse(`tcp://${address.trim().replace(/^[\w+]+:\/\//u, '')}`);
+    if (url === null) return [];
+    return { name, host: url.hostname.replace(/^\[|\]$/gu, ''), port: Number(url.port || usualPort) };
+  });
+}

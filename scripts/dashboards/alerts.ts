@@ -1,0 +1,21 @@
+import { HEALTH_CHECKS } from '../../packages/contracts/src/health-checks.ts';
+
+const MARK = '  # "npm run generate" writes the rest, from packages/contracts/src/health-checks.ts.\n';
+
+/** The alert rules, with a rule for each check of health that has no written one. */
+export function withHealthAlerts(rules: string): string {
+  const [written = ''] = rules.split(MARK);
+  const added = Object.entries(HEALTH_CHECKS)
+    .filter(([, { alert }]) => !written.includes(`- alert: ${alert}\n`))
+    .map(
+      ([check, { alert, summary }]) => `      - alert: ${alert}
+        expr: max by (about) (colonnade_health_problem{check="${check}"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "${summary.replace('@', '{{ $labels.about }}')}"
+          runbook: docs/monitoring.md#what-health-checks
+`,
+    );
+  return `${written}${MARK}  - name: colonnade-health\n    rules:\n${added.join('')}`;
+}

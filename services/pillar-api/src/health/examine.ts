@@ -1,0 +1,118 @@
+import type { Bus } from '@colonnade/bus';
+import {
+  type Call,
+  ColonnadeError,
+  OPTIONAL_SERVICES,
+  SERVICE_EVENTS_STREAM,
+  SERVICES,
+  tlsStatus,
+  type Vitals,
+} from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import type { PillarApiConfig } from '../config.ts';
+import type { Events } from '../telemetry.ts';
+import { type Finding, unanswering } from './finding.ts';
+import { findHookProblems } from './hook-problems.ts';
+import { judgeDisks } from './judge-disks.ts';
+import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
+import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
+import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
+import { readTokenEnds } from './token-ends.ts';
+import { estimateUnhandled, type Reached } from './unhandled.ts';
+
+type Survey = Awaited<ReturnType<Bus['survey']>>;
+type Parts = SubscriberParts & {
+  bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
+  config: Pick<PillarApiConfig, 'outboxMaxAgeMs'>;
+  events: Pick<Events, 'examined'>;
+};
+
+/** `survey` is undefined if NATS could not be asked. */
+export type Examination = { findings: Finding[]; survey: Survey | undefined };
+/** Asks every part how it is, and sets the metrics. A part that cannot answer is a finding, not an error. */
+export type Examine = (call: Call) => Promise<Examination>;
+
+const SURVEY_KEPT_MS = 3000;
+
+export function createExaminer(parts: Parts): Examine {
+  const askBus = shareSurvey(parts.bus);
+  const { store, bus, config } = parts;
+  return async (call) => {
+    const findings: Finding[] = [];
+    const ask = <T>(who: string, answer: Promise<T>) =>
+      answer.catch((thrown: unknown) => {
+        if (!(thrown instanceof ColonnadeError)) throw thrown;
+        findings.push(unanswering(who, `${who} cannot be asked`, thrown.message));
+        return undefined;
+      });
+    const survey = await ask('NATS', askBus());
+    const runs = (service: string) => survey?.services.some(({ name }) => name === service);
+    const [subscribers, ...others] = await Promise.all([
+      ask('The exchange', examineSubscribers(parts)),
+      runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
+      runs('tls-rotator') ? ask('tls-rotator', examineIngressCertificates(bus, call)) : [],
+      ask('The store', examineStore(store, survey?.vitals ?? [], config.outboxMaxAgeMs)),
+    ]);
+    const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers?.reached ?? [])));
+    findings.push(...[ofBus, ...others, subscribers?.findings].flatMap((some) => some ?? []));
+    parts.events.examined(findings);
+    return { findings, survey };
+  };
+}
+
+/** A survey asks every process, so callers within three seconds share one. */
+function shareSurvey(bus: Pick<Bus, 'survey'>): Bus['survey'] {
+  let kept: { untilMs: number; found: ReturnType<Bus['survey']> } | undefined;
+  return () => {
+    if (kept === undefined || kept.untilMs < performance.now())
+      kept = { untilMs: performance.now() + SURVEY_KEPT_MS, found: bus.survey() };
+    return kept.found;
+  };
+}
+
+async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonly Reached[]) {
+  const { services, streams, consumers, vitals, notes } = survey;
+  const silent = [...SERVICES.difference(OPTIONAL_SERVICES)].filter(
+    (service) => !services.some(({ name }) => name === service),
+  );
+  const hooks = consumers
+    .filter(({ stream }) => stream === SERVICE_EVENTS_STREAM)
+    .map(({ name, handledSeq }) => ({ reader: name, seq: handledSeq }));
+  const ofServices = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
+  const start = 'Start it, or look in its log for why it cannot reach NATS.';
+  return [
+    ...silent.map((service) => unanswering(service, `${service} does not answer`, start)),
+    ...judgeProvisioned(streams, consumers),
+    ...judgeStoring(streams, vitals),
+    ...judgeFill(streams, await estimateUnhandled(bus, ofServices, [...hooks, ...inboxes])),
+    ...judgeCopies('NATS server', streams),
+    ...judgeReaders(consumers, silent),
+    ...judgeDisks(vitals),
+    ...judgeOwnCertificates([...vitals, notes]),
+    ...judgeBackup(notes.lastBackup),
+  ];
+}
+
+async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
+  const { items } = await bus.request(tlsStatus, {}, call);
+  return items.flatMap(({ name, source }) => {
+    const endMs = Date.parse(source.not_after ?? '');
+    return Number.isNaN(endMs) ? [] : judgeEnd('ingress_certificate', name, endMs);
+  });
+}
+
+async function examineStore(store: EstateStore, vitals: readonly Vitals[], outboxMaxAgeMs: number) {
+  const tokens = (await readTokenEnds(store)).map(({ id, atMs }) => judgeEnd('token', id, atMs));
+  const inUse = new Map(vitals.flatMap((one) => one.master_tokens).map((token) => [token.id, token]));
+  for (const { master, id, ends_at_ms } of inUse.values()) {
+    const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
+    if (isValid) tokens.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
+  }
+  const [oldest] = await store.readOutbox(1);
+  const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
+  if (ageMs <= outboxMaxAgeMs) return tokens;
+  const title = `An event has waited ${Math.round(ageMs / 1000)} s for NATS`;
+  const detail = `Hooks, generations and subscribers wait too. The log of pillar-api says why NATS does not take it.`;
+  const waiting: Finding = { check: 'outbox', about: 'outbox', problem: { urgency: 'now', title, detail } };
+  return [...tokens, waiting];
+}

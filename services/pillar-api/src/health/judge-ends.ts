@@ -1,0 +1,49 @@
+import type { LastBackup } from '@colonnade/bus';
+import { HEALTH_CHECKS, LIMITS, plural, quantity, type Vitals } from '@colonnade/contracts';
+import type { Finding } from './finding.ts';
+
+const DAY_MS = 86_400_000;
+
+const ENDS = {
+  ingress_certificate: 'Put a newer certificate into its source Secret.',
+  own_certificate:
+    'Renew it, and restart its server. "colonnade deploy apply" does both for the certificates that it issued.',
+  token: '"colonnade token list" shows its user. Create a new token for that user.',
+  master_token:
+    'Salt then gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.',
+};
+const NEW_CA = 'It is a CA. Replace it, and every certificate that it issued.';
+
+/** A certificate or token, which is a problem from two weeks before its end. */
+export function judgeEnd(
+  check: keyof typeof ENDS,
+  about: string,
+  endsAtMs: number,
+  detail = ENDS[check],
+): Finding {
+  const leftMs = endsAtMs - Date.now();
+  if (leftMs > LIMITS.healthWarningMs) return { check, about, endsAtMs };
+  const days = Math.ceil(leftMs / DAY_MS);
+  const when = days <= 0 ? 'has ended' : `ends within ${plural(days, 'a day', `${days} days`)}`;
+  const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${when}`;
+  return { check, about, endsAtMs, problem: { urgency: days <= 0 ? 'now' : 'soon', title, detail } };
+}
+
+/** The certificates of the installation itself. Of several with one name, the first to end counts. */
+export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
+  const all = seen.flatMap((one) => one.certificates).sort((a, b) => b.ends_at_ms - a.ends_at_ms);
+  return Array.from(new Map(all.map((one) => [one.name, one])).values(), ({ name, is_ca, ends_at_ms }) =>
+    judgeEnd('own_certificate', `of ${name}`, ends_at_ms, is_ca ? NEW_CA : undefined),
+  );
+}
+
+/** A backup that is too old. Nothing where nobody expects backups. */
+export function judgeBackup(last: LastBackup | undefined): Finding[] {
+  if (last === undefined) return [];
+  const endsAtMs = last.sinceMs + LIMITS.backupAgeMs;
+  const age = quantity(Math.floor((Date.now() - last.sinceMs) / DAY_MS), 'day');
+  const title = last.exists ? `The last backup is ${age} old` : `There is no backup after ${age}`;
+  const problem = { urgency: 'soon', title, detail: 'Run "colonnade backup create".' } as const;
+  const isOld = endsAtMs <= Date.now();
+  return [{ check: 'backup', about: 'installation', endsAtMs, problem: isOld ? problem : undefined }];
+}

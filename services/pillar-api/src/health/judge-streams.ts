@@ -1,0 +1,120 @@
+import { type ConsumerLag, findUnstored, type StreamFill } from '@colonnade/bus';
+import {
+  AUDIT_DEAD_STREAM,
+  AUDIT_STREAM,
+  CONSUMERS,
+  EVENTS_STREAM,
+  KMS_STATE_STREAM,
+  KMS_USED_STREAM,
+  LIMITS,
+  POSSIBLE_CONSUMERS,
+  quantity,
+  RESTART_NATS,
+  SERVICE_EVENTS_STREAM,
+  SHARED_FILES_STREAM,
+  STREAMS,
+  TASK_STATES_STREAM,
+  type Vitals,
+} from '@colonnade/contracts';
+import { describeFill, FILLING, type Finding } from './finding.ts';
+
+/** The next message may not fit any more. */
+const FULL = 0.95;
+const PROVISION = '"colonnade deploy apply" or "node scripts/provision.ts streams"';
+const raise = (key: string, setting: string) =>
+  `Raise streams.${key} in colonnade.yaml, or ${setting} for "node scripts/provision.ts streams".`;
+const RAISE_EVENTS = raise('events_mib', 'EVENTS_MAX_MIB');
+
+/** What a full stream stops, and what to do. The streams that are not here drop their oldest messages. */
+const WHEN_FULL: Readonly<Record<string, string>> = {
+  [AUDIT_STREAM]: 'When it is full, changes and merges are refused. Look in the log of audit-sink.',
+  [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${raise('audit_mib', 'AUDIT_MAX_MIB')}`,
+  [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${RAISE_EVENTS}`,
+  [SERVICE_EVENTS_STREAM]: `When it is full, services cannot publish. Let that reader catch up, or make room. ${RAISE_EVENTS}`,
+  [TASK_STATES_STREAM]:
+    'When it is full, new tasks get no identity. Delete the tasks that you no longer need.',
+  [KMS_STATE_STREAM]:
+    'When it is full, crypto-kms cannot change its keys. Destroy key versions that no value uses.',
+  [KMS_USED_STREAM]:
+    'When it is full, crypto-kms refuses changes of keys and tokens. It empties by itself: slow down the program that makes so many.',
+  [SHARED_FILES_STREAM]: `When it is full, minions cannot share files. ${raise('shared_files_mib', 'SHARED_FILES_MAX_MIB')}`,
+};
+
+/** What the slowest reader of services' events has not handled. Only that takes space which cannot be freed. */
+export type Unhandled = { reader: string; bytes: number };
+
+/** How full each stream is that refuses messages when it is full. */
+export function judgeFill(
+  streams: readonly Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'>[],
+  unhandled: Unhandled,
+): Finding[] {
+  return streams.flatMap(({ name, bytes, maxBytes }): Finding[] => {
+    const detail = WHEN_FULL[name];
+    if (detail === undefined || maxBytes <= 0) return [];
+    const isOfServices = name === SERVICE_EVENTS_STREAM;
+    const used = (isOfServices ? unhandled.bytes : bytes) / maxBytes;
+    const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events that wait for ${unhandled.reader}` : ''}`;
+    const problem = { urgency: used >= FULL ? 'now' : 'soon', title, detail } as const;
+    return [{ check: 'stream', about: name, used, problem: used >= FILLING ? problem : undefined }];
+  });
+}
+
+/** The streams and readers that every installation needs, and NATS lacks. */
+export function judgeProvisioned(streams: readonly StreamFill[], readers: readonly ConsumerLag[]): Finding[] {
+  const there = new Set([...streams.map(({ name }) => name), ...readers.map(nameOf)]);
+  const needed = CONSUMERS.filter(({ stream, optional }) => !optional && there.has(stream));
+  return [...STREAMS, ...needed.map(({ stream, durable }) => nameOf({ stream, name: durable }))]
+    .filter((name) => !there.has(name))
+    .map((name) => ({
+      check: 'provisioned',
+      about: name,
+      problem: { urgency: 'now', title: `NATS lacks ${name}`, detail: `Create it with ${PROVISION}.` },
+    }));
+}
+
+export function judgeStoring(streams: readonly StreamFill[], vitals: readonly Vitals[]): Finding[] {
+  return findUnstored(streams, vitals).map((name) => ({
+    check: 'storing',
+    about: name,
+    problem: { urgency: 'now', title: `NATS stores nothing in ${name}`, detail: RESTART_NATS },
+  }));
+}
+
+/** One problem for each server that lacks copies. @param kind such as `NATS server` */
+export function judgeCopies(kind: string, streams: readonly Pick<StreamFill, 'behind'>[]): Finding[] {
+  const lost = Map.groupBy(
+    streams.flatMap(({ behind }) => behind),
+    (server) => `${kind} ${server}`,
+  );
+  const detail = 'If one more server fails, they stop. Start it, or look in its log for a full disk.';
+  return Array.from(lost, ([about, { length }]) => ({
+    check: 'copies',
+    about,
+    problem: {
+      urgency: 'soon',
+      title: `The ${about} lacks its copy of ${quantity(length, 'stream')}`,
+      detail,
+    },
+  }));
+}
+
+/** The readers that take nothing or are far behind. @param silent the services that have a problem of their own */
+export function judgeReaders(readers: readonly ConsumerLag[], silent: readonly string[]): Finding[] {
+  return readers.flatMap((reader): Finding[] => {
+    const { stream, name, pending } = reader;
+    const user =
+      POSSIBLE_CONSUMERS.find((one) => one.stream === stream && one.durable === name)?.user ?? name;
+    const isAway = reader.readers + reader.unacknowledged === 0 && pending > 0 && !silent.includes(user);
+    if (!isAway && pending < LIMITS.healthBacklog) return [];
+    const who = name === 'copy' ? `the ${user} with AUDIT_LOG_COPY` : user;
+    const told = isAway
+      ? { title: `Nobody reads ${nameOf(reader)}`, detail: `Start ${who}, or look in its log.` }
+      : {
+          title: `${pending} messages of ${stream} wait for ${name}`,
+          detail: `The reader is slow or stopped. Look in the log of ${who}.`,
+        };
+    return [{ check: 'reader', about: nameOf(reader), problem: { urgency: 'soon', ...told } }];
+  });
+}
+
+const nameOf = ({ stream, name }: Pick<ConsumerLag, 'stream' | 'name'>) => `${stream}/${name}`;

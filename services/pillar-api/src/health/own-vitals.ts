@@ -1,0 +1,28 @@
+import path from 'node:path';
+import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
+import type { PillarApiConfig } from '../config.ts';
+
+/** Reads the disk of an SQLite store, and the certificates of NATS, the exchange and MongoDB. */
+export function createOwnVitals(config: PillarApiConfig) {
+  const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
+  return createVitalsReader({
+    folders: store.kind === 'sqlite' ? [path.dirname(store.path)] : [],
+    certificateFiles: [natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile],
+    servers: [
+      ...listNats('NATS', config.natsUrl, natsCaFile),
+      ...listNats('the exchange', config.exchangeUrl, exchangeCaFile),
+      ...(store.kind === 'mongodb' ? listMongodb(store.url, storeCaFile) : []),
+    ],
+  });
+}
+
+function listNats(name: string, urls: string | undefined, caFile: string | undefined): TlsServer[] {
+  if (urls === undefined || (caFile === undefined && !urls.includes('tls://'))) return [];
+  return listServers(name, urls, 4222).map((server) => ({ ...server, greets: true }));
+}
+
+/** A `mongodb+srv` address names no server. */
+function listMongodb(url: string, caFile: string | undefined): TlsServer[] {
+  const [, hosts] = /^mongodb:\/\/([^/]+)/u.exec(url) ?? [];
+  return hosts === undefined || caFile === undefined ? [] : listServers('MongoDB', hosts, 27_017);
+}

@@ -1,0 +1,32 @@
+import type { OwnVitals, Vitals } from '@colonnade/contracts';
+import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
+import type { MergerConfig } from './config.ts';
+
+type MasterToken = Vitals['master_tokens'][number];
+
+/** What a merger tells `colonnade health`: the certificates of Redis, and the masters' tokens, whose ends nobody stores. */
+export type MergerVitals = { noteToken(token: MasterToken): void; read(): Promise<OwnVitals> };
+
+/** A token that no master has used for this long was replaced. */
+const IN_USE_MS = 86_400_000;
+
+export function createMergerVitals(config: MergerConfig): MergerVitals {
+  const readRedis = createVitalsReader({
+    certificateFiles: [config.redisCaFile],
+    servers: listRedis(config),
+  });
+  const used = new Map<string, { token: MasterToken; atMs: number }>();
+  return {
+    noteToken: (token) => void used.set(token.id, { token, atMs: Date.now() }),
+    async read() {
+      for (const [id, { atMs }] of used) if (Date.now() - atMs > IN_USE_MS) used.delete(id);
+      return { ...(await readRedis()), master_tokens: Array.from(used.values(), ({ token }) => token) };
+    },
+  };
+}
+
+/** With Sentinels, the host of the URL means nothing. */
+function listRedis({ redisUrl, redisSentinels }: MergerConfig): TlsServer[] {
+  if (!redisUrl.startsWith('rediss:')) return [];
+  return redisSentinels?.map((one) => ({ name: 'Sentinel', ...one })) ?? listServers('Redis', redisUrl, 6379);
+}

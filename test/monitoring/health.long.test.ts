@@ -1,0 +1,249 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { rm, statfs, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { promisify } from 'node:util';
+import { connectBus } from '@colonnade/bus';
+import {
+  auditDeadSubject,
+  auditSubject,
+  type BusUser,
+  type HealthCheckName,
+  type HealthProblem,
+  inboxPrefix,
+  KMS_BARRIER_SUBJECT,
+  KMS_USED_PREFIX,
+  SHARED_FILES_PREFIX,
+  taskStateSubject,
+} from '@colonnade/contracts';
+import { admitMaster, connectBridge, createApiClient, registerMaster, startStack } from '@colonnade/embedded';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
+import { createVitalsReader, listServers } from '../../packages/service-kit/src/vitals.ts';
+import { makeCa } from '../../services/tls-rotator/test/pki.ts';
+import { outsideOf } from '../events/world.ts';
+import { natsForTests } from '../support/servers.ts';
+import { skipWithoutMount, smallDisk } from '../support/small-disk.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const CLI = path.join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const DAY_MS = 86_400_000;
+const MIB = 1024 * 1024;
+const PATIENT = { limitMs: 120_000, everyMs: 500 };
+
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const own = owned.use(await tempDir('health')).path;
+const { path: dir } = owned.use(skipWithoutMount() ? await tempDir('stack') : await smallDisk(128));
+const ca = makeCa(own, 'Own CA');
+const ingest = ca.issue('ingest');
+const sinkEnv = { INGEST_TLS_CERT_FILE: ingest.certFile };
+const apiEnv = { INBOX_EVENTS: '10', OUTBOX_MAX_AGE_MS: '5000' };
+const stack = owned.use(
+  await startStack({
+    dir,
+    report: () => {},
+    exchangePort: 0,
+    maxSharedFilesBytes: MIB,
+    env: async ({ name }) => ({ 'audit-sink': sinkEnv, 'pillar-api': apiEnv })[name as string] ?? {},
+  }),
+);
+const { admin, register } = outsideOf(stack);
+const seedOf = (user: BusUser) => stack.secrets.busNkeys[user].seed;
+const connectAs = async (user: BusUser) =>
+  owned.adopt(
+    await connect({
+      servers: stack.nats.url,
+      authenticator: nkeyAuthenticator(Buffer.from(seedOf(user))),
+      inboxPrefix: inboxPrefix(user),
+    }),
+    (connection) => connection.close(),
+  );
+const logger = { info() {}, warn() {}, error() {} };
+const login = { servers: stack.nats.url, nkeySeed: seedOf('provisioner'), name: 'test', logger };
+const provisioner = owned.use(await connectBus({ ...login, user: 'provisioner' }));
+const { streams } = await jetstreamManager(await connectAs('provisioner'), { checkAPI: false });
+
+const lines = async (): Promise<string> =>
+  (await admin('GET /health')).problems
+    .map(({ title, detail }: HealthProblem) => `${title}. ${detail}`)
+    .join('\n');
+const until = (what: string, holds: () => Promise<unknown>) =>
+  waitFor(what, () => holds().then(() => true), PATIENT);
+const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+
+/** Waits for a line of health, and for the metric on which its alert fires. */
+const untilNamed = (check: HealthCheckName, line: RegExp) =>
+  until(String(line), async () => {
+    assert.match(await lines(), line);
+    const headers = { authorization: `Bearer ${stack.secrets.adminToken}` };
+    const metrics = await (await fetch(`${stack.api.url}/metrics`, { headers })).text();
+    assert.match(metrics, new RegExp(`^colonnade_health_problem\\{check="${check}"`, 'mu'));
+  });
+
+/** Leaves a stream so much space that it is full to this share, until the result is disposed of. */
+async function squeeze(name: string, share: number) {
+  const { config, state } = await streams.info(name);
+  await streams.update(name, { max_bytes: Math.ceil(state.bytes / share) });
+  return {
+    [Symbol.asyncDispose]: async () => void (await streams.update(name, { max_bytes: config.max_bytes })),
+  };
+}
+
+async function status(): Promise<{ code?: number; stdout: string; stderr: string }> {
+  const env = {
+    HOME: own,
+    COLONNADE_NATS_URL: stack.nats.url,
+    COLONNADE_NATS_NKEY_FILE: stack.secrets.busNkeyFiles.operator,
+  };
+  return await promisify(execFile)(process.execPath, [CLI, 'status'], { env }).catch((failed) => failed);
+}
+
+const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toISOString();
+const endingIn = (days: number) =>
+  ca.issue('ingest', { notAfter: inDays(days).replaceAll(/[-:T]|\.\d+/gu, '') });
+const ANY = { 'if-match': '*' };
+const shop = await register('shop', { types: [{ type: 'note' }] });
+const publish = async (count: number, data: string) => {
+  const events = Array.from({ length: count }, () => ({ id: crypto.randomUUID(), type: 'note', data }));
+  assert.ok((await shop.call('POST /events', events)).status < 300);
+};
+
+test('a new installation has no problem, with a new inbox and with a full stream of handled events', async () => {
+  await register('new', { subscription: { events: ['pillar.*'] } });
+  await publish(100, 'small');
+  await until('no problem', async () => assert.equal(await lines(), ''));
+  await using _full = await squeeze('EVENTS_EXTERNAL', 1);
+  await until('a report of the full stream', async () => {
+    const report = await admin('GET /health');
+    const stream = report.streams.find(({ name }: { name: string }) => name === 'EVENTS_EXTERNAL');
+    assert.deepEqual([stream.bytes, report.problems], [stream.max_bytes, []]);
+  });
+});
+
+test('an inbox that fills, and the events that then wait in their stream', async () => {
+  await register('away', { subscription: { events: ['shop:*'] } });
+  await publish(8, 'small');
+  await untilNamed('inbox', /The inbox of away is 80 % full/u);
+  await publish(2, 'small');
+  for (let i = 0; i < 5; i++) await publish(1, 'x'.repeat(60_000));
+  await using _full = await squeeze('EVENTS_EXTERNAL', 0.9);
+  await untilNamed('stream', /EVENTS_EXTERNAL is [78]\d % full of events that wait for the inbox of away/u);
+  await admin('DELETE /services/away/subscription', undefined, ANY);
+});
+
+test('certificates, tokens and the backup, before they end', async () => {
+  const expiring = endingIn(3);
+  await writeFile(ingest.certFile, expiring.cert);
+  await admin('POST /tokens', { sub: 'ending', roles: ['viewer'], expires_in_s: 14 * 86_400 + 1 });
+  const credentials = await registerMaster(
+    createApiClient(stack.api.url, stack.secrets.adminToken),
+    'salt',
+    [],
+  );
+  await admitMaster(stack.redis, credentials);
+  const { token } = await admin('POST /masters/salt/tokens', { token_lifetime_s: 86_400 });
+  const { redisUser: username, redisPassword: password } = credentials;
+  const { host, port } = stack.redis;
+  await using bridge = connectBridge({ host, port, username, password, master: 'salt', token });
+  await until('a merge', () => bridge.ask({ minionId: 'web-1', pillarenv: 'base' }));
+  await provisioner.writeDeployNotes({
+    certificates: [{ name: 'routes-ca', is_ca: true, ends_at_ms: Date.now() }],
+  });
+  await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
+  await provisioner.provisionStreams({});
+  await untilNamed('own_certificate', /The certificate of ingest ends within 3 days/u);
+  await untilNamed('own_certificate', /The certificate of routes-ca has ended\. It is a CA/u);
+  await untilNamed('token', /The token \w+ ends within 14 days/u);
+  await untilNamed('master_token', /of the master salt ends within a day/u);
+  await untilNamed('backup', /The last backup is 9 days old/u);
+  await provisioner.writeDeployNotes({ backupAt: inDays(0), certificates: [] });
+  await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
+  await writeFile(ingest.certFile, ingest.cert);
+  await untilGone(/backup|certificate/u);
+});
+
+test('a service reads the certificate that its NATS server shows', async () => {
+  const { certFile, keyFile } = endingIn(3);
+  await using nats = await natsForTests({
+    configText: `tls { cert_file: "${certFile}", key_file: "${keyFile}" }`,
+  });
+  const servers = listServers('NATS', nats.url, 4222).map((one) => ({ ...one, greets: true }));
+  const read = createVitalsReader({ servers, certificateFiles: [ca.certFile] });
+  await until('both certificates', async () => {
+    const { certificates = [] } = await read();
+    assert.deepEqual(
+      certificates.map(({ name, ends_at_ms }) => [name, Math.round((ends_at_ms - Date.now()) / DAY_MS)]),
+      [
+        ['Own CA', 30],
+        [`NATS at 127.0.0.1:${nats.port}`, 3],
+      ],
+    );
+  });
+});
+
+test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWithoutMount() }, async () => {
+  const filler = path.join(dir, 'filler');
+  const fill = async (leftBytes: number) => {
+    await rm(filler, { force: true });
+    const { bavail, bsize } = await statfs(dir);
+    await writeFile(filler, Buffer.alloc(bavail * bsize - leftBytes)).catch(() => {});
+  };
+  await fill(24 * MIB);
+  for (const service of ['pillar-api', 'audit-sink', 'crypto-kms', 'hook-runner'])
+    await untilNamed('disk', new RegExp(`The disk of ${service} on \\S+ has 2\\d MiB free`, 'u'));
+  await fill(32 * 1024);
+  const large = jetstream(await connectAs('pillar-api')).publish(
+    auditSubject('pillar-api'),
+    Buffer.alloc(MIB / 2),
+  );
+  await assert.rejects(large);
+  await rm(filler);
+  const write = () => admin('POST /pillars', { tgt_type: 'root', name: `n${Date.now()}`, value: 1 });
+  assert.equal((await write()).status, 503);
+  await untilNamed('storing', /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
+  const { code, stderr } = await status();
+  assert.equal(code, 8);
+  assert.match(stderr, /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
+  await stack.nats.restart();
+  await until('a write', async () => assert.equal((await write()).status, 201));
+  await untilGone(/stores nothing|disk|cannot be asked|does not answer/u);
+});
+
+test('the reader of the second audit log, and every stream that refuses messages when it is full', async () => {
+  await provisioner.provisionStreams({ auditCopy: true, kmsState: true, maxAuditBytes: 64 * MIB });
+  await admin('POST /pillars', { tgt_type: 'root', name: 'large', value: 'x'.repeat(1000) });
+  await untilNamed('reader', /Nobody reads AUDIT\/copy\. Start the audit-sink with AUDIT_LOG_COPY/u);
+  const { code, stderr } = await status();
+  assert.equal(code, 8);
+  assert.match(stderr, /nobody reads AUDIT\/copy/u);
+  const writes = [
+    ['pillar-api', auditSubject('pillar-api')],
+    ['audit-sink', auditDeadSubject('file')],
+    ['crypto-kms', KMS_BARRIER_SUBJECT],
+    ['crypto-kms', `${KMS_USED_PREFIX}.one`],
+    ['pillar-api', taskStateSubject('one')],
+    ['pillar-api', `${SHARED_FILES_PREFIX}.one`],
+  ] as const;
+  const filled: string[] = [];
+  for (const [user, subject] of writes) {
+    const { stream } = await jetstream(await connectAs(user)).publish(subject, Buffer.alloc(MIB / 2));
+    await squeeze(stream, 0.8);
+    filled.push(stream);
+  }
+  await until('events', async () => assert.ok((await streams.info('EVENTS')).state.bytes > 0));
+  await squeeze('EVENTS', 1);
+  await admin('POST /pillars', { tgt_type: 'root', name: 'waits', value: 1 });
+  for (const name of [...filled, 'EVENTS'])
+    await untilNamed('stream', new RegExp(`The stream ${name} is \\d+ % full`, 'u'));
+  await untilNamed('outbox', /An event has waited \d+ s for NATS/u);
+});
+
+test('a stream that NATS has lost', async () => {
+  await stack.nats.kill('SIGKILL');
+  await rm(path.join(dir, 'nats/jetstream/jetstream/COLONNADE/streams/EVENTS_DEAD'), { recursive: true });
+  await stack.nats.restart();
+  await untilNamed('provisioned', /NATS lacks EVENTS_DEAD/u);
+});
