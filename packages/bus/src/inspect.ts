@@ -107,7 +107,7 @@ const NS_PER_MS = 1e6;
 const LOOKS = 10;
 const LOOK_AGAIN_MS = 80;
 
-/** Connects as `operator`; a person waits for it, so for a server that hangs it waits five seconds. @throws ColonnadeError `bus_unavailable` */
+/** Connects as `operator`; a person waits for it, so for a server that hangs it waits `limitMs`, five seconds by default. @throws ColonnadeError `bus_unavailable` */
 export async function connectInspector(options: Omit<BusOptions, 'user'>): Promise<Inspector> {
   const { limitMs = CONNECT_MS } = options;
   const connection = await openConnection({ ...options, limitMs, user: 'operator' });
