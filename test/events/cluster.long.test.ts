@@ -29,7 +29,7 @@ async function configureExchange(dir: string) {
   return { configText, caFile: authority.certFile };
 }
 
-test('an exchange of three servers with TLS loses nothing when its leader is killed', async () => {
+test('an exchange of three servers with TLS loses nothing when its leader is killed, and health names it', async () => {
   await using owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('exchange')).path;
   const { configText, caFile } = await configureExchange(dir);
@@ -65,6 +65,11 @@ test('an exchange of three servers with TLS loses nothing when its leader is kil
   await cluster.named(leader).kill('SIGKILL');
   await publish(ids.slice(100));
   assert.deepEqual(new Set((await host.receive(200)).map(({ id }) => id)), new Set(ids));
+  for (const line of [
+    new RegExp(`The exchange server ${leader} lacks its copy of 1 stream`, 'u'),
+    /The certificate of the exchange at 127\.0\.0\.1:\d+ ends within 2 days/u,
+  ])
+    await eventually(`health to say ${line}`, async () => line.test((await admin('GET /health')).text));
   const nats = await login();
   await admin(`DELETE /services/shop/enrolments/${host.enrolment}`);
   await eventually('the revoked host to be disconnected', () => nats.isClosed());

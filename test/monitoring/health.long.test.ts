@@ -92,13 +92,15 @@ async function squeeze(name: string, share: number) {
   };
 }
 
-async function status(): Promise<{ code?: number; stdout: string; stderr: string }> {
+/** `status` collects answers for a second, which a busy machine can miss. */
+function untilStatusSays(fault: RegExp) {
   const env = {
     HOME: own,
     COLONNADE_NATS_URL: stack.nats.url,
     COLONNADE_NATS_NKEY_FILE: stack.secrets.busNkeyFiles.operator,
   };
-  return await promisify(execFile)(process.execPath, [CLI, 'status'], { env }).catch((failed) => failed);
+  const run = () => promisify(execFile)(process.execPath, [CLI, 'status'], { env });
+  return until(`status to say ${fault}`, () => assert.rejects(run, { code: 8, stderr: fault }));
 }
 
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toISOString();
@@ -205,9 +207,7 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
   const write = () => admin('POST /pillars', { tgt_type: 'root', name: `n${Date.now()}`, value: 1 });
   assert.equal((await write()).status, 503);
   await untilNamed('storing', /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
-  const { code, stderr } = await status();
-  assert.equal(code, 8);
-  assert.match(stderr, /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
+  await untilStatusSays(/NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await stack.nats.restart();
   await until('a write', async () => assert.equal((await write()).status, 201));
   await untilGone(/stores nothing|disk|cannot be asked|does not answer/u);
@@ -217,9 +217,7 @@ test('the reader of the second audit log, and every stream that refuses messages
   await provisioner.provisionStreams({ auditCopy: true, kmsState: true, maxAuditBytes: 64 * MIB });
   await admin('POST /pillars', { tgt_type: 'root', name: 'large', value: 'x'.repeat(1000) });
   await untilNamed('reader', /Nobody reads AUDIT\/copy\. Start the audit-sink with AUDIT_LOG_COPY/u);
-  const { code, stderr } = await status();
-  assert.equal(code, 8);
-  assert.match(stderr, /nobody reads AUDIT\/copy/u);
+  await untilStatusSays(/nobody reads AUDIT\/copy/u);
   const writes = [
     ['pillar-api', auditSubject('pillar-api')],
     ['audit-sink', auditDeadSubject('file')],

@@ -4,7 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createServer } from 'node:tls';
 import { route } from '@colonnade/bus';
-import { tlsStatus } from '@colonnade/contracts';
+import { startCall, tlsStatus } from '@colonnade/contracts';
+import { examineIngressCertificates } from '../../../services/pillar-api/src/health/examine.ts';
 import { makeCa } from '../../../services/tls-rotator/test/pki.ts';
 import {
   applyManifests,
@@ -38,7 +39,8 @@ describe('commands that ask tls-rotator', { skip }, () => {
     await applyManifests(kube.call);
     cluster = createCluster(kube.call);
     const ca = makeCa(dir.path, 'ca');
-    const leaf = ca.issue('ingress', { names: ['DNS:shop.test'] });
+    const notAfter = new Date(Date.now() + 10 * 86_400_000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
+    const leaf = ca.issue('ingress', { names: ['DNS:shop.test'], notAfter });
     for (const name of ['ingress', 'shop', 'other', 'bare']) await cluster.namespace(name);
     const texts = { 'tls.crt': leaf.cert, 'tls.key': leaf.key };
     await cluster.secret('ingress', { ...texts, 'ca.crt': ca.cert });
@@ -83,6 +85,12 @@ describe('commands that ask tls-rotator', { skip }, () => {
   test('plan has written nothing', async () => {
     assert.equal(await cluster.textsOf('bare'), undefined);
     assert.equal((await cluster.textsOf('other'))?.['tls.crt'], 'old');
+  });
+
+  test('health names a source that ends soon', async () => {
+    const findings = await examineIngressCertificates(await bus.as('pillar-api'), startCall(30_000));
+    const { problem } = findings.find(({ about }) => about === 'common') ?? {};
+    assert.equal(problem?.title, 'The certificate common ends within 10 days');
   });
 
   test('one that is not there is told, with the exit code of that', async () => {

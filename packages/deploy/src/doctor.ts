@@ -59,7 +59,9 @@ async function examineProcess(site: Installation, one: Instance, timeoutMs: numb
   const probed = await look(`${part} on ${host}`, () => probe(site, one));
   const finding = withDuration(probed, performance.now() - startMs, timeoutMs);
   if (!isNats(part) || !finding.ok) return [finding];
-  return [finding, await look(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host))];
+  const version = await look(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
+  // "deploy apply" accepts an old server, so that is a warning and no fault.
+  return [finding, version.ok ? version : { ...version, ok: true, warning: true }];
 }
 
 async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {

@@ -7,6 +7,8 @@ import { promisify } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { apiRole, mergerRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
+import { judgeOwnCertificates } from '../../../services/pillar-api/src/health/judge-ends.ts';
+import { createOwnVitals } from '../../../services/pillar-api/src/health/own-vitals.ts';
 import { makeAuthority } from '../../../test/support/certificates.ts';
 import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { startReplicaSet } from '../../../test/support/replica-set.ts';
@@ -118,7 +120,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await assert.rejects(api.db(database).collection('pillars').drop(), { code: 13 });
   });
 
-  test('over TLS the certificate must be of the given CA', async () => {
+  test('over TLS the certificate must be of the given CA, and health names its end', async () => {
     await using dir = await tempDir('certs');
     const { tls, otherCa } = await makeCertificates(dir.path);
     await using mongo = await startReplicaSet({ members: 1, tls });
@@ -128,6 +130,11 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     assert.match(await refusal(openMongoStore(options)), /^unavailable: /u, 'nor one of the system');
     const missing = { caFile: path.join(dir.path, 'absent.pem') };
     assert.match(await refusal(openMongoStore({ ...options, tls: missing })), /^misconfigured: /u);
+    const readVitals = createOwnVitals({ store: { kind: 'mongodb', ...options } });
+    const title = `The certificate of MongoDB at ${new URL(mongo.url).host} ends within 2 days`;
+    const isNamed = async () =>
+      judgeOwnCertificates([{ certificates: [], ...(await readVitals()) }])[0]?.problem?.title === title;
+    await waitFor(title, isNamed, { limitMs: 90_000 });
   });
 
   test('over TLS a next CA and a next certificate of ours are taken while it runs; a file that is none changes nothing', async () => {

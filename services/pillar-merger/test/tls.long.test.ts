@@ -6,6 +6,7 @@ import { makeAuthority } from '../../../test/support/certificates.ts';
 import { freePort } from '../../../test/support/free-port.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { judgeOwnCertificates } from '../../pillar-api/src/health/judge-ends.ts';
 import { firstReply, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
 
 let dir: TempDir;
@@ -52,7 +53,7 @@ for (const [what, host, ca] of refused) {
   });
 }
 
-test('over TLS, with the CA it was given, a merger answers', async () => {
+test('over TLS, with the CA it was given, a merger answers, and tells health when the certificate ends', async () => {
   const merger = await world.startMerger({
     REDIS_URL: `rediss://localhost:${port}`,
     REDIS_CA_FILE: at('ca.crt'),
@@ -64,6 +65,11 @@ test('over TLS, with the CA it was given, a merger answers', async () => {
   const own = list.split('\n').filter((line) => line.includes('user=pillar-merger'));
   assert.equal(own.length, 2);
   for (const line of own) assert.match(line, new RegExp(`laddr=\\S+:${port} `, 'u'));
+  const api = await world.bus.as('pillar-api');
+  const title = `The certificate of Redis at localhost:${port} ends within 2 days`;
+  const isNamed = async () =>
+    judgeOwnCertificates((await api.survey()).vitals).some(({ problem }) => problem?.title === title);
+  await waitFor(title, isNamed, { limitMs: 90_000 });
 });
 
 test('a new certificate of a new authority is taken without a restart', async () => {

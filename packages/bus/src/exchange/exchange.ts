@@ -22,7 +22,7 @@ export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
 export type Inbox = ReturnType<Exchange['inboxOf']>;
 
 const LIMIT_MS = 5000;
-const NEW_INBOX_MS = 60_000;
+const NEW_INBOX_MS = 10_000;
 
 /** Connects pillar-api to the exchange, and answers logins and publications until disposed. @throws ColonnadeError `bus_unavailable` */
 export async function connectExchange(options: ExchangeOptions) {

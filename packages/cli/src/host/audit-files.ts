@@ -52,16 +52,10 @@ export async function* readEventFiles(
     try {
       for await (const { bytes } of readRawLines(file)) {
         line += 1;
-        // logrotate's copytruncate leaves zero bytes before the first event. `trim` also takes off a byte order mark.
-        const text = bytes
-          .toString(
-            'utf8',
-            Math.max(
-              0,
-              bytes.findIndex((byte) => byte !== 0),
-            ),
-          )
-          .trim();
+        // logrotate's copytruncate leaves zero bytes before the first event.
+        const start = bytes.findIndex((byte) => byte !== 0);
+        // `trim` also takes off a byte order mark.
+        const text = start === -1 ? '' : bytes.toString('utf8', start).trim();
         if (line === 1) requireJsonLines(file, text);
         for (const read of text === '' ? [] : readMessage(Buffer.from(text))) {
           if (read.ok) yield read;

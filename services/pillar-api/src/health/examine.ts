@@ -93,7 +93,8 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   ];
 }
 
-async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
+/** The ends of the sources of tls-rotator. @throws ColonnadeError `unavailable` */
+export async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
   const { items } = await bus.request(tlsStatus, {}, call);
   return items.flatMap(({ name, source }) => {
     const endMs = Date.parse(source.not_after ?? '');

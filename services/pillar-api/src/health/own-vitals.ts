@@ -2,8 +2,16 @@ import path from 'node:path';
 import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { PillarApiConfig } from '../config.ts';
 
+type Settings = Pick<PillarApiConfig, 'store'> &
+  Partial<
+    Pick<
+      PillarApiConfig,
+      'storeCaFile' | 'storeCertificateKeyFile' | 'natsUrl' | 'natsCaFile' | 'exchangeUrl' | 'exchangeCaFile'
+    >
+  >;
+
 /** Reads the disk of an SQLite store, and the certificates of NATS, the exchange and MongoDB. */
-export function createOwnVitals(config: PillarApiConfig) {
+export function createOwnVitals(config: Settings) {
   const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
   return createVitalsReader({
     folders: store.kind === 'sqlite' ? [path.dirname(store.path)] : [],
@@ -23,6 +31,7 @@ function listNats(name: string, urls: string | undefined, caFile: string | undef
 
 /** A `mongodb+srv` address names no server. */
 function listMongodb(url: string, caFile: string | undefined): TlsServer[] {
-  const [, hosts] = /^mongodb:\/\/([^/]+)/u.exec(url) ?? [];
-  return hosts === undefined || caFile === undefined ? [] : listServers('MongoDB', hosts, 27_017);
+  const [, hosts] = /^mongodb:\/\/([^/?]+)/u.exec(url) ?? [];
+  const hasTls = caFile !== undefined || /[?&](?:tls|ssl)=true/iu.test(url);
+  return hosts !== undefined && hasTls ? listServers('MongoDB', hosts, 27_017) : [];
 }

@@ -34,9 +34,8 @@ to_ms() {
 
 # Ages instead of times: nothing here is ever compared with another machine's clock.
 age_ms() {
-  # The fraction of %z is the same in every stat, unlike that of %.3Z.
-  fraction=$(stat -c %z "$1" | sed -n 's/^[^.]*\.\([0-9]*\).*/\1/p')
-  changed=$(to_ms "$(stat -c %Z "$1").$fraction")
+  # The seconds of %Z with the fraction of %z, because not every stat obeys %.3Z.
+  changed=$(to_ms "$(stat -c '%Z %z' "$1" | sed 's/ [^.]*//; s/ .*//')")
   age=$(($(to_ms "$(date +%s.%N)") - changed))
   # A date without a fraction is up to a second behind.
   if [ "$age" -lt 0 ] && [ "$age" -gt -1000 ]; then age=0; fi
