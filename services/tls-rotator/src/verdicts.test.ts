@@ -36,3 +36,11 @@ test('targets are counted for the present source', () => {
   const { secrets: _, ...stopped } = quiet;
   assert.equal(judge(of('earlier'), stopped).fields.targets?.updated, 0);
 });
+
+test('a source that is not valid yet needs nobody, and an invalid one does', () => {
+  const source = { ok: false, reason: 'SourceInvalid', message: '' } as const;
+  const early = { ...source, reason: 'SourceNotYetValid', validAtMs: Date.now() + 20_000 };
+  const { Ready, Degraded } = judge({}, { source: early }).verdicts;
+  assert.deepEqual([Ready.reason, Degraded.status], ['SourceNotYetValid', 'False']);
+  assert.equal(judge({}, { source }).verdicts.Degraded.status, 'True');
+});
