@@ -17,7 +17,7 @@ export const storeSettings = {
   storeUser: optionalSetting('STORE_USER', plainText, { help: 'MongoDB user' }),
   storePassword: optionalSecretSetting('STORE_PASSWORD', { help: 'Password of the MongoDB user' }),
   storeAuthDatabase: optionalSetting('STORE_AUTH_DATABASE', plainText, {
-    help: 'Database that has the user. Unset: `admin`',
+    help: 'Database that has the user. Unset: `authSource` of the URL, or else `admin`',
   }),
   storeCaFile: optionalSetting('STORE_CA_FILE', filePath, { help: 'CA of MongoDB. Set it to use TLS' }),
   storeCertificateKeyFile: optionalSetting('STORE_CERTIFICATE_KEY_FILE', filePath, {

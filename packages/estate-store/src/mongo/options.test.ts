@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { MongoClient } from 'mongodb';
 import { clientOptions } from './options.ts';
 
 const plain = { url: 'mongodb://a:1,b:2/?replicaSet=rs0', database: 'colonnade' };
@@ -56,4 +57,16 @@ test('a url that would weaken a promise, or carries a password, is refused and n
   for (const database of ['', 'a b', 'a.b', '$x', 'x'.repeat(64)]) {
     assert.throws(() => clientOptions({ ...plain, database }), { code: 'misconfigured' }, database);
   }
+});
+
+test("the driver gets the url's authSource, and a url may repeat what holds anyway", () => {
+  const url = 'mongodb://h/?authSource=colonnade&retryWrites=true&w=majority&ssl=true';
+  const settled = (more: object) =>
+    new MongoClient(url, clientOptions({ ...plain, url, user: 'u', password: 'p', ...more })).options;
+  const { credentials, tls, writeConcern } = settled({});
+  assert.deepEqual(
+    [credentials?.source, tls, writeConcern.w, writeConcern.journal],
+    ['colonnade', true, 'majority', true],
+  );
+  assert.equal(settled({ authDatabase: 'other' }).credentials?.source, 'other');
 });

@@ -7,7 +7,7 @@ export type MongoOptions = {
   database: string;
   user?: string | undefined;
   password?: string | undefined;
-  /** Where the user is known; `admin` unless given. */
+  /** Where the user is known. Default: the url's `authSource`, or else `admin`. */
   authDatabase?: string | undefined;
   /** TLS is spoken when this is given, or when the url asks for it with `tls=true`. The files may be replaced while it runs. */
   tls?:
@@ -41,9 +41,20 @@ const URL_OPTIONS: ReadonlySet<string> = new Set([
   ...['srvmaxhosts', 'srvservicename', 'appname'],
 ]);
 
+/** Options that a url may repeat, with the value that holds anyway. `ssl` is the old name of `tls`. */
+const URL_VALUES: ReadonlyMap<string, string> = new Map([
+  ['w', 'majority'],
+  ['journal', 'true'],
+  ['retrywrites', 'true'],
+  ['retryreads', 'true'],
+  ['readpreference', 'primary'],
+  ['readconcernlevel', 'majority'],
+  ['ssl', 'true'],
+]);
+
 /** Without the TLS files. @throws ColonnadeError `misconfigured`; the url is not repeated */
 export function clientOptions(options: MongoOptions): MongoClientOptions {
-  checkUrl(options.url);
+  const inUrl = readUrlOptions(options.url);
   if (!/^[A-Za-z0-9_-]{1,63}$/u.test(options.database)) {
     throw new ColonnadeError('misconfigured', 'a database name has 1–63 of A–Z a–z 0–9 _ -');
   }
@@ -62,23 +73,27 @@ export function clientOptions(options: MongoOptions): MongoClientOptions {
     retryReads: true,
     retryWrites: true,
     monitorCommands: options.onCommand !== undefined,
-    ...credentials(options),
+    ...credentials(options, inUrl.get('authsource')),
     ...(options.tls === undefined ? {} : { tls: true }),
   };
 }
 
-function credentials({ user, password, authDatabase }: MongoOptions): MongoClientOptions {
+function credentials(
+  { user, password, authDatabase }: MongoOptions,
+  sourceInUrl: string | undefined,
+): MongoClientOptions {
   if (user === undefined && password === undefined) return {};
   return {
     auth: {
       ...(user === undefined ? {} : { username: user }),
       ...(password === undefined ? {} : { password }),
     },
-    authSource: authDatabase ?? 'admin',
+    authSource: authDatabase ?? sourceInUrl ?? 'admin',
   };
 }
 
-function checkUrl(url: string): void {
+/** By their names in lower case. @throws ColonnadeError `misconfigured` */
+function readUrlOptions(url: string): ReadonlyMap<string, string> {
   const match = /^mongodb(?:\+srv)?:\/\/(?:([^@/]*)@)?[^/?@]+(?:\/[^?]*)?(?:\?(.*))?$/u.exec(url);
   if (match === null)
     throw new ColonnadeError('misconfigured', 'not a url of MongoDB: mongodb://host:port/…');
@@ -88,9 +103,11 @@ function checkUrl(url: string): void {
       'the url of MongoDB holds a user: give user and password in their own settings',
     );
   }
-  for (const key of new URLSearchParams(match[2] ?? '').keys()) {
-    if (URL_OPTIONS.has(key.toLowerCase())) continue;
+  const options = [...new URLSearchParams(match[2] ?? '')];
+  for (const [key, value] of options) {
+    if (URL_OPTIONS.has(key.toLowerCase()) || URL_VALUES.get(key.toLowerCase()) === value) continue;
     const name = key.replace(/[^A-Za-z]/gu, '?').slice(0, 40);
     throw new ColonnadeError('misconfigured', `the url of MongoDB may not set "${name}"`);
   }
+  return new Map(options.map(([key, value]) => [key.toLowerCase(), value]));
 }
