@@ -68,7 +68,7 @@ export const settings = {
   }),
   oidcGroupsClaim: setting('OIDC_GROUPS_CLAIM', plainText, {
     default: 'groups',
-    help: 'Claim with the list of groups, or a path with dots',
+    help: 'Claim with the list of groups. Without a claim of this whole name, dots separate a path',
   }),
   oidcRolesFile: optionalSetting('OIDC_ROLES_FILE', filePath, {
     help: 'JSON file that says what each group may do',

@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { zUserSub } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import type { JWK, JWTPayload } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
@@ -104,7 +105,28 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     await refused(await tokenOf(['admins'], { exp: undefined as never }), /"exp"/u);
     await refused(await tokenOf(['admins'], { iat: undefined as never }), /"iat"/u);
     await refused(await issuer.sign({ realm: { groups: ['admins'] } }), /"sub"/u);
-    await refused(await tokenOf(['admins'], { sub: 'a;user:b' }), /"sub"/u);
+    await refused(await tokenOf(['admins'], { sub: '' }), /"sub"/u);
+  });
+
+  test('a subject with colons gets a name of its own, which no other subject can take', async () => {
+    const nameOf = async (sub: string) =>
+      String(plain(await client(await tokenOf(['staff'], { sub })).send('GET', '/whoami')).sub);
+    const subjects = ['f:ldap:ann', 'f;ldap:ann', 'f_ldap_ann', 'f%3Aldap%3Aann', `f:${'ü'.repeat(200)}`];
+    const names = await Promise.all(subjects.map(nameOf));
+    assert.match(names[0] ?? '', /^f_ldap_ann~sub-[0-9a-f]{32}$/u);
+    assert.deepEqual(names.slice(2, 4), subjects.slice(2, 4));
+    assert.equal(new Set(names).size, subjects.length);
+    for (const name of names) assert.ok(zUserSub.safeParse(name).success, name);
+    await refused(await tokenOf(['staff'], { sub: names[0] ?? '' }), /"sub"/u);
+    const token = await tokenOf(['staff'], { sub: 'f:ldap:ann' });
+    const { id } = plain(await sendPlain(world.admin, 'POST', '/revocations', { sub: 'f:ldap:ann' }));
+    await refused(token, /revoked/u);
+    await world.admin.call('DELETE', `/revocations/${id}`);
+  });
+
+  test('a claim whose name has dots is found by its whole name', async () => {
+    const dora = client(await issuer.sign({ sub: 'dora', 'realm.groups': ['staff'] }));
+    assert.deepEqual(plain(await dora.send('GET', '/whoami')).roles, ['viewer']);
   });
 
   test('a user in 200 groups signs in, and one in more is told what to do', async () => {
@@ -213,7 +235,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
       assert.equal((await world.admin.send('DELETE', `/revocations/${id}`)).status, 204);
     }
     assert.equal((await client(first).send('GET', '/whoami')).status, 200);
-    for (const body of [{}, { sub: 'a', jti: 'b' }, { sub: 'a:b' }]) {
+    for (const body of [{}, { sub: 'a', jti: 'b' }, { sub: '' }]) {
       assertProblem(await revoke(body), 422, 'unprocessable');
     }
   });

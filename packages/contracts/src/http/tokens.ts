@@ -91,7 +91,10 @@ const zJti = z.string().min(1, 'jti is empty').max(512, 'jti is too long');
 
 /** `POST /revocations`: all tokens that the issuer has given a user so far, or one token. */
 export const zRevocationCreate = z
-  .strictObject({ sub: zUserSub.optional(), jti: zJti.optional() })
+  .strictObject({
+    sub: z.string().min(1, 'sub is empty').max(1024, 'sub is too long').optional(),
+    jti: zJti.optional(),
+  })
   .refine(
     ({ sub, jti }) => (sub === undefined) !== (jti === undefined),
     'exactly one of sub and jti is required',

@@ -54,12 +54,12 @@ function isWhole({ tgt_types, collections, name_prefixes }: Partial<ScopedRole>)
 }
 
 /**
- * The groups a token names, at a path of claims such as `groups` or `realm_access.roles`. One text is one group; what
- * is neither text nor a list of texts is none.
+ * The groups a token names: in the claim of this whole name, such as `https://example.com/roles`, or else at a path
+ * such as `realm_access.roles`. One text is one group; what is neither text nor a list of texts is none.
  */
-export function groupsOf(claims: unknown, path: string): readonly string[] {
-  let at = claims;
-  for (const step of path.split('.')) {
+export function groupsOf(claims: object, path: string): readonly string[] {
+  let at: unknown = claims;
+  for (const step of Object.hasOwn(claims, path) ? [path] : path.split('.')) {
     if (typeof at !== 'object' || at === null || !Object.hasOwn(at, step)) return [];
     at = (at as Record<string, unknown>)[step];
   }

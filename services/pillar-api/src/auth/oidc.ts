@@ -1,8 +1,9 @@
-import { ColonnadeError, LIMITS, zUserSub } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { isCompactToken } from '@colonnade/identity';
 import { errors, type JWTPayload, jwtVerify } from 'jose';
 import { createIssuerKeys, type IssuerKeys, isSafeUrl, unavailable } from './oidc-discovery.ts';
 import { type GroupRole, groupsOf, type Held, readGroupRoles, rolesOfGroups } from './oidc-roles.ts';
+import { imitatesEscaped, userNameOf } from './oidc-user.ts';
 
 /** Signatures with a private key only: a shared secret or none at all is no proof of the issuer. */
 export const OIDC_ALGORITHMS = [
@@ -72,8 +73,9 @@ function createOidc(options: OidcOptions, keys: IssuerKeys = createIssuerKeys(op
 }
 
 function identityOf(options: OidcOptions, payload: JWTPayload): OidcIdentity {
-  const sub = zUserSub.safeParse(payload[options.subClaim]);
-  if (!sub.success) throw refuse(`its claim "${options.subClaim}" is missing, or is not a valid user id`);
+  const subject = payload[options.subClaim];
+  if (typeof subject !== 'string' || subject === '' || imitatesEscaped(subject))
+    throw refuse(`its claim "${options.subClaim}" is missing, or is not a valid user id`);
   if (Object.hasOwn(payload._claim_names ?? {}, options.groupsClaim)) {
     throw refuse(
       `the user has too many groups, so the issuer left out "${options.groupsClaim}". ${FEWER_GROUPS}`,
@@ -81,7 +83,7 @@ function identityOf(options: OidcOptions, payload: JWTPayload): OidcIdentity {
   }
   const held = rolesOfGroups(options.groupRoles, groupsOf(payload, options.groupsClaim));
   const jti = typeof payload.jti === 'string' ? payload.jti : undefined;
-  return { ...held, sub: sub.data, jti, issuedAtMs: (payload.iat ?? 0) * 1000 };
+  return { ...held, sub: userNameOf(subject), jti, issuedAtMs: (payload.iat ?? 0) * 1000 };
 }
 
 /** Turns any error into ours. It may say what is wrong with the token, which is the sender's own. */

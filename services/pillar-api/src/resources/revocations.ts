@@ -1,5 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
+import { userNameOf } from '../auth/oidc-user.ts';
 import { isRevocation, type Revoked, revocationRecord } from '../auth/revocations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
@@ -17,7 +18,7 @@ export function revocationRoutes({ estate, oidc }: Parts): readonly Route[] {
       if (oidc === undefined) {
         throw new ColonnadeError('conflict', 'no issuer is configured: API tokens are deleted, not revoked');
       }
-      const what = (body.sub === undefined ? { jti: body.jti } : { sub: body.sub }) as Revoked;
+      const what = (body.sub === undefined ? { jti: body.jti } : { sub: userNameOf(body.sub) }) as Revoked;
       const record = revocationRecord(what, Date.now(), oidc.maxAgeS);
       const expect = (await estate.store.getToken(record.id))?.tick ?? 'absent';
       await estate.write({
