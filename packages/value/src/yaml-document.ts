@@ -8,13 +8,22 @@ export const ALIAS_BUDGET = 100_000;
 /** Not printable, or (CR alone, NEL, LS, PS) a line break to YAML 1.1 or 1.2 and not to the other. */
 const REFUSED_CHARACTER = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]|\r(?!\n)/;
 
+const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
+  '\r': 'a line that ends with CR alone; save the file with LF or CRLF line ends',
+  '\0': 'a NUL character',
+  '\ufeff': 'a byte order mark; save the file without it',
+};
+
 /**
  * The nodes of one YAML document, its scalars still text.
  * @throws ValueError that says where, and never what stands there
  */
 export function parseDocumentOf(text: string): Document.Parsed {
   const refused = text.search(REFUSED_CHARACTER);
-  if (refused >= 0) throw errorAt('syntax', 'a character that has to be written as an escape', text, refused);
+  if (refused >= 0) {
+    const why = NAMED_CHARACTERS[text.charAt(refused)] ?? 'a character that has to be written as an escape';
+    throw errorAt('syntax', why, text, refused);
+  }
   const document = parseDocument(text, {
     schema: 'failsafe',
     version: '1.2',

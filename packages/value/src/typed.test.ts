@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeRespelling, describeValue } from './describe.ts';
+import { doubtName } from './invisible.ts';
+import { parseValue } from './parse.ts';
+import { asJson, asJsonOrText, asText, type Format, readTyped } from './typed.ts';
+import { asYaml } from './yaml-read.ts';
+import { valueToYaml } from './yaml-write.ts';
+
+const respelled = (text: string, format: Format) =>
+  readTyped(text, format).respellings.map(({ line, written }) => `${line} ${written}`);
+
+test('several lines stay byte for byte, and one line loses its line end', () => {
+  for (const format of [asText, asJsonOrText]) {
+    for (const text of ['a\nb\n', 'a\r\nb\r\n', 'a\n\n', '\ufeffa\r\nb', ' a '])
+      assert.equal(readTyped(Buffer.from(text), format).value, text);
+    for (const text of ['a\n', 'a\r\n', '\ufeffa'])
+      assert.equal(readTyped(Buffer.from(text), format).value, 'a');
+  }
+});
+
+test('input without a value is empty, and an empty value that is written down is not', () => {
+  for (const text of ['', '\n', ' \r\n\n'])
+    for (const format of [asText, asJsonOrText, asYaml]) assert.ok(readTyped(text, format).isEmpty);
+  assert.ok(readTyped('# later\n---\n', asYaml).isEmpty);
+  for (const text of ['""', 'null', '{}'])
+    for (const format of [asJsonOrText, asYaml]) assert.ok(!readTyped(text, format).isEmpty);
+});
+
+test('each scalar that is stored otherwise than it was written is found, with its line', () => {
+  assert.deepEqual(respelled('[1.10, "\\"2.50", 1.5,\r\n1.0, 7, 1e3, -0]', asJson), [
+    '1 1.10',
+    '2 1e3',
+    '2 -0',
+  ]);
+  const yaml = 'a: 0012_345\nb: ["1.10", 1.10, True, ~, 5]\nc: no\nd: 1:30';
+  assert.deepEqual(respelled(yaml, asYaml), ['1 0012_345', '2 1.10', '3 no', '4 1:30']);
+  assert.deepEqual(respelled(valueToYaml([1e20, 1.5e-9, 1, -0, 5n, 'no']), asYaml), []);
+  const [pin] = readTyped(yaml, asYaml).respellings;
+  assert.ok(pin);
+  assert.match(describeRespelling(pin, false), /^0012_345 becomes 12345;/u);
+  assert.doesNotMatch(describeRespelling(pin, true), /\d/u);
+});
+
+test('a value is described without its content', () => {
+  const values = ['hunter2😀', 'a\n', 'a ', 'a\r\nb\r\n', { a: 1n, b: 2n, c: 3n }, [null], 5n];
+  assert.deepEqual(values.map(describeValue), [
+    'text, 8 characters',
+    'text, 2 characters, ends with a line break',
+    'text, 2 characters, with a blank at an end',
+    'text, 6 characters in 2 lines with CRLF',
+    'mapping, 3 keys',
+    'list, 1 item',
+    'number',
+  ]);
+});
+
+test('a name that looks like another is doubted', () => {
+  assert.equal(doubtName('pad '), 'the name "pad " begins or ends with a blank');
+  assert.equal(doubtName('a\u200bb'), 'the name a\\u200bb holds an invisible character');
+  assert.equal(doubtName('größe 1'), undefined);
+});
+
+test('the slips of handwritten files are named', () => {
+  assert.throws(() => parseValue('[ // note\n1]'), /JSON has no comments \(line 1, column 3\)/u);
+  assert.throws(() => parseValue('[1,\n]'), /a comma before the closing bracket \(line 1, column 3\)/u);
+  assert.throws(() => readTyped('a: 1\rb: 2', asYaml), /ends with CR alone/u);
+});
