@@ -1,3 +1,4 @@
+import { VALUE_TYPES } from '@colonnade/value';
 import { z } from 'zod';
 import { int, zValue } from './codec.ts';
 import { zEnc } from './enc.ts';
@@ -85,6 +86,15 @@ export const kmsCheck = defineEndpoint({
   callers: ['pillar-api'],
   request: z.strictObject({ items: batchOf(z.strictObject({ context: zItemContext, enc: zStoredEnc })) }),
   response: z.strictObject({ items: z.array(itemResult(z.strictObject({}))) }),
+});
+
+/** The type of each kept value, so that a new value does not change it unnoticed. Needs no grant: it shows no content. */
+export const kmsTypes = defineEndpoint({
+  subject: subjectOf('kms', 'types.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: kmsCheck.request,
+  response: z.strictObject({ items: z.array(itemResult(z.enum(VALUE_TYPES))) }),
 });
 
 /** How a DEK is wrapped: the part of `$enc` that a change of the KEK changes. */

@@ -1,7 +1,7 @@
 import { type BulkRecord, ColonnadeError, decodeTree, zBulkRecord } from '@colonnade/contracts';
 import { fromPlain, type Value, type ValueObject } from '@colonnade/value';
 import { fitsGlob } from './globs.ts';
-import type { Converted, Problem } from './problem.ts';
+import type { Converted, Note, Problem } from './problem.ts';
 import { readSls } from './read-sls.ts';
 
 const SUFFIX = /\.(?:yaml|yml|sls)$/iu;
@@ -17,10 +17,11 @@ export function recordsFromMinionFiles(
 ): Converted {
   const records: BulkRecord[] = [{ kind: 'master', id: master }];
   const problems: Problem[] = [];
+  const notes: Note[] = [];
   const sealed = new Set<string>();
   const seen = new Map<string, string>();
   for (const file of [...files.keys()].sort()) {
-    const pillars = readSls(file, files.get(file) ?? '');
+    const pillars = readSls(file, files.get(file) ?? '', notes);
     if (Array.isArray(pillars)) {
       problems.push(...pillars);
       continue;
@@ -35,7 +36,7 @@ export function recordsFromMinionFiles(
       sealed,
     });
   }
-  return { records, problems, notes: [], sealed };
+  return { records, problems, notes, sealed };
 }
 
 export type Target =

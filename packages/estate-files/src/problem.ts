@@ -4,7 +4,7 @@ import type { BulkRecord } from '@colonnade/contracts';
 export type Problem = { file: string; line?: number; reason: string };
 
 /** What somebody should look at. */
-export type Note = { file: string; reason: string };
+export type Note = { file: string; line?: number; reason: string };
 
 /** With problems, the records are not all there are, and should not be imported. */
 export type Converted = {

@@ -1,6 +1,6 @@
 import type { Value, ValueObject } from '@colonnade/value';
 import { fitsGlob } from './globs.ts';
-import type { Problem } from './problem.ts';
+import type { Note, Problem } from './problem.ts';
 import { mergeValues, readSls } from './read-sls.ts';
 
 export type Files = ReadonlyMap<string, string>;
@@ -18,7 +18,7 @@ export type Renderer = {
 /** What was read of an SLS in one rendering, under its name: its own part, as Salt keeps it for a second include. */
 type Seen = Map<string, ValueObject>;
 
-export function createRenderer(files: Files, problems: Problem[]): Renderer {
+export function createRenderer(files: Files, problems: Problem[], notes: Note[]): Renderer {
   const read = new Map<string, ValueObject | undefined>();
   const told = new Set<string>();
   const tell = (...found: Problem[]) => {
@@ -31,7 +31,7 @@ export function createRenderer(files: Files, problems: Problem[]): Renderer {
   const readFile = (file: string): ValueObject | undefined => {
     if (read.has(file)) return read.get(file);
     const text = files.get(file);
-    const found = text === undefined ? [{ file, reason: 'is not in the tree' }] : readSls(file, text);
+    const found = text === undefined ? [{ file, reason: 'is not in the tree' }] : readSls(file, text, notes);
     if (Array.isArray(found)) tell(...found);
     const state = Array.isArray(found) ? undefined : found;
     read.set(file, state);

@@ -39,10 +39,13 @@ test('a tree becomes root, minion and collection pillars, merged within a target
     { ...minion, name: 'password', is_secret: true, value: 'hunter2' },
     { ...minion, name: 'ssh', value: { port: 2222, keys: ['a', 'b'], user: 'root' } },
   ]);
-  assert.deepEqual(converted.notes, []);
+  assert.deepEqual(
+    converted.notes.map(({ file, line }) => `${file}:${line}`),
+    ['common.sls:2'],
+  );
   const grains = { ...TREE, 'top.sls': TREE['top.sls'].replace('match: glob', 'match: grain') };
   const { notes } = tree(grains, { collections: { 'web*': 'web' } });
-  assert.match(notes[0]?.reason ?? '', /"ssh" is a mapping for "web-1.example" and "web\*"/u);
+  assert.match(notes.at(-1)?.reason ?? '', /"ssh" is a mapping for "web-1.example" and "web\*"/u);
 });
 
 test('a glob of SLS names takes all that fit, in their order, as Salt does', () => {

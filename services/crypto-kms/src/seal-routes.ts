@@ -11,11 +11,12 @@ import {
   kmsReseal,
   kmsRewrap,
   kmsSeal,
+  kmsTypes,
   LIMITS,
   type OpenContext,
 } from '@colonnade/contracts';
 import { type Keys, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
-import { checkValue, type Value, ValueError } from '@colonnade/value';
+import { checkValue, typeOfValue, type Value, ValueError } from '@colonnade/value';
 import { onRecord, pillarRef, type Trail } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkOpenContext, checkSealContext } from './context.ts';
@@ -57,6 +58,15 @@ export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Ro
           checkOpenContext(context);
           openValue(keys, aadOf(context), enc);
           return {};
+        });
+      }),
+    ),
+    route(kmsTypes, ({ items }, call) =>
+      answer('check', kmsTypes, call, async () => {
+        checkBatchBytes(items);
+        return answerEach(items, call, ({ context, enc }) => {
+          checkOpenContext(context);
+          return typeOfValue(openValue(keys, aadOf(context), enc));
         });
       }),
     ),

@@ -28,6 +28,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /pillars/:pid/reveal': ['secret-reader', 'admin'],
   'POST /pillars/:pid/seal': ['editor', 'admin'],
   'POST /pillars/:pid/replace': ['editor', 'admin'],
+  'GET /pillars/:pid/type': ['editor', 'admin'],
   'POST /pillars/:pid/rename': ['editor', 'admin'],
   'POST /pillars/:pid/move': ['editor', 'admin'],
   'POST /pillars/:pid/restore': ['editor', 'admin'],

@@ -156,6 +156,8 @@ export const zImportReport = z.strictObject({
       is_secret: z.boolean().optional(),
       before: secretField(zValue, secretIfMarked).optional(),
       after: secretField(zValue, secretIfMarked).optional(),
+      /** What a secret that came readable is: `text, 8 characters`. */
+      holds: secretField(z.string()).optional(),
     }),
   ),
   diff_more: z.boolean(),
@@ -163,6 +165,8 @@ export const zImportReport = z.strictObject({
   problems: z.array(
     z.strictObject({ line: int(), code: z.string(), field: z.string().optional(), detail: z.string() }),
   ),
+  /** The first hundred things that may not be stored as they were meant. */
+  warnings: z.array(z.strictObject({ line: int(), detail: z.string() })),
 });
 export type ImportReport = z.output<typeof zImportReport>;
 

@@ -1,3 +1,4 @@
+import { VALUE_TYPES } from '@colonnade/value';
 import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import {
@@ -144,6 +145,13 @@ export const REVEAL_OPERATIONS = [
     scope: 'target',
     idempotency: 'refused',
     answer: zPillarReveal,
+    example: { params: { pid: '$key' } },
+  }),
+  operation('GET /pillars/:pid/type', {
+    summary: 'Shows the type of a value, also of a secret. It is `null` if crypto-kms does not say',
+    permission: 'pillar:write',
+    scope: 'target',
+    answer: z.strictObject({ type: z.enum(VALUE_TYPES).nullable() }),
     example: { params: { pid: '$key' } },
   }),
 ] as const;

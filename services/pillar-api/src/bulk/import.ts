@@ -15,8 +15,9 @@ import { createImportEvents } from './import-events.ts';
 import { atLine, identityOf, planRecord } from './plan.ts';
 import { createLookup, type Planned, type Step } from './planned.ts';
 import { createWholeness, readRecords } from './read-records.ts';
-import { auditedChange, checkConfirmed, createReporting } from './report.ts';
+import { auditedChange, checkConfirmed, createReporting, type Reporting } from './report.ts';
 import { sealPlanned } from './seal-batch.ts';
+import { findTypeChanges, warningsOf } from './warnings.ts';
 
 const MIB = 1024 * 1024;
 /** Bytes of changes that are held before they are staged. */
@@ -78,17 +79,14 @@ export async function importEstate(
     audited.push(...some.map(({ planned }) => auditedChange(planned)));
   };
   try {
-    await forEachBatch(
-      plan(store, { schemas, subscriptions }, ask, (line, error) => reporting.refuse(line, error)),
-      maxMib,
-      async (steps) => {
-        for (const { line, planned } of steps) reporting.add(line, planned);
-        await stage(steps);
-        // Yields, so that a closed connection is noticed.
-        await setImmediate();
-        ask.signal.throwIfAborted();
-      },
-    );
+    await forEachBatch(plan(store, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
+      for (const { line, planned } of steps) reporting.add(line, planned);
+      reporting.warn(await findTypeChanges(kms, steps, newCall()));
+      await stage(steps);
+      // Yields, so that a closed connection is noticed.
+      await setImmediate();
+      ask.signal.throwIfAborted();
+    });
     if (dryRun) return reporting.report({ dry_run: true, clock: compared.tick });
     checkConfirmed(ask.confirm, reporting);
     if (changes === 0) return reporting.report({ dry_run: false, clock: compared.tick });
@@ -108,7 +106,7 @@ async function* plan(
   store: EstateStorePart,
   checks: Pick<Parts, 'schemas' | 'subscriptions'>,
   { stream, format, principal, dryRun, replaceSecrets }: ImportAsk,
-  refuse: (line: number, error: ColonnadeError) => void,
+  { refuse, warn }: Pick<Reporting, 'refuse' | 'warn'>,
 ): AsyncGenerator<Step> {
   const lookup = createLookup(store);
   const seen = new Set<string>();
@@ -134,6 +132,7 @@ async function* plan(
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);
       if (planned.change !== undefined) lookup.note(planned.change);
+      if ('record' in read) warn(warningsOf(line, record, read.respellings ?? []));
       yield { line, planned };
     } catch (thrown) {
       settle(line, thrown);

@@ -15,7 +15,7 @@ import type {
   TaskRecord,
   TemplateRecord,
 } from '@colonnade/estate-store';
-import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
+import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import type { Schemas } from '../schemas/schemas.ts';
@@ -38,6 +38,10 @@ export type Planned = {
   after?: Value;
   seal?: PillarContext;
   verify?: PillarContext;
+  /** What the value to seal is, without its content. */
+  holds?: string;
+  /** The stored secret that the value to seal replaces. */
+  replaces?: { context: PillarContext; value: Value; newType: ValueType };
   /** Its event. For masters, minions and pillars, see `import-events.ts`. */
   event?: OutboxDraft;
 };

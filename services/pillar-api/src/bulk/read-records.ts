@@ -9,10 +9,21 @@ import {
   quantity,
   zBulkRecord,
 } from '@colonnade/contracts';
-import { parseValue, type Value, ValueError, valueFromSaltYaml } from '@colonnade/value';
+import {
+  asJson,
+  asYaml,
+  type Respelling,
+  readTyped,
+  type Typed,
+  type Value,
+  ValueError,
+} from '@colonnade/value';
 
 /** A record, or what is wrong with it; `line` is where it begins, from 1. */
-export type ReadRecord = { line: number } & ({ record: BulkRecord } | { fault: ColonnadeError });
+export type ReadRecord = { line: number } & (
+  | { record: BulkRecord; respellings?: readonly Respelling[] }
+  | { fault: ColonnadeError }
+);
 
 /** Reading for so long without a break would keep others waiting. Milliseconds. */
 const TURN_MS = 10;
@@ -88,10 +99,10 @@ async function* documentsOf(lines: AsyncIterable<Piece>): AsyncGenerator<Piece> 
 }
 
 function* readText(text: string, line: number, format: BulkFormat): Generator<ReadRecord> {
-  let tree: Value;
+  let typed: Typed;
   try {
     const limits = { maxDepth: LIMITS.messageDepth, maxBytes: LIMITS.importRecordBytes };
-    tree = format === 'yaml' ? valueFromSaltYaml(text, limits) : parseValue(text, limits);
+    typed = readTyped(text, format === 'yaml' ? asYaml : asJson, limits);
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
     const why = thrown.message.replace(/ \(line \d+, column \d+\)$/u, '');
@@ -99,9 +110,20 @@ function* readText(text: string, line: number, format: BulkFormat): Generator<Re
     yield { line, fault: new ColonnadeError('bad_request', `not ${format} as read here, ${place}: ${why}`) };
     return;
   }
+  const tree = typed.value;
   // A YAML stream may have an empty document: comments before the first `---`.
   if (tree === null && format === 'yaml') return;
-  for (const one of Array.isArray(tree) ? tree : [tree]) yield decodeRecord(one, line);
+  const isList = Array.isArray(tree);
+  // JSON has no paths, so the first record of a line gets all its respellings.
+  const byRecord = Map.groupBy(typed.respellings, ({ path }) => (isList ? (path?.[0] ?? 0) : 0));
+  for (const [index, one] of (isList ? tree : [tree]).entries()) {
+    const read = decodeRecord(one, line);
+    const respellings = byRecord
+      .get(index)
+      ?.filter(({ path }) => path?.[isList ? 1 : 0] !== 'is_secret')
+      .map((found) => ({ ...found, line: line + found.line - 1 }));
+    yield respellings === undefined ? read : { ...read, respellings };
+  }
 }
 
 function decodeRecord(tree: Value, line: number): ReadRecord {

@@ -30,6 +30,7 @@ import {
   kmsRotateKey,
   kmsSeal,
   kmsSetMinVersion,
+  kmsTypes,
   kmsUndestroyKey,
   kmsUseHostKey,
   kmsVerifyForApi,
@@ -125,6 +126,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       return done;
     },
     check,
+    types: (message: z.output<typeof kmsTypes.request>, call: Call) => ask(kmsTypes, message, call),
     async mac(sha256Hex: string, call: Call): Promise<string> {
       return (await ask(kmsMac, { sha256_hex: sha256Hex }, call)).mac_hex;
     },

@@ -159,9 +159,13 @@ async function requireMove(principal: Principal, parentId: string | null | undef
 /** Says where to see what still uses the collection. */
 function asStillUsed(thrown: unknown, id: string): unknown {
   if (!(thrown instanceof ColonnadeError) || thrown.code !== 'conflict') return thrown;
-  const where =
-    `GET ${pathOf(id)} names its pillars, GET /collections its children (parent_id), ` +
-    `GET /masters/{master}/minions?collection=${encodeURIComponent(id)} its members`;
+  const ways = Object.entries({
+    children: 'GET /collections names them (parent_id)',
+    members: `GET /minions?collection=${encodeURIComponent(id)} names them`,
+    pillars: `GET ${pathOf(id)} names them`,
+  });
+  const [, where] = ways.find(([what]) => thrown.message.includes(what)) ?? [];
+  if (where === undefined) return thrown;
   return new ColonnadeError('conflict', `${thrown.message}: ${where}`, { cause: thrown });
 }
 

@@ -7,7 +7,7 @@ import {
 } from '@colonnade/contracts';
 import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { claimsToDefine } from '@colonnade/policies';
-import { fromPlain, type Value } from '@colonnade/value';
+import { fromPlain, typeOfValue, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -20,6 +20,7 @@ import { type Input, implement, type Route } from '../http/route.ts';
 import { checkDefinition, refuseSecretDefinition } from '../policies/check-definition.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
+import { findTypes } from '../secrets/types.ts';
 import type { Parts } from './parts.ts';
 import { viewPillar } from './views.ts';
 
@@ -187,6 +188,12 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
         return withValue(pillar, await sealForStore(kms, input, pillar, input.body.value), true);
       }),
     ),
+    implement('GET /pillars/:pid/type', async (input) => {
+      const pillar = await pillars.find(input);
+      if (!pillar.isSecret) return { body: { type: typeOfValue(pillar.value) } };
+      const [type = null] = await findTypes(kms, [{ context: pillar, value: pillar.value }], input.call);
+      return { body: { type } };
+    }),
     // The answer waits for its audit record (see audit.ts) and is never stored.
     implement('POST /pillars/:pid/reveal', async (input) => {
       const pillar = await pillars.find(input);

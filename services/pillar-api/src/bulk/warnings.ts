@@ -1,0 +1,33 @@
+import type { BulkRecord, Call, ImportReport } from '@colonnade/contracts';
+import { describeRespelling, doubtName, nameType, type Respelling } from '@colonnade/value';
+import type { Kms } from '../kms/kms.ts';
+import { findTypes } from '../secrets/types.ts';
+import type { Step } from './planned.ts';
+
+export type Warning = ImportReport['warnings'][number];
+
+/** What in a record may not be stored as it was meant. Audit records hold the report, so no warning repeats a value. */
+export function warningsOf(line: number, record: BulkRecord, respellings: readonly Respelling[]): Warning[] {
+  const respelled = respellings.map((one) => ({ line: one.line, detail: describeRespelling(one, true) }));
+  if (record.kind !== 'pillar') return respelled;
+  const isEmpty = record.is_secret === true && (record.value === null || record.value === '');
+  const doubts = [doubtName(record.name), isEmpty ? 'the secret is empty' : undefined];
+  return [...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail }])), ...respelled];
+}
+
+/** A warning for each secret that gets a value of another type. */
+export async function findTypeChanges(
+  kms: Pick<Kms, 'types'>,
+  steps: readonly Step[],
+  call: Call,
+): Promise<Warning[]> {
+  const replaced = steps.flatMap(({ line, planned: { replaces } }) =>
+    replaces === undefined ? [] : [{ line, ...replaces }],
+  );
+  const before = await findTypes(kms, replaced, call);
+  return replaced.flatMap(({ line, newType }, i) => {
+    const old = before[i];
+    if (old === undefined || old === newType) return [];
+    return [{ line, detail: `the secret is ${nameType(old)}, and becomes ${nameType(newType)}` }];
+  });
+}

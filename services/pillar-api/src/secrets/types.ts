@@ -1,0 +1,30 @@
+import { type Call, ColonnadeError, remainingMs, restartCall, splitOrder } from '@colonnade/contracts';
+import type { ValueType } from '@colonnade/value';
+import type { Kms } from '../kms/kms.ts';
+import { chunksOf, type Sealed, toWire } from '../kms/kms-check.ts';
+
+/**
+ * The types of stored secrets, in their order. A type is undefined if crypto-kms does not say it: an earlier release
+ * cannot, and a damaged secret must stay replaceable. It waits at most half of the call's time.
+ */
+export async function findTypes(
+  kms: Pick<Kms, 'types'>,
+  secrets: readonly Sealed[],
+  call: Call,
+): Promise<(ValueType | undefined)[]> {
+  const types: (ValueType | undefined)[] = [];
+  const brief = restartCall(remainingMs(call) / 2, call);
+  try {
+    for (const chunk of chunksOf(secrets)) {
+      const items = chunk.map(({ context, value }) => ({
+        context: toWire(context),
+        enc: splitOrder(value).value,
+      }));
+      const answer = await kms.types({ items }, brief);
+      types.push(...answer.items.map((item) => (item.ok ? item.result : undefined)));
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError)) throw thrown;
+  }
+  return secrets.map((_, i) => types[i]);
+}
