@@ -1,15 +1,20 @@
+import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
+import { cliProgram } from '../support/bundles.ts';
+import { makeExactTexts } from '../support/exact-texts.ts';
 import { findPython } from '../support/python.ts';
 import type { SaltOptions } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
 import {
   type BridgeDescription,
   checkApply,
   checkEnvironments,
+  checkExactTexts,
   checkExplain,
   checkExplainWithout,
   checkExportPreview,
@@ -66,6 +71,17 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
       test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
       test('looking at a pillar registers no minion', () => checkLook(scene, listMinions));
       test('a state renders a secret into a file', () => checkApply(scene));
+      test('an SSH key, a PEM chain and a file with CRLF go from the command to the minion byte for byte', async () => {
+        const texts = await makeExactTexts();
+        await using pillars = new AsyncDisposableStack();
+        for (const [name, text] of Object.entries(texts)) {
+          const pid = await createSecret(stack, `exact_${name}`, text);
+          pillars.defer(async () => {
+            await stack.api.call('DELETE', `/pillars/${pid}`, undefined, { 'if-match': '*' });
+          });
+        }
+        await checkExactTexts(scene, texts);
+      });
       test('a foreign scope gives nothing and is on record', async () => {
         await checkForeignScope(scene, MASTER);
         await waitFor('the refusal in the audit log', () => isOnRecord(stack), { limitMs: 60_000 });
@@ -118,6 +134,23 @@ async function fillEstate({ api, stack, addMaster }: TestStack): Promise<BridgeD
     token: credentials.token,
     master: MASTER,
   };
+}
+
+/** Pipes a text into `colonnade pillar create`. @returns the pid */
+async function createSecret({ stack }: TestStack, name: string, stdin: string): Promise<string> {
+  const env = {
+    COLONNADE_URL: stack.api.url,
+    COLONNADE_TOKEN_FILE: stack.secrets.adminTokenFile,
+    XDG_CONFIG_HOME: stack.dir,
+  };
+  const words = ['pillar', 'create', name, '--root', '--secret', '--json'];
+  const { code, stdout, stderr } = await runInPipe([process.execPath, cliProgram(), ...words], {
+    env,
+    cwd: stack.dir,
+    stdin,
+  });
+  assert.equal(code, 0, stderr);
+  return (JSON.parse(stdout) as { pid: string }).pid;
 }
 
 function partOf(name: 'merger' | 'kms' | 'redis' | 'library', { stack }: TestStack, scene: Scene): Part {

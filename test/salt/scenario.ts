@@ -64,6 +64,7 @@ export async function startScene(
     states: {
       'top.sls': everywhere('colonnade.guard', 'app'),
       'app.sls': appState,
+      'exact.sls': exactState,
       'look.sls': "'{{ pillar.motd }}': test.nop\n",
     },
     pillars: {
@@ -87,6 +88,24 @@ app-config:
     - contents: {{ pillar.get('db_password', 'rendered without the pillar') | json }}
     - show_changes: False
 `;
+
+/** Salt's `contents` would change line ends, so the state decodes each text into its file. */
+const exactState = `
+{% for name in pillar if name.startswith('exact_') %}
+{{ opts['root_dir'] }}/{{ name }}:
+  file.decode:
+    - encoded_data: {{ pillar[name] | base64_encode | json }}
+    - encoding_type: base64
+{% endfor %}
+`;
+
+/** The running minion writes each pillar `exact_NAME` into a file, with the bytes of the text NAME. */
+export async function checkExactTexts(scene: Scene, texts: Readonly<Record<string, string>>): Promise<void> {
+  const { code, text } = await scene.salt('state.apply', 'exact');
+  assert.equal(code, 0, text);
+  for (const [name, wanted] of Object.entries(texts))
+    assert.equal(await readFile(path.join(scene.dir, `exact_${name}`), 'utf8'), wanted);
+}
 
 /** What the master compiles: files and scopes merged by Salt, the secret opened, the marker set. */
 export async function checkShowPillar({ saltRun }: Scene): Promise<void> {

@@ -34,7 +34,7 @@ type ApiCommand<
   /** Finds the id for the path, where the first argument is not that id. */
   find?: (api: Api, given: Given) => Promise<string>;
   /** Makes the body before the command sends anything. @throws ColonnadeError `misconfigured` for wrong options */
-  body?: (given: Given) => Body<Name> | Promise<Body<Name>>;
+  body?: (given: Given, out: Session['out']) => Body<Name> | Promise<Body<Name>>;
   /** What the person must confirm first. `id` is the last parameter of the path. */
   asks?: (args: Arguments<A>, id: string) => string;
   /** What the request changes beside what its name says. `before` is the record as it is, empty if it is missing. */
@@ -52,7 +52,7 @@ type ApiCommand<
   /** What the command shows of the answer. Default: every field. */
   fields?: (answer: Answer<Name>) => readonly Field[];
   /** Shows the answer in another way. */
-  shows?: (session: Session, answer: Answer<Name>, given: Given) => Promise<void>;
+  shows?: (session: Session, answer: Answer<Name>, given: Given, sent: Body<Name>) => Promise<void>;
 };
 
 /** Options that apiCommand adds. For a list, the others are filters. */
@@ -83,7 +83,7 @@ export function apiCommand<
     async run(session, untyped) {
       const given = untyped as { args: Arguments<A>; options: Options<O> };
       const { limit, 'if-match': etag, yes, save, ...filters } = untyped.options as Implied;
-      const sent = await body?.(given);
+      const sent = await body?.(given, session.out);
       const api = session.api();
       const ids = (find === undefined ? Object.values(untyped.args) : [await find(api, given)]) as string[];
       const names = route.match(/(?<=:)\w+/gu) ?? [];
@@ -108,7 +108,8 @@ export function apiCommand<
       };
       if (makesToken) return await makeToken(session, save, call);
       const answer = await call();
-      return await (shows?.(session, answer, given) ?? show(session, answer, fields ?? allFields));
+      return await (shows?.(session, answer, given, sent as Body<Name>) ??
+        show(session, answer, fields ?? allFields));
     },
   };
 }

@@ -75,34 +75,16 @@ export function usageError(message: string): ColonnadeError {
   return new ColonnadeError('misconfigured', message);
 }
 
+/** As a usage error, but the command's help has nothing to add to the message. */
+export class Refusal extends ColonnadeError {}
+
+export function refusal(message: string): ColonnadeError {
+  return new Refusal('misconfigured', message);
+}
+
 /** For the `catch` of work on a file that a person named. The function that it gives throws ColonnadeError `misconfigured`. */
 export function refuseFile(file: string, what = 'cannot be read'): (thrown: NodeJS.ErrnoException) => never {
   return ({ code, message }) => {
-    throw usageError(`${file} ${what}: ${code ?? message}`);
+    throw refusal(`${file} ${what}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`);
   };
-}
-
-const ADVICE: Partial<Record<ErrorCode, string>> = {
-  unauthorized: 'log in again: colonnade login',
-  forbidden: 'ask for a token whose role allows this; "colonnade whoami" shows yours',
-  not_found: 'find it with the matching list command, such as "colonnade pillar list"',
-  unknown_minion: '"colonnade minion list" shows all minions',
-  unknown_master: '"colonnade master list" shows all masters',
-  already_exists: 'change the existing one, or choose another name',
-  conflict: 'read the record again, and resolve the conflict that the message names',
-  precondition_failed: 'it has changed since it was read: read it again, then repeat the command',
-  secret_immutable: 'a secret is changed with "colonnade pillar replace"',
-  rate_limited: 'wait a minute',
-  overloaded: 'run the same command again in a moment',
-  too_large: 'see the limits: colonnade limits',
-  internal: 'the log of the service has the details, under the id of the request',
-  unavailable: 'see what runs: colonnade status; then try again',
-  kms_unavailable: 'crypto-kms does not answer: colonnade status',
-  audit_unavailable: 'NATS is down, or its stream AUDIT is full: see "colonnade status"',
-  bus_unavailable: 'check the address of NATS, the nkey of its user "operator", and that it runs',
-};
-
-/** What a person can do about an error. */
-export function adviceFor(code: ErrorCode, path: readonly string[]): string {
-  return ADVICE[code] ?? `see ${['colonnade', ...path, '--help'].join(' ')}`;
 }

@@ -86,7 +86,10 @@ describe('what every command promises', () => {
       provenByProcess.add(code);
       assert.equal(ended.code, code, `${args.join(' ')}: ${ended.stderr}`);
       assert.equal(ended.stdout, '');
-      assert.match(ended.stderr, /^colonnade: .+\n[\s\S]* {2}to do: .+/u);
+      assert.match(
+        ended.stderr,
+        [3, 7].includes(code) ? /^colonnade: .+\n/u : /^colonnade: .+\n[\s\S]* {2}to do: .+/u,
+      );
     }
   });
 

@@ -3,8 +3,11 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import http from 'node:http';
 import { after, before, describe, test } from 'node:test';
+import { valueToYaml } from '@colonnade/value';
+import { makeExactTexts } from '../../../test/support/exact-texts.ts';
 import { stackForTests, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { csvLine } from '../src/terminal/csv.ts';
 import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
 
 const ESTATE = [
@@ -54,7 +57,7 @@ describe('the work of an operator', () => {
       await find('--resource pillars/import --table'),
       /^TIME .*\n.* 200 dry run .*\n.* 200 {2}.*\n$/u,
     );
-    assert.match((await cli.pipe(['audit', 'find'])).stderr, /was a dry run/u);
+    assert.match(await find('--resource pillars/import'), / pillars\/import\(dry-run\) {2}200 /u);
     const writes = await find('--writes');
     assert.match(writes, /minions\/east\/db-1/u);
     assert.equal(writes.match(/ scopes\/restore /gu)?.length, 1, writes);
@@ -161,6 +164,97 @@ describe('the work of an operator', () => {
     assert.doesNotMatch(output, /hunter2/u);
     const list = await run('pillar list --minion cache-1 --master east');
     for (const row of [/cache_password +yes/u, /sort_key +no/u]) assert.match(list, row);
+  });
+
+  /** @returns standard error of a command that succeeds */
+  const notesOf = async (line: string, stdin = '') => {
+    const { code, stderr } = await cli.pipe(line.split(' '), { stdin });
+    assert.equal(code, 0, `${line}: ${stderr}`);
+    return stderr;
+  };
+
+  test('an SSH key, a PEM chain and a file with CRLF come out of a file, a pipe and an import as they went in', async () => {
+    for (const [name, text] of Object.entries(await makeExactTexts())) {
+      const record = { kind: 'pillar', tgt_type: 'root', name, value: text, is_secret: true };
+      await privateFile(cli.dir, name, text);
+      await privateFile(cli.dir, 'one.json', JSON.stringify(record));
+      await privateFile(cli.dir, 'one.yaml', valueToYaml(record));
+      await privateFile(
+        cli.dir,
+        'one.csv',
+        `target,name,value,secret\r\n${csvLine(['root', name, text, 'yes'])}\r\n`,
+      );
+      for (const line of [
+        `pillar create ${name} --root --secret --value-file ${name}`,
+        `pillar replace ${name} --root`,
+        ...['json', 'yaml', 'csv'].map((ending) => `import one.${ending} --replace-secrets --yes`),
+      ]) {
+        await run(line, 0, text);
+        assert.equal(await run(`pillar reveal ${name} --root`), text, line);
+      }
+      await run(`pillar create plain_${name} --root --value-file ${name}`);
+      assert.equal(JSON.parse(await run(`pillar get plain_${name} --root --value-only`)), text);
+    }
+  });
+
+  test('empty input replaces nothing, unless the empty text is written down', async () => {
+    await run('pillar create token --root --secret', 0, 'kept');
+    await run('pillar create ntp --root --value kept');
+    for (const file of ['empty.yaml', 'empty.txt']) {
+      await privateFile(cli.dir, file, '');
+      assert.match(await run(`pillar set ntp --root --value-file ${file}`, 7), /is empty/u);
+    }
+    for (const stdin of ['', '\n'])
+      assert.match(await run('pillar replace token --root', 7, stdin), /is empty/u);
+    assert.equal((await cli.pipe('pillar edit ntp --root'.split(' '), { env: { EDITOR: ': >' } })).code, 7);
+    assert.equal(await run('pillar reveal token --root'), 'kept');
+    assert.match(await run('pillar get ntp --root'), /"kept"/u);
+    assert.match(await notesOf('pillar replace token --root --as json', '""'), /text, 0 characters/u);
+  });
+
+  test('a secret keeps its type, or the change is named', async () => {
+    const replace = 'pillar replace db --root';
+    assert.match(
+      await notesOf('pillar create db --root --secret --as json', '{"a":1}'),
+      /: mapping, 1 key\n$/u,
+    );
+    assert.equal(await notesOf(replace, '{"a":1,"b":2}\n'), 'the secret is saved: mapping, 2 keys\n');
+    assert.match(
+      await notesOf(replace, 'password\n'),
+      /^warning: the secret is a mapping, and becomes text .*\n.*: text, 8 characters; it was a mapping\n$/u,
+    );
+    await privateFile(
+      cli.dir,
+      'db.yaml',
+      'kind: pillar\ntgt_type: root\nname: db\nis_secret: yes\nvalue: 0012_345',
+    );
+    const { stdout, stderr } = await cli.pipe('import db.yaml --replace-secrets --dry-run'.split(' '));
+    assert.match(stdout, /secret: number/u);
+    assert.match(
+      stderr,
+      /^warning: line 5: an unquoted .*\nwarning: line 1: the secret is text, and becomes a number\n/u,
+    );
+    assert.doesNotMatch(stdout + stderr, /345/u);
+  });
+
+  test('what is stored otherwise than it looks is pointed out, and a value over its limit names that limit', async () => {
+    const { stderr } = await cli.pipe(['pillar', 'create', 'pad ', '--root', '--value', '1.10']);
+    assert.match(stderr, /the name "pad " begins or ends with a blank\n.*1\.10 becomes 1\.1.*--as text\n$/u);
+    assert.match(await run('pillar create big --root', 7, 'x'.repeat(600_000)), /at most 262144 bytes/u);
+  });
+
+  test('a list of pillars is sorted by target and name', async () => {
+    const rows = (await run('pillar list --csv')).trimEnd().split('\n').slice(1);
+    const places = rows.map((row) => row.replaceAll('"', '').split(',').slice(1, 3).join('\0'));
+    assert.deepEqual(places, places.toSorted());
+  });
+
+  test('messages lead on: to the file of a token, and to the pillars of a collection', async () => {
+    assert.match(await notesOf('token create ci --role viewer --save ci'), /token is in ci\/token\n/u);
+    await run('collection create used');
+    await run('pillar create a --collection used --value 1');
+    const refused = await run('collection delete used --yes', 5);
+    assert.match(refused, /to do: .*"colonnade collection get ID" names them/u);
   });
 
   test('an import whose client has left stops, changes nothing, and lets the next one in', async () => {

@@ -151,3 +151,34 @@ test('a file without records is refused, and one of something else is told what 
   assert.match(notes, /^this is not a file of records.*--minion-yaml.*\n$/u);
   assert.equal(text, '');
 });
+
+test('what cannot be imported is named once, before anything is sent', async () => {
+  const folder = await folderOf('slips', {
+    'comment.json': `// note\n[\n${LINES}]`,
+    'nul.csv': 'target,name,value\nroot,a,x\0y\n',
+    'many.jsonl': '{}\n'.repeat(100_001),
+  });
+  for (const [file, why] of [
+    ['comment.json', /JSON has no comments \(line 1\)/u],
+    ['nul.csv', /a NUL character in line 2/u],
+    ['many.jsonl', /has 100001 records/u],
+  ] as const) {
+    const { thrown, changes } = await runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);
+    assert.match(String(thrown), why);
+    assert.deepEqual(changes, []);
+  }
+});
+
+test("a minion's YAML that is read otherwise than written gets a warning without the value", async () => {
+  const folder = await folderOf('digits', { 'web-1.yaml': 'a: 1\npin: 0012_345' });
+  const words = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
+  const { notes } = await runWithStub(words, DRY_RUN);
+  assert.match(notes, /^web-1\.yaml:2: warning: an unquoted value becomes a number/u);
+  assert.doesNotMatch(notes, /345/u);
+});
+
+test('Ctrl-C at the question says that nothing was imported', async () => {
+  const folder = await folderOf('interrupted', { 'lines.json': LINES });
+  const { notes } = await runWithStub(['import', path.join(folder, 'lines.json')], DRY_RUN, '\u0003');
+  assert.match(notes, /interrupted: nothing was imported\n$/u);
+});

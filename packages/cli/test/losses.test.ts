@@ -76,7 +76,8 @@ for (const [line, says] of LOSSES) {
     assert.equal(confirmed.thrown, undefined);
     assert.deepEqual(confirmed.changes, script.changes);
     const sure = await runWithStub([...words, '--yes'], ANSWERS);
-    assert.deepEqual([sure.thrown, sure.notes, sure.changes], [undefined, '', script.changes]);
+    assert.deepEqual([sure.thrown, sure.changes], [undefined, script.changes]);
+    assert.match(sure.notes, /^(?:the secret is saved: .*\n)?$/u);
   });
 }
 

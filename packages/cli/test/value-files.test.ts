@@ -54,14 +54,17 @@ test("a file's ending decides what a secret is, as for a plain pillar", async ()
   assert.equal(valueIn((await replace('a.key')).changes), JSON.stringify(MAPPING));
 });
 
-test('replace warns when the type of the value may be another', async () => {
-  assert.match((await replace('a.yaml')).notes, /^warning: .*new value is a mapping, .*--as text\)\n$/u);
+test('where an earlier pillar-api does not tell the old type, replace warns of signs of another', async () => {
+  assert.match((await replace('a.yaml')).notes, /^warning: .*new value is a mapping, .*--as text\)\n/u);
   assert.match(
     (await replace('a.key')).notes,
-    /^warning: .* reads as JSON; if the old one was a mapping, give --as json\)\n$/u,
+    /^warning: .* reads as JSON; if the old one was a mapping, give --as json\)\n/mu,
   );
-  assert.equal((await replace('b.key')).notes, '');
-  assert.equal((await replace('a.yaml', '--as', 'yaml')).notes, '');
+  assert.match(
+    (await replace('b.key')).notes,
+    /^\S+ has one line; .*\nthe secret is saved: text, 3 characters\n$/u,
+  );
+  assert.equal((await replace('a.yaml', '--as', 'yaml')).notes, 'the secret is saved: mapping, 2 keys\n');
 });
 
 test('YAML is read as Salt and an import read it', async () => {

@@ -63,7 +63,7 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
   },
 ];
 
-/** Prints the record of one stage. Scripts read its seven words, so remarks go to standard error. */
+/** Prints the record of one stage. Scripts read its seven words, so a mark joins a word, and a remark goes to standard error. */
 export async function showStage(out: Output, event: ParsedEvent): Promise<void> {
   const { stageTimestamp, stage, verb, responseStatus, auditID } = event;
   const words = [
@@ -71,14 +71,12 @@ export async function showStage(out: Output, event: ParsedEvent): Promise<void> 
     stage,
     fieldsOf(event.user).username ?? '-',
     verb,
-    objectOf(event),
+    objectOf(event) + (isDryRun(event) ? '(dry-run)' : ''),
     fieldsOf(responseStatus).code ?? '-',
     auditID,
   ];
   await out.line(escapeLine(words.map(String).join('  ')));
-  if (!isEnd(event)) return;
-  if (isDryRun(event)) out.note(`request ${auditID} was a dry run`);
-  if (event.impersonatedUser) out.note(`request ${auditID} was made by ${userOf(event)}`);
+  if (isEnd(event) && event.impersonatedUser) out.note(`request ${auditID} was made by ${userOf(event)}`);
 }
 
 /** The last record of each request. Requests without an end come after all others. */

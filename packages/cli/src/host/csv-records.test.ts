@@ -47,3 +47,23 @@ test('a number that may be a date of a spreadsheet gets a warning', () => {
     [2],
   );
 });
+
+test('line ends inside a cell stay, and count as lines', () => {
+  const text = 'target,name,value,secret\r\nroot,a,"x\r\ny\r\n",yes\r\nroot,b,,\r\n';
+  assert.deepEqual(valuesOf(text), ['x\r\ny\r\n']);
+  assert.equal(recordsFromCsv(text).problems[0]?.line, 5);
+});
+
+test('a name of `pillar list` keeps its blank, and what is read otherwise than written gets a warning', () => {
+  const { records, notes } = recordsFromCsv(
+    'pid,target,name,value\np1,root,pad ,1\n,root,b ,1\n,root,c,[1.10]',
+  );
+  assert.deepEqual(
+    records.map(({ record }) => record.name),
+    ['pad ', 'b', 'c'],
+  );
+  assert.deepEqual(
+    notes.map(({ line }) => line),
+    [3, 4],
+  );
+});

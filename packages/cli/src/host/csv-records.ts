@@ -1,17 +1,25 @@
 import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
-import { orderedText, parseValue, type Value, ValueError, type ValueObject } from '@colonnade/value';
+import {
+  asJson,
+  describeRespelling,
+  isPlainText,
+  readTyped,
+  type Value,
+  ValueError,
+  type ValueObject,
+} from '@colonnade/value';
 import { closest } from '../terminal/closest.ts';
-import { isPlainText } from '../terminal/input.ts';
 import { given } from '../terminal/option-values.ts';
 import { readCsvTable } from './csv-table.ts';
 
 type Cells = Readonly<Record<string, string | undefined>>;
 type Remark = { line: number; reason: string };
+type Warn = (reason: string) => void;
 /** `recordOf` gives undefined for a row that is left out. */
 type Kind = {
   needs: readonly string[];
   takes: readonly string[];
-  recordOf(cells: Cells): ValueObject | undefined;
+  recordOf(cells: Cells, warn: Warn): ValueObject | undefined;
 };
 
 /** The columns are those of `pillar list`, `minion list` and `collection list`. */
@@ -80,7 +88,9 @@ export function recordsFromCsv(text: string) {
   for (const { line, cells } of table.rows) {
     try {
       const row = byTitle(titles, cells);
-      const record = kind.recordOf(row);
+      const record = kind.recordOf(row, (why) => notes.push({ line, reason: `warning: ${why}` }));
+      if (titles.includes('value') && row.name !== (cells[titles.indexOf('name')] ?? ''))
+        notes.push({ line, reason: 'warning: the blank at an end of the name is left out' });
       if (mayBeDate(row)) notes.push({ line, reason: DATE_WARNING });
       if (record === undefined) notes.push({ line, reason: 'skipped: the secret is masked' });
       else records.push({ line, record });
@@ -120,18 +130,17 @@ function byTitle(titles: readonly string[], cells: readonly string[]): Cells {
   const stray = cells.findIndex((cell, at) => !titles[at] && cell.trim() !== '');
   if (stray >= 0)
     throw invalid(`column ${stray + 1} has no title; put a cell that holds the separator in quotes`);
+  // A row with a pid comes from `pillar list`, whose names are exact.
+  const exact = cells[titles.indexOf('pid')] ? ['value', 'name'] : ['value'];
   return Object.fromEntries(
-    titles.map((title, at) => [title, (title === 'value' ? cells[at] : cells[at]?.trim()) ?? '']),
+    titles.map((title, at) => [title, (exact.includes(title) ? cells[at] : cells[at]?.trim()) ?? '']),
   );
 }
 
-function pillarOf({
-  target = '',
-  name = '',
-  value = '',
-  secret = '',
-  type = '',
-}: Cells): ValueObject | undefined {
+function pillarOf(
+  { target = '', name = '', value = '', secret = '', type = '' }: Cells,
+  warn: Warn,
+): ValueObject | undefined {
   const isSecret = /^(?:yes|y|true|1|x)$/iu.test(secret);
   if (!isSecret && !/^(?:no|n|false|0|)$/iu.test(secret)) throw invalid('secret: write yes or no');
   if (value.trim() === SECRET_MASK) return undefined;
@@ -139,7 +148,7 @@ function pillarOf({
     kind: 'pillar',
     ...targetOf(target),
     name,
-    value: cellValue(value, type.toLowerCase(), isSecret),
+    value: cellValue(value, type.toLowerCase(), isSecret, warn),
     is_secret: isSecret,
   };
 }
@@ -167,21 +176,22 @@ const DOUBTS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** As `--value`: JSON, or text if it is none. A secret is text. What could be meant in two ways needs its type. */
-function cellValue(cell: string, type: string, isSecret: boolean): Value {
+function cellValue(cell: string, type: string, isSecret: boolean, warn: Warn): Value {
   if (!['', 'text', 'json'].includes(type)) throw invalid('type: write text or json, or leave it empty');
   if (type === 'text') return cell;
   const doubt = (why: string) => invalid(`value: ${why}; to keep it as it is, write text in a column "type"`);
   if (cell === '') throw doubt('is empty');
   if (type === '' && (isSecret || isPlainText(cell))) {
-    if (/^[^\S\n]|[^\S\n]$/u.test(cell)) throw doubt('begins or ends with a blank');
+    if (!cell.includes('\n') && cell !== cell.trim()) throw doubt('begins or ends with a blank');
     const [, why] = DOUBTS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
     if (why !== undefined) throw doubt(why);
     return cell;
   }
   try {
-    const value = parseValue(cell);
-    if (type === '' && typeof value === 'number' && orderedText(value) !== cell.trim())
+    const { value, respellings } = readTyped(cell, asJson);
+    if (type === '' && typeof value === 'number' && respellings.length > 0)
       throw doubt('would be spelled differently as a number, as 1.10 becomes 1.1');
+    for (const one of respellings) warn(describeRespelling(one, isSecret));
     return value;
   } catch (thrown) {
     throw thrown instanceof ValueError ? doubt(`is not valid JSON: ${thrown.message}`) : thrown;

@@ -54,12 +54,14 @@ function readRows(
   const rows: Row[] = [];
   let line = 1;
   try {
-    parse(text.replace(/\r\n?/gu, '\n'), {
+    parse(text, {
       ...options,
+      record_delimiter: ['\r\n', '\n', '\r'],
       relax_column_count: true,
-      on_record(cells, { lines }) {
+      on_record(cells) {
         if (!EMPTY_OR_FENCE.test(cells.join('').trim())) rows.push({ line, cells: cells.map(unguard) });
-        line = lines + 1;
+        // The library counts CRLF inside a cell as two lines.
+        line += cells.join(' ').split(/\r\n?|\n/u).length;
         return cells;
       },
     });

@@ -16,7 +16,7 @@ import type { Session } from '../session.ts';
 import { formatOfFile, readTextFile } from '../terminal/input.ts';
 import { recordsFromCsv } from './csv-records.ts';
 import { reviewSecrets } from './likely-secrets.ts';
-import { type ImportSource, openRecords } from './record-file.ts';
+import { checkCount, type ImportSource, openRecords } from './record-file.ts';
 
 export type ImportOptions = {
   format: string | undefined;
@@ -55,7 +55,7 @@ export async function openSource(
     if (options.format === undefined ? /\.[ct]sv$/iu.test(file) : options.format === 'csv')
       return await openCsv(session, file, options);
     const format = options.format ?? (formatOfFile(file) === 'json' ? 'json' : 'yaml');
-    return await openRecords(file, format as ImportSource['format']);
+    return await openRecords(session.out, file, format as ImportSource['format']);
   }
   if (options.format !== undefined) throw usageError('--format is for a file of records');
   if (master === undefined) throw usageError('give --master: the master of these minions');
@@ -67,8 +67,9 @@ export async function openSource(
   const { records, problems, notes } = converted;
   if (tree !== undefined) notes.push(...(await rootNotes(session, master, records)));
   if (!session.json || problems.length > 0) await tell(session, converted);
-  else for (const { file: where, reason } of notes) session.out.note(`${where}: ${reason}`);
+  else for (const note of notes) session.out.note(placed(note));
   if (problems.length > 0) return undefined;
+  checkCount(tree ?? minions ?? '', records.length);
   await reviewSecrets(session.out, records, options, 'name them with --secret');
   return {
     format: 'json',
@@ -90,6 +91,7 @@ async function openCsv(
     return undefined;
   }
   if (records.length === 0) throw usageError(`${file} holds no record`);
+  checkCount(file, records.length);
   await reviewSecrets(
     session.out,
     records.map(({ record }) => record),
@@ -119,10 +121,12 @@ type Told = { problems: readonly { file: string; line?: number; reason: string }
 
 async function tell({ out, json }: Session, { problems, notes }: Told): Promise<void> {
   if (json) return await out.json(fromPlain({ acceptable: false, problems, notes }));
-  for (const { file, line, reason } of [...notes, ...problems]) {
-    out.note(`${file}${line === undefined ? '' : `:${line}`}: ${reason}`);
-  }
+  for (const one of [...notes, ...problems]) out.note(placed(one));
   if (problems.length > 0) out.note(`${problems.length} refused; nothing was sent`);
+}
+
+function placed({ file, line, reason }: Told['notes'][number]): string {
+  return `${file}${line === undefined ? '' : `:${line}`}: ${reason}`;
 }
 
 function* piecesOf(records: readonly BulkRecord[]): Generator<Buffer> {

@@ -6,7 +6,7 @@ import { decode, int } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { canonicalText, fromPlain } from '@colonnade/value';
 import { z } from 'zod';
-import { usageError } from '../errors.ts';
+import { refuseFile, usageError } from '../errors.ts';
 
 const zProfile = z.strictObject({
   url: z.string(),
@@ -79,7 +79,7 @@ export function readPrivate(file: string, what: string): string | undefined {
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     if (thrown instanceof Error && 'syscall' in thrown) {
-      throw usageError(`${what} ${file} cannot be read: ${String((thrown as NodeJS.ErrnoException).code)}`);
+      refuseFile(`${what} ${file}`)(thrown as NodeJS.ErrnoException);
     }
     throw thrown;
   }

@@ -1,7 +1,17 @@
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { orderedText, parseValue, type Value, ValueError } from '@colonnade/value';
+import {
+  asJson,
+  orderedText,
+  parseValue,
+  readTyped,
+  type Typed,
+  type Value,
+  ValueError,
+} from '@colonnade/value';
 import { refuseFile, usageError } from '../errors.ts';
+import { pointOut } from '../terminal/input.ts';
+import type { Output } from '../terminal/output.ts';
 
 /** What is imported. A file can be opened as often as needed, standard input once. */
 export type ImportSource = {
@@ -19,7 +29,11 @@ const MAX_LIST_BYTES = 64 * 1024 * 1024;
  * @param file `-`: standard input
  * @throws ColonnadeError `misconfigured` for what holds no records | `value_invalid` with the place of the fault | `too_large`
  */
-export async function openRecords(file: string, format: ImportSource['format']): Promise<ImportSource> {
+export async function openRecords(
+  out: Output,
+  file: string,
+  format: ImportSource['format'],
+): Promise<ImportSource> {
   const chunks = (await openFile(file))[Symbol.asyncIterator]();
   const begun: Uint8Array[] = [];
   let text = '';
@@ -39,11 +53,33 @@ export async function openRecords(file: string, format: ImportSource['format']):
       return joined(begun, chunks);
     },
   };
-  if (format === 'yaml') return source;
-  if (text.trimStart().startsWith('[')) return await listSource(file, await source.open());
-  if (/^\s*\{(?:[^\n]*[,{[])?[ \t\r]*\n/u.test(text))
+  if (format === 'json' && text.trimStart().startsWith('['))
+    return await listSource(out, file, await source.open());
+  if (format === 'json' && /^\s*(?:\/[/*]|#)/u.test(text)) {
+    const line = text.slice(0, text.search(/\S/u)).split('\n').length;
+    throw new ColonnadeError('value_invalid', `${file}: JSON has no comments (line ${line})`);
+  }
+  if (format === 'json' && /^\s*\{(?:[^\n]*[,{[])?[ \t\r]*\n/u.test(text))
     throw usageError(`${file}: a record spans several lines; put each record on one line: jq -c . FILE`);
+  // A pipe can be read only once.
+  if (file !== '-' && (await stat(file)).isFile()) checkCount(file, await countRecords(file, format));
   return source;
+}
+
+/** Refuses at once what pillar-api would refuse only after it has compared all other records. @throws ColonnadeError `too_large` */
+export function checkCount(where: string, records: number): void {
+  if (records <= LIMITS.importRecords) return;
+  const why = `${where} has ${records} records, and an import takes ${LIMITS.importRecords}`;
+  throw new ColonnadeError('too_large', `${why}; split it. Nothing was sent`);
+}
+
+/** At least so many records: the lines that surely begin one. */
+async function countRecords(file: string, format: ImportSource['format']): Promise<number> {
+  const start = format === 'json' ? /^\s*\{/u : /^(?:- )?kind:/u;
+  await using handle = await open(file).catch(refuseFile(file));
+  let records = 0;
+  for await (const line of handle.readLines()) if (start.test(line)) records += 1;
+  return records;
 }
 
 async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
@@ -66,7 +102,11 @@ async function* joined(first: readonly Uint8Array[], rest: AsyncIterator<Uint8Ar
 }
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` | `too_large` */
-async function listSource(file: string, content: AsyncIterable<Uint8Array>): Promise<ImportSource> {
+async function listSource(
+  out: Output,
+  file: string,
+  content: AsyncIterable<Uint8Array>,
+): Promise<ImportSource> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of content) {
@@ -78,8 +118,12 @@ async function listSource(file: string, content: AsyncIterable<Uint8Array>): Pro
     chunks.push(chunk);
   }
   const bytes = Buffer.concat(chunks);
-  const records = readList(file, bytes);
-  if (records === undefined) return { format: 'json', open: async () => each([bytes]) };
+  const list = readList(file, bytes);
+  if (list === undefined) return { format: 'json', open: async () => each([bytes]) };
+  const records = list.value as readonly Value[];
+  checkCount(file, records.length);
+  // Any record may be a secret.
+  pointOut(out, file, list.respellings, true);
   if (records.length === 0) throw usageError(`${file} holds no record`);
   const lines = records.map((one) => Buffer.from(`${orderedText(one)}\n`));
   return { format: 'json', open: async () => each(lines), describe: String };
@@ -90,10 +134,10 @@ async function* each(chunks: readonly Uint8Array[]) {
 }
 
 /** @returns undefined for lines each of which is a list. The API takes them as they are. */
-function readList(file: string, bytes: Buffer): readonly Value[] | undefined {
+function readList(file: string, bytes: Buffer): Typed | undefined {
   const limits = { maxBytes: MAX_LIST_BYTES, maxDepth: LIMITS.messageDepth + 1 };
   try {
-    return parseValue(bytes, limits) as readonly Value[];
+    return readTyped(bytes, asJson, limits);
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
     const end = bytes.indexOf('\n');

@@ -37,6 +37,12 @@ export const SAVE_OPTION = {
   },
 } as const;
 
+/** Writes the file `token` into a folder, and says where it is. */
+export async function saveToken({ out }: Session, dir: string, token: string): Promise<void> {
+  await saveCredentials(dir, { token });
+  out.note(`token is in ${path.join(dir, 'token')}`);
+}
+
 /** Has a token made, and shows it, or saves it and shows the rest. */
 export async function makeToken(
   session: Session,
@@ -50,8 +56,7 @@ export async function makeToken(
     return await show(session, value, allFields);
   }
   const { token, ...rest } = value;
-  await saveCredentials(save, { token: textOf(token) });
-  session.out.note(`token is in ${save}`);
+  await saveToken(session, save, textOf(token));
   await show(session, rest, allFields);
 }
 

@@ -37,7 +37,8 @@ export const RULES = [
         name: options.name ?? (await defaultName(session.api(), technique)),
         technique,
         priority: options.priority === undefined ? undefined : BigInt(options.priority),
-        parameters: options.parameters === undefined ? undefined : await readDocument(options.parameters),
+        parameters:
+          options.parameters === undefined ? undefined : await readDocument(options.parameters, session.out),
       });
       const made = await session
         .api()

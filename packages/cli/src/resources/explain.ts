@@ -5,7 +5,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { generationLines, policyLines } from '../policies/explain.ts';
 import { showLines, targetText, textOf, valueText } from '../terminal/answers.ts';
-import { formatOfFile, readValue } from '../terminal/input.ts';
+import { readDocument } from '../terminal/input.ts';
 import { listIfGiven, momentOf } from '../terminal/option-values.ts';
 
 type Explanation = Answer<'GET /explain'>;
@@ -76,8 +76,7 @@ async function findMaster(api: Api, id: string): Promise<string> {
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
 async function readChanges(file: string): Promise<Changes> {
-  const as = formatOfFile(file) === 'json' ? 'json' : 'yaml';
-  const found = await readValue({ 'value-file': file, as }, false);
+  const found = await readDocument(file);
   if (!Array.isArray(found)) throw usageError(`${file}: must hold a list of changes`);
   // The API checks the changes.
   return found.map(withoutSecret) as Changes;

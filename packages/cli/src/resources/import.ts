@@ -9,7 +9,7 @@ import type { ImportSource } from '../host/record-file.ts';
 import type { Session } from '../session.ts';
 import { type Columns, showTable, textOf } from '../terminal/answers.ts';
 import { createProgress } from '../terminal/output.ts';
-import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
 
 type Report = Answer<'POST /import'>;
 /** A row of the report's table: a change, or a problem. */
@@ -17,6 +17,7 @@ type Row = Pick<Report['diff'][number], 'line'> &
   Partial<Report['diff'][number] & Report['problems'][number]>;
 
 const MIB = 1024 * 1024;
+const PROGRESS_EVERY_MS = 500;
 
 export const importCommand = defineCommand({
   path: 'import',
@@ -65,31 +66,49 @@ export const importCommand = defineCommand({
     const { 'dry-run': dryRun, yes } = options;
     if (!dryRun && !yes && args.file === '-')
       throw usageError('standard input can be read only once: give --yes, or --dry-run');
-    const source = await openSource(session, args.file, options);
-    if (source === undefined) return EXIT.refused;
-    const replace_secrets = options['replace-secrets'] ? 'true' : undefined;
-    const send = (query: Omit<Query<'POST /import'>, 'format'>) =>
-      upload(session, source, { replace_secrets, ...query });
-    if (!dryRun && args.file === '-') {
-      await showReport(session, await send({}), source);
-      return EXIT.ok;
+    let isWriting = false;
+    try {
+      const source = await openSource(session, args.file, options);
+      if (source === undefined) return EXIT.refused;
+      const replace_secrets = options['replace-secrets'] ? 'true' : undefined;
+      return await planAndImport(session, source, { dryRun, yes, isPiped: args.file === '-' }, (query) => {
+        session.signal.throwIfAborted();
+        isWriting = query.dry_run === undefined;
+        return upload(session, source, { replace_secrets, ...query });
+      });
+    } catch (thrown) {
+      const outcome = isWriting
+        ? 'either all records or none were imported; --dry-run shows which'
+        : 'nothing was imported';
+      if (session.signal.aborted || thrown instanceof Interrupted)
+        session.out.note(`interrupted: ${outcome}`);
+      throw thrown;
     }
-    const plan = await send({ dry_run: 'true' });
-    const refused = !plan.acceptable;
-    if (dryRun || refused || !session.json) await showReport(session, plan, source);
-    if (refused) return EXIT.refused;
-    if (dryRun && !session.json) session.out.note('dry run: nothing was imported');
-    if (dryRun) return EXIT.ok;
-    await confirm('make these changes', yes);
-    const done = await send({ confirm: plan.confirm }).finally(() => {
-      if (session.signal.aborted)
-        session.out.note('interrupted: either all records or none were imported; --dry-run shows which');
-    });
-    if (session.json) await session.out.json(done);
-    else session.out.note(`done, clock ${done.clock}`);
-    return EXIT.ok;
   },
 });
+
+async function planAndImport(
+  session: Session,
+  source: ImportSource,
+  { dryRun, yes, isPiped }: Record<'dryRun' | 'yes' | 'isPiped', boolean>,
+  send: (query: Omit<Query<'POST /import'>, 'format'>) => Promise<Report>,
+): Promise<number> {
+  if (!dryRun && isPiped) {
+    await showReport(session, await send({}), source);
+    return EXIT.ok;
+  }
+  const plan = await send({ dry_run: 'true' });
+  const refused = !plan.acceptable;
+  if (dryRun || refused || !session.json) await showReport(session, plan, source);
+  if (refused) return EXIT.refused;
+  if (dryRun && !session.json) session.out.note('dry run: nothing was imported');
+  if (dryRun) return EXIT.ok;
+  await confirm('make these changes', yes);
+  const done = await send({ confirm: plan.confirm });
+  if (session.json) await session.out.json(done);
+  else session.out.note(`done, clock ${done.clock}`);
+  return EXIT.ok;
+}
 
 async function upload(
   session: Session,
@@ -98,11 +117,17 @@ async function upload(
 ): Promise<Report> {
   using progress = createProgress();
   let bytes = 0;
+  const startMs = performance.now();
+  // pillar-api works on long after the last byte is sent.
+  using _ticks = setInterval(() => {
+    const seconds = Math.round((performance.now() - startMs) / 1000);
+    const work = query.dry_run === undefined ? 'importing' : 'comparing';
+    progress.say(`${work}: ${(bytes / MIB).toFixed(1)} MiB sent, ${seconds} s`);
+  }, PROGRESS_EVERY_MS);
   const content = await source.open();
   const counted = async function* () {
     for await (const chunk of content) {
       bytes += chunk.length;
-      progress.say(`${(bytes / MIB).toFixed(1)} MiB sent`);
       yield chunk;
     }
   };
@@ -132,10 +157,15 @@ async function showReport(session: Session, report: Report, { describe }: Import
     KIND: ({ kind, field }) => textOf(kind ?? field),
     KEY: ({ key, detail }) => textOf(key ?? detail),
     BEFORE: ({ before }) => valueText(before),
-    AFTER: ({ after }) => valueText(after),
+    AFTER: ({ after, holds }) => (holds === undefined ? valueText(after) : `secret: ${holds}`),
   };
   await showTable<Row>(session, [...report.diff, ...problems], columns);
   if (report.diff_more) out.note('… and more');
+  // An earlier pillar-api sends no warnings.
+  for (const { line, detail } of report.warnings ?? [])
+    out.note(
+      `warning: ${describe === undefined ? `line ${line}` : `record ${describe(Number(line))}`}: ${detail}`,
+    );
   for (const [kind, { created, updated, unchanged }] of counted) {
     out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} as they are`);
   }

@@ -68,7 +68,7 @@ export const MASTERS = [
           'redis-password': redis_password,
           'users.acl': `user ${user} ${rules}`,
         });
-        session.out.note(`token, redis-password and users.acl are in ${save}`);
+        session.out.note(`token, redis-password and users.acl are in the folder ${save}`);
         return await show(session, { ...master, redis_user: user }, allFields);
       }
       session.out.note('the token and the password are shown only once: save them now');

@@ -62,8 +62,8 @@ export const MINIONS = [
     options: { file: { value: 'FILE', required: true, help: 'the inventory; "-": standard input' } },
     examples: [['inventory send salt-east shop-1.example --file inventory.yaml', 'from a file']],
     calls: 'POST /inventories',
-    async body({ args: { master, id }, options: { file } }) {
-      const facts = await readDocument(file);
+    async body({ args: { master, id }, options: { file } }, out) {
+      const facts = await readDocument(file, out);
       if (typeof facts !== 'object' || facts === null || Array.isArray(facts))
         throw usageError(`${file} is not an inventory: it must hold a mapping`);
       return { ...facts, master, minion_id: id };

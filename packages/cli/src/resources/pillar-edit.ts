@@ -3,14 +3,15 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { type Value, ValueError, valueFromSaltYaml, valuesIdentical, valueToYaml } from '@colonnade/value';
+import { asYaml, readTyped, type Typed, ValueError, valuesIdentical, valueToYaml } from '@colonnade/value';
 import { createTwoFilesPatch } from 'diff';
 import { conditionOn } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { usageError } from '../errors.ts';
+import { refusal } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { pillarFields, show } from '../terminal/answers.ts';
 import { escapeText } from '../terminal/escape.ts';
+import { pointOut } from '../terminal/input.ts';
 import { ask, canAsk } from '../terminal/prompt.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
@@ -36,7 +37,13 @@ export const pillarEdit = defineCommand({
       );
     }
     await using draft = await openDraft(name, valueToYaml(before), session.env);
-    const value = await draft.edit();
+    const { value, respellings, isEmpty } = await draft.edit();
+    if (isEmpty)
+      throw new ColonnadeError(
+        'value_invalid',
+        'the file is empty, so nothing was stored; for no value, write null',
+      );
+    pointOut(session.out, name, respellings, false);
     if (valuesIdentical(before, value)) return session.out.note('nothing was changed');
     const request = { params, body: { value }, headers: conditionOn(etag) };
     const answer = await api.call('PUT /pillars/:pid', request).catch(async (thrown) => {
@@ -61,7 +68,7 @@ async function showTheirs(session: Session, pid: string, before: string): Promis
 /** A value in a private file that a person edits. It goes when disposed of, unless it is kept. */
 type Draft = AsyncDisposable & {
   /** Opens the editor until the text is a value. @throws ColonnadeError `misconfigured` when the editor fails or the person gives up */
-  edit(): Promise<Value>;
+  edit(): Promise<Typed>;
   /** @returns where the text stays */
   keep(): string;
 };
@@ -77,12 +84,12 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
       for (;;) {
         await runEditor(file, env);
         const fault = await readDraft(file);
-        if (typeof fault !== 'string') return fault.value;
+        if (typeof fault !== 'string') return fault;
         process.stderr.write(`${fault}\n`);
         const again = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (again.trim().toLowerCase().startsWith('y')) continue;
         kept = true;
-        throw usageError(`the YAML is not a valid value; your text is in ${file}`);
+        throw refusal(`the YAML is not a valid value; your text is in ${file}`);
       }
     },
     keep() {
@@ -95,10 +102,10 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
   };
 }
 
-async function readDraft(file: string): Promise<{ value: Value } | string> {
+async function readDraft(file: string): Promise<Typed | string> {
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
-    return { value: valueFromSaltYaml(await readFile(file), limits) };
+    return readTyped(await readFile(file), asYaml, limits);
   } catch (thrown) {
     if (thrown instanceof ValueError) return thrown.message;
     throw thrown;
@@ -114,5 +121,5 @@ async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {
     child.once('exit', resolve);
   });
   if (code !== 0)
-    throw usageError(`the editor "${editor}" ended with ${code ?? 'a signal'}; nothing was changed`);
+    throw refusal(`the editor "${editor}" ended with ${code ?? 'a signal'}; nothing was changed`);
 }

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
-import { orderedText } from '@colonnade/value';
+import { hasEncMarker } from '@colonnade/contracts';
+import { describeValue, nameType, orderedText, typeOfValue } from '@colonnade/value';
 import { apiCommand, conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { refuseFile } from '../errors.ts';
@@ -7,12 +8,13 @@ import { pillarFields, show } from '../terminal/answers.ts';
 import { escapeLine, escapeText } from '../terminal/escape.ts';
 import {
   PLAIN_VALUE_OPTION,
+  pointOutName,
   readValue,
-  typeWarning,
   VALUE_DETAILS,
   VALUE_OPTIONS,
 } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
+import { inOldType, typeWarning } from './secret-type.ts';
 import { PILLAR, PILLAR_ARGUMENT, requireTarget, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 /** What reads or writes the value of a pillar. */
@@ -37,11 +39,17 @@ export const PILLAR_VALUES = [
       ],
     ],
     calls: 'POST /pillars',
-    async body({ args: { name }, options }) {
+    async body({ args: { name }, options }, out) {
       const target = requireTarget(options);
-      return { ...target, name, value: await readValue(options, options.secret), is_secret: options.secret };
+      const { secret: isSecret } = options;
+      pointOutName(out, name);
+      const value = await readValue(out, options, { isSecret, mayBeEmpty: !isSecret });
+      return { ...target, name, value, is_secret: isSecret };
     },
-    fields: pillarFields,
+    async shows(session, pillar, _given, { value, is_secret }) {
+      await show(session, pillar, pillarFields);
+      if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
+    },
   }),
   apiCommand('pillar get', {
     ...PILLAR,
@@ -63,7 +71,7 @@ export const PILLAR_VALUES = [
   defineCommand({
     path: 'pillar replace',
     summary: 'replace the value of a secret in one step',
-    details: `The secret keeps its pid and target. ${VALUE_DETAILS}`,
+    details: `The secret keeps its pid and target. If it is no text, JSON of its type is read as JSON. ${VALUE_DETAILS}`,
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
     examples: [
@@ -76,18 +84,22 @@ export const PILLAR_VALUES = [
       const params = { pid: await resolvePid(api, given) };
       const etag = given.options['if-match'] ?? (await api.call('GET /pillars/:pid', { params })).etag;
       // Asked for only when there is something to replace.
-      const value = await readValue(given.options, true);
-      const doubt = typeWarning(value, given.options);
-      if (doubt !== undefined) {
-        const text = `the secret may change its type (${doubt})`;
-        await confirmLoss(session.out, { text, isLoss: true }, given.options.yes);
-      }
+      const typed = await readValue(session.out, given.options, { isSecret: true });
+      const isSealed = hasEncMarker(typed);
+      // An earlier pillar-api has no such route.
+      const found = isSealed ? undefined : await api.tryCall('GET /pillars/:pid/type', { params });
+      const old = found?.type ?? undefined;
+      const value = inOldType(typed, old, given.options);
+      const text = isSealed ? undefined : typeWarning(value, old, given.options);
+      if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, given.options.yes);
       const answer = await api.call('POST /pillars/:pid/replace', {
         params,
         body: { value },
         headers: conditionOn(etag),
       });
       await show(session, answer, pillarFields);
+      const was = old === undefined || old === typeOfValue(value) ? '' : `; it was ${nameType(old)}`;
+      if (!isSealed) session.out.note(`the secret is saved: ${describeValue(value)}${was}`);
     },
   }),
   apiCommand('pillar reveal', {
@@ -122,7 +134,7 @@ export const PILLAR_VALUES = [
       ['pillar set vhosts --collection shop --value-file vhosts.yaml', 'a value from a file'],
     ],
     calls: 'PUT /pillars/:pid',
-    body: async ({ options }) => ({ value: await readValue(options, false) }),
+    body: async ({ options }, out) => ({ value: await readValue(out, options) }),
     fields: pillarFields,
   }),
 ];

@@ -12,7 +12,9 @@ import {
   secretText,
   showPages,
   showTable,
+  targetText,
 } from '../terminal/answers.ts';
+import { pointOutName } from '../terminal/input.ts';
 import { listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import {
   DESTINATION_NAMES,
@@ -59,7 +61,7 @@ export const PILLARS = [
     path: 'pillar list',
     summary: 'list pillars',
     details:
-      'Without a target it lists all pillars. Secrets are masked. With --collection it shows only the names.',
+      'Without a target it lists all pillars, by target and name. Secrets are masked. With --collection it shows only the names.',
     options: {
       ...TARGET_OPTIONS,
       name: { value: 'NAME', orArgument: true, help: 'only of this name' },
@@ -130,7 +132,10 @@ export const PILLARS = [
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
     examples: [['pillar rename motd banner --root', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
-    body: ({ args: { name } }) => ({ name }),
+    body({ args: { name } }, out) {
+      pointOutName(out, name);
+      return { name };
+    },
     fields: pillarFields,
   }),
   apiCommand('pillar seal', {
@@ -214,7 +219,12 @@ function showFound<Name extends Finder>(
         body: { ...(filter as Body<Finder>), limit: BigInt(page.limit), cursor: page.cursor },
       }),
     PILLAR_COLUMNS,
+    (a, b) => compareTexts(targetText(a), targetText(b)) || compareTexts(a.name, b.name),
   );
+}
+
+function compareTexts(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
 }
 
 async function showNamesIn(

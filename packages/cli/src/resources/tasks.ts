@@ -2,9 +2,9 @@ import type { Body } from '@colonnade/api-client';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { checkFolder, saveCredentials } from '../host/token-files.ts';
+import { checkFolder, saveToken } from '../host/token-files.ts';
 import { allFields, show, textOf } from '../terminal/answers.ts';
-import { NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
+import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
 
 /** The API checks what the file holds. */
@@ -58,7 +58,7 @@ export const TASKS = [
       const minions = minion.map(readMinion);
       const body = {
         tpl_id: template,
-        pillars: await readNamedValues(options),
+        pillars: await readNamedValues(session.out, options),
         minions: minions.length === 0 ? undefined : minions,
         collections: listIfGiven(collection),
         from_defaults: listIfGiven(options.default),
@@ -73,10 +73,10 @@ export const TASKS = [
       if (save !== undefined) await checkFolder(save, ['token']);
       // The identity is for the task's runner, and must not appear on the screen.
       const { identity, identity_refused: refused, ...task } = await api.call('POST /tasks', { body });
+      describeSecrets(session.out, body.pillars);
       if (identity === null) session.out.note(`the task has no identity: ${textOf(refused?.detail)}`);
       else if (save !== undefined) {
-        await saveCredentials(save, { token: identity.token });
-        session.out.note(`token is in ${save}`);
+        await saveToken(session, save, identity.token);
       }
       await show(session, task, allFields);
     },

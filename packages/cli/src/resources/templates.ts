@@ -1,7 +1,7 @@
 import { apiCommand, changeAsRead, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { allFields, PILLAR_COLUMNS, show, showTable } from '../terminal/answers.ts';
-import { NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
+import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { listIfGiven } from '../terminal/option-values.ts';
 
 const args = { id: { help: 'template' } } as const;
@@ -39,12 +39,13 @@ export const TEMPLATES = [
     async run(session, { args: { id }, options }) {
       const api = session.api();
       const params = { tpl_id: id };
-      const pillars = await readNamedValues(options);
+      const pillars = await readNamedValues(session.out, options);
       const isChange = pillars.length > 0 || options.remove.length > 0;
       const body = { pillars, remove: listIfGiven(options.remove) };
       const defaults = await (isChange
         ? api.call('PUT /tasks/template/:tpl_id/defaults', { params, body })
         : api.call('GET /tasks/template/:tpl_id/defaults', { params }));
+      describeSecrets(session.out, pillars);
       if (session.json) return await session.out.json(defaults);
       await showTable(session, defaults.items, PILLAR_COLUMNS);
     },

@@ -112,13 +112,18 @@ export const LIMIT_OPTION = {
 type PageRequest = { limit: number; cursor: string | undefined };
 type Page<Row> = { items: readonly Row[]; next_cursor?: string | null };
 
-/** Prints a list page by page, so that a long one needs no memory. */
+/**
+ * Prints a list page by page, so that a long one needs no memory.
+ * @param order sorts the table, which then waits for the last page. JSON keeps the API's order.
+ */
 export async function showPages<Row extends ValueObject>(
   { out, json, signal }: Session,
   limit: string | undefined,
   read: (page: PageRequest) => Promise<Page<Row>>,
   columns: Columns<NoInfer<Row>>,
+  order?: (a: Row, b: Row) => number,
 ): Promise<void> {
+  const held: Row[] = [];
   let left = limit === undefined ? Number.POSITIVE_INFINITY : countOf('limit', limit);
   const table = out.table(columnsOf(columns));
   let cursor: string | undefined;
@@ -130,12 +135,14 @@ export async function showPages<Row extends ValueObject>(
     const items = page.items.slice(0, left);
     if (json)
       await out.write(`${printed > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`);
+    else if (order !== undefined) held.push(...items);
     // The first rows decide the widths, so an empty page waits unless it is the last.
     else if (items.length > 0 || typeof page.next_cursor !== 'string') await table.add(items);
     printed += items.length;
     left -= items.length;
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined && left > 0);
+  if (!json && order !== undefined) await table.add(held.sort(order));
   if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : orderedText(cursor)}}\n`);
   else if (cursor !== undefined) out.note(`there are more: raise --limit ${printed}`);
 }

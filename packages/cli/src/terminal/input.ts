@@ -1,22 +1,39 @@
 import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { parseValue, type Value, ValueError, valueFromSaltYaml } from '@colonnade/value';
+import { ColonnadeError, hasEncMarker, LIMITS } from '@colonnade/contracts';
+import {
+  asJson,
+  asJsonOrText,
+  asText,
+  asYaml,
+  describeRespelling,
+  describeValue,
+  doubtName,
+  isMapping,
+  type Respelling,
+  readTyped,
+  type Typed,
+  type Value,
+  ValueError,
+} from '@colonnade/value';
 import type { OptionSpec } from '../command.ts';
-import { refuseFile, usageError } from '../errors.ts';
+import { refusal, refuseFile, usageError } from '../errors.ts';
 import { readPrivate } from '../host/profiles.ts';
+import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
 
-const FORMATS = ['json', 'yaml', 'text'] as const;
-type Format = (typeof FORMATS)[number];
+const FORMATS = { json: asJson, yaml: asYaml, text: asText };
+type FormatName = keyof typeof FORMATS;
+type NamedValue = { name: string; value: Value; is_secret: boolean };
+type Notes = Pick<Output, 'note'>;
 
 /** Where a value comes from; for a secret never the command line. */
 export const VALUE_OPTIONS = {
   'value-file': { value: 'FILE', help: 'read the value from a file; "-": from standard input' },
   as: {
     value: 'FORMAT',
-    choices: FORMATS,
+    choices: ['json', 'yaml', 'text'] as const,
     help: 'format of the input (default: by the file’s ending; else text for a secret, and JSON or text for a plain pillar)',
   },
 } satisfies Record<string, OptionSpec>;
@@ -30,99 +47,113 @@ export const PLAIN_VALUE_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 export const VALUE_DETAILS =
-  'The value comes from --value, --value-file or standard input. Otherwise a terminal asks for it, and hides a secret. One trailing newline is removed from text.';
+  'The value comes from --value, --value-file or standard input. Otherwise a terminal asks for it, and hides a secret. A text of several lines stays byte for byte; a single line loses its line end. Empty input is refused.';
 
-type ValueOptions = { value?: string | undefined; 'value-file': string | undefined; as: string | undefined };
+export type ValueOptions = {
+  value?: string | undefined;
+  'value-file': string | undefined;
+  as: string | undefined;
+};
 
-/** @throws ColonnadeError `misconfigured` (nowhere to read from) | `value_invalid` with the place of the fault */
-export async function readValue(options: ValueOptions, secret: boolean): Promise<Value> {
-  const { value, 'value-file': file } = options;
-  const parse = (input: string | Buffer, where: string) => {
-    const isNamed = options.as !== undefined || formatOfFile(file ?? '') !== undefined;
-    if (!isNamed && !secret && isPlainText(input)) return parseLimited(input, 'text', where);
-    return parseLimited(input, formatOf(options, secret), where);
-  };
+/** Of the respellings of one input, so many are pointed out. */
+const MOST_POINTED_OUT = 10;
+
+/**
+ * Reads the value of a pillar, and points out what is stored otherwise than it was written.
+ * @param mayBeEmpty empty input is only pointed out, since it replaces nothing
+ * @throws ColonnadeError `misconfigured` (nowhere to read from) | `too_large` | `value_invalid` with the place of the fault
+ */
+export async function readValue(
+  out: Notes,
+  options: ValueOptions,
+  { isSecret = false, mayBeEmpty = false } = {},
+): Promise<Value> {
+  const { input, where } = await takeInput(options, isSecret);
+  const format = formatNamedBy(options) ?? (isSecret ? 'text' : undefined);
+  const { value, respellings, isEmpty } = parseInput(input, format, where);
+  if (typeof value === 'string' && Buffer.byteLength(value) > LIMITS.valueBytes) throw tooLarge(where);
+  const isAskedFor = options.value !== undefined && options.as !== undefined;
+  if (isEmpty && !isAskedFor) {
+    const how = `for an empty text, give ${isSecret ? '"" with --as json' : `--value '""'`}`;
+    if (!mayBeEmpty || format === undefined)
+      throw new ColonnadeError('value_invalid', `${where} is empty, so nothing was stored; ${how}`);
+    out.note(`warning: ${where} is empty`);
+  }
+  pointOut(out, where, respellings, isSecret);
+  const isCut = format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
+  if (isCut && where === options['value-file']) out.note(`${where} has one line; its line end is left out`);
+  return value;
+}
+
+async function takeInput({ value, 'value-file': file }: ValueOptions, isSecret: boolean) {
   if (value !== undefined) {
-    if (secret) {
+    if (isSecret) {
       throw usageError(
         'a secret does not belong on a command line, where others see it: use --value-file or standard input',
       );
     }
     if (file !== undefined) throw usageError('give --value or --value-file, not both');
-    return parse(value, '--value');
+    return { input: value, where: '--value' };
   }
-  if (file !== undefined && file !== '-') {
-    const bytes = await readInput(file);
-    if (bytes.length <= LIMITS.httpBodyBytes) return parse(bytes, file);
-    throw new ColonnadeError('too_large', `${file} is over ${LIMITS.httpBodyBytes} bytes`);
-  }
-  if (process.stdin.isTTY !== true || file === '-') return parse(await readInput('-'), 'standard input');
+  if (file !== undefined || process.stdin.isTTY !== true)
+    return { input: await readInput(file ?? '-'), where: nameOf(file ?? '-') };
   if (!canAsk()) throw usageError('there is no value: give --value-file, or standard input');
-  return parse(await (secret ? askHiddenTwice('Secret') : ask('Value (JSON or text): ')), 'what was typed');
+  const input = await (isSecret ? askHiddenTwice('Secret') : ask('Value (JSON or text): '));
+  return { input, where: 'what was typed' };
 }
 
-function formatOf({ as, 'value-file': file = '' }: ValueOptions, secret: boolean): Format {
-  return (as as Format | undefined) ?? formatOfFile(file) ?? (secret ? 'text' : 'json');
+/** The format that --as or the ending of the file names. */
+export function formatNamedBy({ as, 'value-file': file = '' }: ValueOptions): FormatName | undefined {
+  return (as as FormatName | undefined) ?? formatOfFile(file);
 }
 
 /** The format that the ending of a file's name says, in any letter case. Undefined: it says none. */
-export function formatOfFile(file: string): Format | undefined {
+export function formatOfFile(file: string): FormatName | undefined {
   if (/\.(?:json|jsonl|ndjson)$/iu.test(file)) return 'json';
   if (/\.ya?ml$/iu.test(file)) return 'yaml';
   return /\.txt$/iu.test(file) ? 'text' : undefined;
 }
 
-/**
- * Why the new value of a secret may have another type than the one before, whose type nobody knows without revealing it.
- * Undefined: there is no sign of that.
- */
-export function typeWarning(value: Value, { as, 'value-file': file }: ValueOptions): string | undefined {
-  if (as !== undefined) return undefined;
-  const type = (one: Value) =>
-    Array.isArray(one) ? 'a list' : typeof one === 'object' ? 'a mapping' : 'no text';
-  if (typeof value !== 'string')
-    return `the new value is ${type(value)}, as the name of ${file} says; if the old one was text, give --as text`;
-  const read = /^\s*[[{]/u.test(value) ? tryJson(value) : undefined;
-  if (read === undefined) return undefined;
-  return `the new value is text that reads as JSON; if the old one was ${type(read)}, give --as json`;
-}
-
-function tryJson(text: string): Value | undefined {
-  try {
-    return parseValue(text);
-  } catch {
-    return undefined;
-  }
-}
-
-/**
- * Whether input is plainly not meant as JSON. Input that begins like a JSON object, list or string is broken JSON, and
- * empty input is no value.
- */
-export function isPlainText(input: string | Buffer): boolean {
-  const start = input.toString('utf8', 0, 256).trimStart();
-  if (start === '' || /^[{["]/u.test(start)) return false;
-  try {
-    parseValue(input);
-    return false;
-  } catch (thrown) {
-    return thrown instanceof ValueError && thrown.code === 'syntax';
-  }
-}
-
-/** @throws ColonnadeError `value_invalid` */
-function parseLimited(input: string | Buffer, format: Format, where: string): Value {
+/** @param format undefined: JSON or text @throws ColonnadeError `value_invalid` | `too_large` */
+function parseInput(input: string | Buffer, format: FormatName | undefined, where: string): Typed {
   const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
   try {
-    if (format === 'yaml') return valueFromSaltYaml(input, limits);
-    if (format === 'json') return parseValue(input, limits);
-    const text = typeof input === 'string' ? input : new TextDecoder('utf-8', { fatal: true }).decode(input);
-    return text.replace(/\r?\n$/u, '');
+    return readTyped(input, format === undefined ? asJsonOrText : FORMATS[format], limits);
   } catch (thrown) {
-    if (thrown instanceof TypeError) throw new ColonnadeError('value_invalid', `${where} is not UTF-8`);
-    const isPlain = format === 'json' && thrown instanceof ValueError && thrown.code === 'syntax';
-    throw asInvalid(thrown, where, isPlain ? ' (for plain text: --as text)' : '');
+    if (!(thrown instanceof ValueError)) throw thrown;
+    if (Buffer.byteLength(input) > limits.maxBytes) throw tooLarge(where);
+    const mayBeText = format !== 'yaml' && thrown.code === 'syntax';
+    throw asInvalid(thrown, where, mayBeText ? ' (for plain text: --as text)' : '');
   }
+}
+
+function tooLarge(where: string): ColonnadeError {
+  return new ColonnadeError(
+    'too_large',
+    `${where} is too large: a value has at most ${LIMITS.valueBytes} bytes`,
+  );
+}
+
+/** Warns of each scalar that is stored otherwise than it was written. */
+export function pointOut(
+  out: Notes,
+  where: string,
+  respellings: readonly Respelling[],
+  isSecret: boolean,
+): void {
+  for (const one of respellings.slice(0, MOST_POINTED_OUT)) {
+    const place = where === '--value' ? where : `${where}, line ${one.line}`;
+    const other = where === '--value' ? ', or give --as text' : '';
+    out.note(`warning: ${place}: ${describeRespelling(one, isSecret)}${other}`);
+  }
+  if (respellings.length > MOST_POINTED_OUT)
+    out.note(`warning: ${where}: ${respellings.length - MOST_POINTED_OUT} more of that kind`);
+}
+
+/** Warns of a name that looks like another name. */
+export function pointOutName(out: Notes, name: string): void {
+  const doubt = doubtName(name);
+  if (doubt !== undefined) out.note(`warning: ${doubt}`);
 }
 
 /** Pillars by name, plain and secret; the secret ones come from a file that only its owner can read. */
@@ -135,15 +166,20 @@ export const NAMED_VALUES_OPTIONS = {
 } as const;
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` with the place of the fault */
-export async function readNamedValues(options: {
-  values: string | undefined;
-  secrets: string | undefined;
-}): Promise<{ name: string; value: Value; is_secret: boolean }[]> {
+export async function readNamedValues(
+  out: Notes,
+  options: {
+    values: string | undefined;
+    secrets: string | undefined;
+  },
+): Promise<NamedValue[]> {
   const { values, secrets } = options;
   const rows = (file: string, text: string | Buffer, is_secret: boolean) => {
-    const found = parseDocument(file, text);
-    if (typeof found !== 'object' || found === null || Array.isArray(found))
+    const { value: found, respellings } = parseDocument(file, text);
+    if (!isMapping(found))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
+    pointOut(out, nameOf(file), respellings, is_secret);
+    for (const name of Object.keys(found)) pointOutName(out, name);
     return Object.entries(found).map(([name, value]) => ({ name, value, is_secret }));
   };
   const plain = values === undefined ? [] : rows(values, await readInput(values), false);
@@ -153,17 +189,32 @@ export async function readNamedValues(options: {
   return [...plain, ...rows(secrets, text, true)];
 }
 
-/** A document from a file or standard input: JSON if its name says so, else YAML, read as Salt and an import read it. */
-export async function readDocument(file: string): Promise<Value> {
-  return parseDocument(file, await readInput(file));
+/** Says what each saved secret is, without showing it. */
+export function describeSecrets(out: Notes, saved: readonly NamedValue[]): void {
+  for (const { name, value } of saved.filter((one) => one.is_secret && !hasEncMarker(one.value)))
+    out.note(`the secret ${name} is saved: ${describeValue(value)}`);
 }
 
-function parseDocument(file: string, text: string | Buffer): Value {
+/**
+ * A document from a file or standard input: JSON if its name says so, else YAML, read as Salt and an import read it.
+ * @param out for a document that holds a user's values: is told what is stored otherwise than it was written
+ */
+export async function readDocument(file: string, out?: Notes): Promise<Value> {
+  const { value, respellings } = parseDocument(file, await readInput(file));
+  if (out !== undefined) pointOut(out, nameOf(file), respellings, false);
+  return value;
+}
+
+function parseDocument(file: string, text: string | Buffer): Typed {
   try {
-    return formatOfFile(file) === 'json' ? parseValue(text) : valueFromSaltYaml(text);
+    return readTyped(text, formatOfFile(file) === 'json' ? asJson : asYaml);
   } catch (thrown) {
     throw asInvalid(thrown, file);
   }
+}
+
+function nameOf(file: string): string {
+  return file === '-' ? 'standard input' : file;
 }
 
 function asInvalid(thrown: unknown, where: string, hint = ''): unknown {
@@ -186,10 +237,14 @@ const MAX_TEXT_BYTES = 64 * 1024 * 1024;
  */
 export async function readTextFile(file: string): Promise<string> {
   const bytes = await readInput(file);
-  const name = file === '-' ? 'standard input' : file;
+  const name = nameOf(file);
   if (bytes.length > MAX_TEXT_BYTES) throw new ColonnadeError('too_large', `${name} is larger than 64 MiB`);
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  if (encoding === undefined && (!isUtf8(bytes) || bytes.includes(0)))
-    throw usageError(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
-  return new TextDecoder(encoding).decode(bytes);
+  // UTF-16 without its mark is valid UTF-8 with a NUL in every second byte.
+  if (encoding === undefined && (!isUtf8(bytes) || bytes.subarray(0, 2).includes(0)))
+    throw refusal(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
+  const text = new TextDecoder(encoding).decode(bytes);
+  if (!text.includes('\0')) return text;
+  const line = text.slice(0, text.indexOf('\0')).split(/\r\n?|\n/u).length;
+  throw refusal(`${name} has a NUL character in line ${line}; remove it`);
 }

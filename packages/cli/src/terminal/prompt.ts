@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { OptionSpec } from '../command.ts';
-import { EXIT, usageError } from '../errors.ts';
+import { EXIT, refusal, usageError } from '../errors.ts';
 import { escapeLine, forLocale } from './escape.ts';
 
 /** Ctrl-C: not an error, and nothing more is said. */
@@ -34,7 +34,7 @@ export async function confirm(what: string, yes: boolean): Promise<void> {
   if (yes) return;
   if (!canAsk()) throw usageError(`${what}: add --yes, since there is no terminal to ask on`);
   const answer = await ask(`${escapeLine(what)}? Type "yes": `);
-  if (answer.trim() !== 'yes') throw usageError('not confirmed; nothing was done');
+  if (answer.trim() !== 'yes') throw refusal('not confirmed; nothing was done');
 }
 
 /** Asks until the answer is yes or no. @throws Interrupted */
@@ -66,7 +66,7 @@ export async function askHiddenTwice(what: string): Promise<string> {
   using reader = openReader(undefined);
   const first = await reader.ask(`${what}: `);
   if ((await reader.ask(`${what}, again: `)) !== first)
-    throw usageError('the two entries do not match: try again');
+    throw refusal('the two entries do not match: try again');
   return first;
 }
 
@@ -84,7 +84,7 @@ function openReader(shown: NodeJS.WritableStream | undefined) {
     async ask(question: string): Promise<string> {
       const { promise, resolve, reject } = Promise.withResolvers<string>();
       reader.once('SIGINT', () => reject(new Interrupted()));
-      reader.once('close', () => reject(usageError('nothing was entered')));
+      reader.once('close', () => reject(refusal('nothing was entered')));
       if (shown === undefined) process.stderr.write(question);
       reader.question(shown === undefined ? '' : question, resolve);
       const answer = await promise;

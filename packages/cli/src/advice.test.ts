@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ColonnadeError, ERROR_CODES, type ErrorCode } from '@colonnade/contracts';
+import { adviceFor } from './advice.ts';
+import { COMMANDS } from './commands.ts';
+import { refusal, usageError } from './errors.ts';
+
+const hasCommand = (words: string) => COMMANDS.some(({ path }) => path.join(' ') === words);
+const ofApi = (command: string, code: ErrorCode, message = '') =>
+  adviceFor(new ColonnadeError(code, message), { command, isOfApi: true, hasCommand });
+
+test('advice fits its error, or is left out', () => {
+  assert.equal(ofApi('generation run', 'conflict'), undefined);
+  assert.equal(ofApi('pillar set', 'misconfigured'), undefined);
+  assert.equal(ofApi('pillar get', 'not_found', 'there is no such version'), undefined);
+  assert.match(ofApi('pillar get', 'not_found', 'no such collection') ?? '', /collection list$/u);
+  assert.match(ofApi('import', 'secret_immutable') ?? '', /--replace-secrets/u);
+  assert.doesNotMatch(ofApi('subscription set', 'bus_unavailable') ?? '', /nkey/u);
+  const here = { command: 'pillar get', isOfApi: false, hasCommand };
+  assert.equal(adviceFor(usageError('give a target'), here), 'see colonnade pillar get --help');
+  assert.equal(adviceFor(refusal('not confirmed'), here), undefined);
+});
+
+test('every command that advice names exists', () => {
+  const advice = ERROR_CODES.map((code) => ofApi('pillar set', code)).join('.');
+  for (const [, words = ''] of advice.matchAll(/colonnade ([a-z ]+)/gu)) assert.ok(hasCommand(words), words);
+});

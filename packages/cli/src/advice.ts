@@ -1,0 +1,91 @@
+import type { ColonnadeError, ErrorCode } from '@colonnade/contracts';
+import { Refusal } from './errors.ts';
+
+/** Where an error happened. */
+export type Circumstances = {
+  /** The words of the command, such as `pillar get`. */
+  command: string;
+  /** pillar-api answered with this error. Otherwise the command itself found it. */
+  isOfApi: boolean;
+  hasCommand(words: string): boolean;
+};
+
+/** Undefined: no advice fits every such error, and the message says what is in the way. */
+type Advice = string | undefined | ((error: ColonnadeError, where: Circumstances) => string | undefined);
+
+const ofApi =
+  (advice: string, otherwise?: string): Advice =>
+  (_, { isOfApi }) =>
+    isOfApi ? advice : otherwise;
+const help = ({ command }: Circumstances) => `see ${`colonnade ${command}`.trim()} --help`;
+const SEE_LOG = 'the log of the service has the details, under the id of the request';
+const SEE_STATUS = 'see what runs: colonnade status; then try again';
+const REPEAT = 'run the same command again in a moment';
+
+const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
+  bad_request: undefined,
+  unprocessable: undefined,
+  value_invalid: undefined,
+  too_large: ofApi('see the limits: colonnade limits'),
+  method_not_allowed:
+    'check that the address is that of pillar-api, and that it is not older than this command',
+  unsupported_media_type: undefined,
+  unauthorized: ofApi('use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'),
+  forbidden: ofApi('ask for a token whose role allows this; "colonnade whoami" shows yours'),
+  not_found({ message }, { hasCommand }) {
+    const [, kind] = /\bno such (?:parent )?(\w+)/u.exec(message) ?? [];
+    return hasCommand(`${kind} list`) ? `see which there are: colonnade ${kind} list` : undefined;
+  },
+  unknown_minion: '"colonnade minion list" shows all minions',
+  unknown_master: '"colonnade master list" shows all masters',
+  already_exists: ofApi('change the existing one, or choose another name'),
+  conflict({ message }, { command }) {
+    if (command !== 'collection delete') return undefined;
+    if (/has pillars/u.test(message)) return 'delete or move them; "colonnade collection get ID" names them';
+    if (/has members/u.test(message))
+      return 'remove them; "colonnade minion list --collection ID" names them';
+    return /has children/u.test(message)
+      ? 'delete or move them; "colonnade collection list" names them'
+      : undefined;
+  },
+  precondition_required: undefined,
+  precondition_failed: 'it has changed since it was read: look at it again, then repeat the command',
+  idempotency_mismatch: undefined,
+  duplicate: undefined,
+  in_flight: REPEAT,
+  secret_immutable: (_, { command }) =>
+    ({
+      import: 'to replace existing secrets, add --replace-secrets',
+      'pillar set': 'a secret is changed with "colonnade pillar replace"',
+    })[command],
+  overloaded: REPEAT,
+  rate_limited: 'wait a minute, then run the same command again',
+  expired: ofApi(
+    'check whether the change was made before you repeat it; "colonnade status" shows what runs',
+  ),
+  key_not_configured: 'give crypto-kms a key in KMS_ROOT_KEY_FILE or PILLARS_KEK_FILE',
+  kid_unknown: ofApi('see the keys of crypto-kms: colonnade key list'),
+  decrypt_failed: undefined,
+  kms_refused: undefined,
+  kms_unavailable: SEE_STATUS,
+  redis_unavailable: SEE_STATUS,
+  audit_unavailable: 'NATS is down, or its stream AUDIT is full: see "colonnade status"',
+  bus_unavailable: ofApi(
+    'NATS is down, or a stream is full: see "colonnade status"',
+    'check the address of NATS, the nkey of its user "operator", and that it runs',
+  ),
+  unavailable({ message }, { isOfApi }) {
+    if (isOfApi) return SEE_STATUS;
+    return message.startsWith('pillar-api does not answer')
+      ? 'check its address, and that it runs'
+      : undefined;
+  },
+  misconfigured: (error, where) => (where.isOfApi || error instanceof Refusal ? undefined : help(where)),
+  internal: ofApi(SEE_LOG),
+};
+
+/** What a person can do about an error, beyond what its message says. Undefined: nothing fits. */
+export function adviceFor(error: ColonnadeError, where: Circumstances): string | undefined {
+  const advice = ADVICE[error.code];
+  return typeof advice === 'function' ? advice(error, where) : advice;
+}
