@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { createConsoleLink } from '@colonnade/embedded';
 import { orderedText, parseValue, type ValueObject } from '@colonnade/value';
 import { cliProgram } from '../support/bundles.ts';
+import { makeExactTexts } from '../support/exact-texts.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -205,6 +206,72 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await field().fill(text.replace('old', 'new'));
     await tab.button(/^Save/u).click();
     await becomes('exact', json.replace('old', 'new'));
+  });
+
+  const revealed = async (pid: string) =>
+    ((await world.api.call('POST', `/pillars/${pid}/reveal`)).value as ValueObject).value;
+  /** Saves, and waits until the editor has closed. */
+  const save = async () => {
+    await tab.button(/^Save/u).click();
+    await field().waitFor({ state: 'detached' });
+  };
+
+  test('an SSH key, a PEM chain and a file with CRLF are pasted or read, and come out as they went in', async () => {
+    const { page } = tab;
+    const texts = await makeExactTexts();
+    const { pid } = await write.pillar(ROOT, 'exact_text', 'old', true);
+    await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await tab.go(`pillars/${pid}`);
+    for (const text of Object.values(texts)) {
+      await page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`);
+      await tab.button('Change').click();
+      await field().press('Control+v');
+      await save();
+      assert.equal(await revealed(pid), text);
+    }
+    const mixed = texts.crlf_file + texts.ssh_key;
+    await tab.button('Change').click();
+    await page
+      .getByLabel('Read a file')
+      .setInputFiles({ name: 'f', mimeType: 'text/plain', buffer: Buffer.from(mixed) });
+    await save();
+    assert.equal(await revealed(pid), mixed);
+    await tab.go(`pillars/${pid}`);
+    await tab.button('Reveal for 30 s').click();
+    await tab.button('Hide').waitFor();
+    assert.equal(await page.textContent('.secret span'), mixed);
+    await tab.go(`pillars/${(await write.pillar(ROOT, 'crlf', 'a\r\nb\r\n')).pid}`);
+    await tab.button('Change').click();
+    await field().press('Control+End');
+    await page.keyboard.type('c\n');
+    await save();
+    assert.equal(await stored('crlf'), '"a\\r\\nb\\r\\nc\\r\\n"');
+  });
+
+  test('a secret changes its type only when the user says so, and Enter is no part of it', async () => {
+    const { pid } = await write.pillar(ROOT, 'shop_db', { user: 'shop' }, true);
+    await edit(`pillars/${pid}`, '{"user":"shop","port":5432}');
+    await tab.sees('The secret is a mapping, and would become text');
+    assert.ok(await tab.button(/^Save/u).isDisabled());
+    await tab.page.getByLabel('Read as JSON').check();
+    await save();
+    await tab.sees('shop_db is saved: mapping, 2 keys');
+    await edit(`pillars/${pid}`, 'hunter2');
+    await press('Enter');
+    await tab.page.getByLabel('Save it as text').check();
+    await save();
+    await tab.sees('shop_db is saved: text, 7 characters');
+    assert.equal(await revealed(pid), 'hunter2');
+  });
+
+  test("a preview leaves out others' changes, and invisible characters are shown", async () => {
+    await edit(`${SHOP}?key=motd`, 'mine');
+    await write.pillar(ROOT, 'zero\u200bwidth ', 'abc\u202edcba');
+    await tab.button('Preview').click();
+    await tab.sees(/^Would change1$/u);
+    await tab.button('Discard').click();
+    await tab.go(`${SHOP}?q=zero`);
+    await tab.row(/"zero\\u200bwidth ".*"abc\\u202edcba"/u).waitFor();
   });
 
   test('a merged key shows where each part comes from, and a change below the last layer is put back', async () => {
@@ -469,7 +536,8 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     assert.equal(await page.evaluate('sessionStorage.length'), 0);
     await waitFor(
       'the records',
-      async () => ((await get('/audit?kind=reveal&limit=3')).items as unknown[]).length === 3,
+      async () =>
+        ((await get('/audit?kind=reveal&name=db_password&limit=3')).items as unknown[]).length === 3,
       PATIENT,
     );
     const files = [

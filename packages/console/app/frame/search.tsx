@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useLoad } from '../api/load.ts';
 import { go } from '../lib/address.ts';
@@ -100,7 +101,7 @@ function Hits({ hits, selected, onOpen }: { hits: Hit[]; selected: number; onOpe
           onClick={onOpen}
         >
           <Icon name={icon} />
-          <b>{name}</b>
+          <b>{showName(name)}</b>
           <span>{note}</span>
           <small>{kind}</small>
         </a>

@@ -1,4 +1,12 @@
-import { entriesOf, orderedText, type Value, type ValueObject, valuesIdentical } from '@colonnade/value/json';
+import {
+  entriesOf,
+  escapeInvisible,
+  orderedText,
+  showName,
+  type Value,
+  type ValueObject,
+  valuesIdentical,
+} from '@colonnade/value/json';
 
 export const MASK = '••••••••';
 const LINE_CHARS = 200;
@@ -10,15 +18,20 @@ export type Holder = { value?: Value; is_secret?: boolean; purged?: boolean; op?
 
 /** A value on one short line. A secret is masked. */
 export function showBriefly(holder: Holder): string {
-  const text = show(holder, (value) => writeJson(value));
+  const text = show(holder, (value) => escapeInvisible(writeJson(value)));
   return text.length > LINE_CHARS ? `${text.slice(0, LINE_CHARS)}…` : text;
 }
 
 /** A whole value, on as many lines as it takes. A secret is masked. */
 export function showFully(holder: Holder): string {
   return show(holder, (value) =>
-    typeof value === 'string' && /\n./su.test(value) ? value : writeJson(value, '\n'),
+    escapeInLines(typeof value === 'string' && /\n./su.test(value) ? value : writeJson(value, '\n')),
   );
+}
+
+/** Line ends and tabs stay. */
+function escapeInLines(text: string): string {
+  return text.replaceAll(/[^\t\r\n]+|\r(?!\n)/gu, escapeInvisible);
 }
 
 function show({ value, is_secret, purged, op }: Holder, write: (value: Value) => string): string {
@@ -47,7 +60,7 @@ export function contrast(shown: Holder, verb: string, other: Holder): string {
   const [ours, theirs] = [shown.value, other.value];
   if (isMapping(ours) && isMapping(theirs)) {
     const [key, ...more] = differingKeys(ours, theirs);
-    if (key !== undefined && more.length === 0) return `${key} ${verb} ${showKey(theirs, key)}`;
+    if (key !== undefined && more.length === 0) return `${showName(key)} ${verb} ${showKey(theirs, key)}`;
   }
   return `${verb} ${showBriefly(other)}`;
 }
@@ -60,7 +73,7 @@ export function showVersion(versions: readonly Holder[], index: number): string 
   const version = versions[index] ?? {};
   const [ours, theirs] = [version.value, (versions[index + 1] ?? versions[index - 1])?.value];
   if (version.op === 'delete' || !isMapping(ours) || !isMapping(theirs)) return showBriefly(version);
-  const parts = differingKeys(ours, theirs).map((key) => `${key}: ${showKey(ours, key)}`);
+  const parts = differingKeys(ours, theirs).map((key) => `${showName(key)}: ${showKey(ours, key)}`);
   return parts.join(', ').slice(0, LINE_CHARS) || showBriefly(version);
 }
 

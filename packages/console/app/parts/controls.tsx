@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { address, linkTo, setQuery } from '../lib/address.ts';
 import { formatExact, formatNumber, formatWhen } from '../lib/format.ts';
@@ -67,7 +68,7 @@ export function Time({ at, format = formatWhen }: { at: string; format?: (time: 
 
 /** The name of a key. A rule, directive or technique has its kind as a label. */
 export function KeyName({ name, definition }: { name: string; definition: Definition | undefined }) {
-  if (definition === undefined) return name;
+  if (definition === undefined) return showName(name);
   return (
     <>
       <small class="kind">{definition.kind}</small> {definition.id}

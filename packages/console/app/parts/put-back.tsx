@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { restore, standingOf, type Version } from '../api/pillars.ts';
 import { describeScope } from '../lib/scopes.ts';
@@ -34,12 +35,13 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);
   const save = async () => {
     const now = await restore(pid, from, to);
-    announce(`${seen.name} is ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
-      restore(pid, now, from),
+    announce(
+      `${showName(seen.name)} is ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`,
+      () => restore(pid, now, from),
     );
     onClose(true);
   };
-  const title = to === 'deleted' ? `Remove ${seen.name} from ${scope}` : `Put back for ${scope}`;
+  const title = to === 'deleted' ? `Remove ${showName(seen.name)} from ${scope}` : `Put back for ${scope}`;
   return (
     <Confirm title={title} action={action} onConfirm={save} onCancel={onClose}>
       <Difference

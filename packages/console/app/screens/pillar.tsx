@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useEffect, useState } from 'preact/hooks';
 import { call, may } from '../api/client.ts';
 import { PAGE_ROWS, usePages } from '../api/load.ts';
@@ -39,7 +40,7 @@ export function Pillar({ pid }: { pid: string }) {
   return (
     <div class="page pillar">
       <div class="title">
-        <h1 class="mono">{now?.name ?? 'Pillar'}</h1>
+        <h1 class="mono">{showName(now?.name ?? 'Pillar')}</h1>
         {now && (
           <p class="facts">
             <span>

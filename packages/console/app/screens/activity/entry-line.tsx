@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { useLoad } from '../../api/load.ts';
 import { readVersions } from '../../api/pillars.ts';
@@ -27,10 +28,10 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
         <b>{user}</b> {deed}{' '}
         {link ? (
           <a class="mono" href={link}>
-            {object}
+            {showName(object)}
           </a>
         ) : (
-          <span class="mono">{object}</span>
+          <span class="mono">{showName(object)}</span>
         )}
         {place && <span class="faint"> in {place}</span>}
       </p>

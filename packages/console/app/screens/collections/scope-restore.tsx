@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
@@ -52,7 +53,8 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
       </label>
       {GROUPS.filter(([group]) => plan?.[group].length).map(([group, words]) => (
         <p key={group}>
-          <b>{words}:</b> <span class="mono">{plan?.[group].map(({ name }) => name).join(', ')}</span>
+          <b>{words}:</b>{' '}
+          <span class="mono">{plan?.[group].map(({ name }) => showName(name)).join(', ')}</span>
         </p>
       ))}
       {isBlocked && (

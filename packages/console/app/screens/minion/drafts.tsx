@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { ApiError, hasStatus } from '../../api/client.ts';
 import { refresh, useAction } from '../../api/load.ts';
@@ -45,7 +46,7 @@ export function Tray({ drafts }: { drafts: Drafts }) {
       <b>{formatCount(drafts.all.length, 'change')} not saved</b>
       <span class="faint">
         {drafts.all
-          .map(({ pillar }) => `${pillar.name} for ${describeScope(pillar.pillarenv).name}`)
+          .map(({ pillar }) => `${showName(pillar.name)} for ${describeScope(pillar.pillarenv).name}`)
           .join(', ')}
       </span>
       <div class="row">

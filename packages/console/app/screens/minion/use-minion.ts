@@ -12,6 +12,7 @@ import { type KeyRow, markWaiting, type Pillars, rowsBesideNow, rowsOfNow } from
 /** With more keys than this, their names are shown before their values are there. */
 const MANY_KEYS = 1000;
 const CHANGES_SHOWN = '200';
+const PREVIEW_TRIES = 3;
 
 /** How far back the time line goes. */
 export const SPANS = [
@@ -22,6 +23,8 @@ export const SPANS = [
 ] as const;
 
 type Asked = { master: string; minion_id: string; at?: string };
+/** `base` is what a preview starts from. It may be newer than what the screen has loaded. */
+type Compared = Pillars & { base?: Pillars };
 
 /** The keys of a minion: now, at the time of the address, or with unsaved changes. */
 export function useMinion(master: string, id: string, drafts: readonly Draft[]) {
@@ -46,7 +49,10 @@ export function useMinion(master: string, id: string, drafts: readonly Draft[]) 
   );
   const isNow = at === undefined && drafts.length === 0;
   const other = useLoad(
-    (signal) => (isNow ? undefined : explain({ ...asked, at }, at ? [] : drafts, signal)),
+    (signal): Promise<Compared> | undefined => {
+      if (isNow) return undefined;
+      return at ? explain({ ...asked, at }, [], signal) : preview(asked, drafts, signal);
+    },
     [at, drafts],
   );
   const { now, changes = [], gap } = present.data ?? {};
@@ -55,7 +61,10 @@ export function useMinion(master: string, id: string, drafts: readonly Draft[]) 
     if (now === undefined)
       return isNow && outline && outline.keys.length > MANY_KEYS ? rowsOfNow(outline, []) : undefined;
     if (isNow) return markWaiting(rowsOfNow(now, changes), waiting);
-    return other.data && rowsBesideNow(other.data, now, other.data.at === undefined ? 'draft' : 'past');
+    return (
+      other.data &&
+      rowsBesideNow(other.data, other.data.base ?? now, other.data.at === undefined ? 'draft' : 'past')
+    );
   }, [now, outline, other.data, isNow, waiting]);
   const rows: Loaded<KeyRow[]> = { ...(isNow || present.error ? present : other), data };
   const notice =
@@ -74,6 +83,14 @@ function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: A
     }),
     (error: Error) => ({ changes: [], gap: `Recent changes are not marked: ${error.message}.` }),
   );
+}
+
+/** The keys with unsaved changes, and without them at the same clock. On a busy estate the clocks may stay apart. */
+async function preview(asked: Asked, drafts: readonly Draft[], signal: AbortSignal): Promise<Compared> {
+  for (let tries = 1; ; tries++) {
+    const [changed, base] = await Promise.all([explain(asked, drafts, signal), explain(asked, [], signal)]);
+    if (changed.clock === base.clock || tries === PREVIEW_TRIES) return { ...changed, base };
+  }
 }
 
 /** Falls back to names alone if the values do not fit one answer. */

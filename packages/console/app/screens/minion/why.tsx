@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useLoad } from '../../api/load.ts';
 import { readVersions, type Version } from '../../api/pillars.ts';
 import { address, linkTo } from '../../lib/address.ts';
@@ -49,7 +50,7 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
       onKeyDown={onEscape(close)}
     >
       <header>
-        <h2 class="mono">{row.name}</h2>
+        <h2 class="mono">{showName(row.name)}</h2>
         <Button class="bare" label="Close" onClick={close}>
           <Icon name="close" />
         </Button>

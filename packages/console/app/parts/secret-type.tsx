@@ -1,0 +1,59 @@
+import type { PillarView } from '@colonnade/contracts';
+import {
+  describeValue,
+  nameType,
+  tryJson,
+  typeOfValue,
+  type Value,
+  type ValueType,
+} from '@colonnade/value/json';
+import { useState } from 'preact/hooks';
+import { call } from '../api/client.ts';
+import { useLoad } from '../api/load.ts';
+
+/**
+ * Keeps a secret from changing its type unnoticed. `isSettled`: it may be saved. `notice` says what would be saved,
+ * and asks where the type is in doubt.
+ */
+export function useSecretType({ pid, clock, is_secret }: PillarView, value: Value | undefined) {
+  const loaded = useLoad(
+    // An earlier pillar-api has no such route.
+    (signal) =>
+      is_secret
+        ? call('GET /pillars/:pid/type', { params: { pid }, signal }).catch(() => ({ type: null }))
+        : undefined,
+    [pid, clock],
+  );
+  const [agreed, setAgreed] = useState<string>();
+  if (!is_secret || value === undefined) return { isSettled: true, notice: undefined };
+  if (loaded.data === undefined) return { isSettled: false, notice: undefined };
+  const doubt = doubtOf(value, loaded.data.type);
+  const notice = (
+    <>
+      <p class="faint">To be saved: {describeValue(value)}.</p>
+      {doubt && <p class="alarm">{doubt}</p>}
+      {doubt && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={agreed === doubt}
+            onChange={() => setAgreed(agreed === doubt ? undefined : doubt)}
+          />
+          Save it as {nameType(typeOfValue(value))}
+        </label>
+      )}
+    </>
+  );
+  return { isSettled: doubt === undefined || agreed === doubt, notice };
+}
+
+function doubtOf(value: Value, old: ValueType | null): string | undefined {
+  const type = typeOfValue(value);
+  if (old === type) return undefined;
+  const read = typeof value === 'string' ? tryJson(value) : undefined;
+  const spelled = read && typeOfValue(read.value);
+  const hint = spelled && ` For ${nameType(spelled)}, choose “Read as JSON”.`;
+  if (old !== null)
+    return `The secret is ${nameType(old)}, and would become ${nameType(type)}.${spelled === old ? hint : ''}`;
+  return spelled === 'mapping' || spelled === 'list' ? `This text reads as JSON.${hint}` : undefined;
+}
