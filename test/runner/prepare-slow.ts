@@ -41,7 +41,7 @@ async function prepareGo(root: string, files: readonly string[], report: Report)
 }
 
 async function prepareSalt(root: string, files: readonly string[], report: Report): Promise<void> {
-  const users = files.filter((file) => /^test\/(?:salt|conformance\/yaml)\//u.test(file));
+  const users = files.filter((file) => /^(?:test\/salt|test\/conformance\/yaml|infra\/salt)\//u.test(file));
   if (users.length === 0) return;
   // Only the soak run has older versions.
   const versions = users.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];

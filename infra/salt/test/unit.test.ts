@@ -5,21 +5,33 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { SALT_PILLAR_FILE, saltPillarText } from '../../../scripts/salt-pillar.ts';
-import { ensureVenv } from '../../../test/support/python.ts';
+import { ensureVenv, readRequirements } from '../../../test/support/python.ts';
 import { findForTests } from '../../../test/support/servers.ts';
 
 type Line = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: string };
 
-/** The newest client library, and the oldest one that the package allows. */
+const SALT_REQUIREMENTS = path.join(import.meta.dirname, '../../../test/salt/requirements-3008.txt');
+
+/** The newest client library, the oldest one that the package allows, and Salt itself for the files of minions. */
 const runs = [
   {
-    redis: '8.1.0',
+    title: 'the ext_pillar module with redis 8.1.0',
+    findPython: () => ensureVenv('redis', ['redis==8.1.0']),
     modules: [
       ...['test_answers', 'test_breaker', 'test_engine', 'test_failures', 'test_identity', 'test_options'],
       ...['test_export', 'test_inventory', 'test_output', 'test_task_tokens', 'test_transport'],
     ],
   },
-  { redis: '4.5.5', modules: ['test_engine', 'test_failures', 'test_transport'] },
+  {
+    title: 'the ext_pillar module with redis 4.5.5',
+    findPython: () => ensureVenv('redis', ['redis==4.5.5']),
+    modules: ['test_engine', 'test_failures', 'test_transport'],
+  },
+  {
+    title: 'the files of minions with Salt 3008',
+    findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
+    modules: ['test_windows'],
+  },
 ];
 
 test('the external pillar carries the present library', async () => {
@@ -27,12 +39,11 @@ test('the external pillar carries the present library', async () => {
   assert.ok(stored === saltPillarText(), `${SALT_PILLAR_FILE} is stale: run npm run generate`);
 });
 
-for (const { redis, modules } of runs) {
-  describe(`the ext_pillar module with redis ${redis}`, () => {
+for (const { title, findPython, modules } of runs) {
+  describe(title, () => {
     let lines: Line[];
     before(async () => {
-      const python = await ensureVenv('redis', [`redis==${redis}`]);
-      lines = await runPython(python, modules);
+      lines = await runPython(await findPython(), modules);
     });
     for (const module of modules) {
       test(module, async (t) => {

@@ -6,6 +6,7 @@ import os
 import pathlib
 import tempfile
 
+import salt.utils.platform
 from cryptography.fernet import Fernet
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding
@@ -17,9 +18,7 @@ OAEP = padding.OAEP(padding.MGF1(hashes.SHA256()), hashes.SHA256(), b"colonnade-
 def sync(parcels):
     """Write ``task-ID.jwt`` with mode 0600 for each task in this minion's parcel, and remove those of other tasks."""
     parcel = _decrypt(parcels[__opts__["id"]])
-    folder = pathlib.Path(parcel["folder"])
-    if not folder.is_absolute():
-        raise CommandExecutionError("the option folder of the engine colonnade_tasks must be an absolute path")
+    folder = _local_folder(parcel["folder"])
     wanted = {folder / f"task-{task}.jwt": token for task, token in parcel["tokens"].items()}
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -31,6 +30,19 @@ def sync(parcels):
     except OSError as error:
         raise CommandExecutionError(f"{folder} cannot be written: {error.strerror}") from None
     return {"version": parcel["version"]}
+
+
+def _local_folder(name):
+    """
+    One engine names one folder for all minions. On Windows, a path without a drive goes below Salt's ``root_dir``.
+
+    Windows ignores the mode 0600, but Salt lets only administrators and the system read ``root_dir``.
+    """
+    if salt.utils.platform.is_windows() and name.startswith("/") and not name.startswith("//"):
+        return pathlib.Path(__opts__["root_dir"], name[1:])
+    if not pathlib.Path(name).is_absolute():
+        raise CommandExecutionError("the option folder of the engine colonnade_tasks must be an absolute path")
+    return pathlib.Path(name)
 
 
 def _decrypt(parcel):

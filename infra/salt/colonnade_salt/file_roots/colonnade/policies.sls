@@ -33,8 +33,11 @@
   file.managed:
     - source: {{ ('salt://' ~ policy.path ~ '/' ~ file) | yaml_dquote }}
     - makedirs: True
+{#-     Salt refuses modes on Windows. #}
+{%-     if grains['kernel'] != 'Windows' %}
     - dir_mode: '0755'
     - mode: keep
+{%-     endif %}
     - show_changes: False
 {%-   endfor %}
 {%-   if deployed %}
