@@ -75,7 +75,7 @@ export function usageError(message: string): ColonnadeError {
   return new ColonnadeError('misconfigured', message);
 }
 
-/** As a usage error, but the command's help has nothing to add to the message. */
+/** Like a usage error, but the command's help has nothing to add to the message. */
 export class Refusal extends ColonnadeError {}
 
 export function refusal(message: string): ColonnadeError {

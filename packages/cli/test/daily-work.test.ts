@@ -220,19 +220,25 @@ describe('the work of an operator', () => {
     );
     assert.equal(await notesOf(replace, '{"a":1,"b":2}\n'), 'the secret is saved: mapping, 2 keys\n');
     assert.match(
+      await notesOf(replace, '{"a":1.10}'),
+      /^warning: the new value, line 1: an unquoted value \D*\nthe secret is saved: mapping, 1 key\n$/u,
+    );
+    assert.match(
       await notesOf(replace, 'password\n'),
       /^warning: the secret is a mapping, and becomes text .*\n.*: text, 8 characters; it was a mapping\n$/u,
     );
     await privateFile(
       cli.dir,
       'db.yaml',
-      'kind: pillar\ntgt_type: root\nname: db\nis_secret: yes\nvalue: 0012_345',
+      // A hundred other warnings come earlier in the file.
+      `{kind: pillar, tgt_type: root, name: flags, value: [${'no, '.repeat(100)}]}\n---\n` +
+        'kind: pillar\ntgt_type: root\nname: db\nis_secret: yes\nvalue: 0012_345',
     );
     const { stdout, stderr } = await cli.pipe('import db.yaml --replace-secrets --dry-run'.split(' '));
     assert.match(stdout, /secret: number/u);
     assert.match(
       stderr,
-      /^warning: line 5: an unquoted .*\nwarning: line 1: the secret is text, and becomes a number\n/u,
+      /^warning: line 7: an unquoted .*\nwarning: line \d: the secret is text, and becomes a number\n/u,
     );
     assert.doesNotMatch(stdout + stderr, /345/u);
   });

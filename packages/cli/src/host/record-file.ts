@@ -73,9 +73,9 @@ export function checkCount(where: string, records: number): void {
   throw new ColonnadeError('too_large', `${why}; split it. Nothing was sent`);
 }
 
-/** At least so many records: the lines that surely begin one. */
+/** Counts only the lines that surely stand for a record, so the file may have more. */
 async function countRecords(file: string, format: ImportSource['format']): Promise<number> {
-  const start = format === 'json' ? /^\s*\{/u : /^(?:- )?kind:/u;
+  const start = format === 'json' ? /^\s*\{/u : /^kind:/u;
   await using handle = await open(file).catch(refuseFile(file));
   let records = 0;
   for await (const line of handle.readLines()) if (start.test(line)) records += 1;

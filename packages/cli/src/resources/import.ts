@@ -118,7 +118,7 @@ async function upload(
   using progress = createProgress();
   let bytes = 0;
   const startMs = performance.now();
-  // pillar-api works on long after the last byte is sent.
+  // A timer shows the progress, because pillar-api keeps working long after the last byte is sent.
   using _ticks = setInterval(() => {
     const seconds = Math.round((performance.now() - startMs) / 1000);
     const work = query.dry_run === undefined ? 'importing' : 'comparing';

@@ -71,7 +71,7 @@ export const PILLAR_VALUES = [
   defineCommand({
     path: 'pillar replace',
     summary: 'replace the value of a secret in one step',
-    details: `The secret keeps its pid and target. If it is no text, JSON of its type is read as JSON. ${VALUE_DETAILS}`,
+    details: `The secret keeps its pid and target. It keeps its type if the input is JSON of that type. ${VALUE_DETAILS}`,
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
     examples: [
@@ -89,7 +89,7 @@ export const PILLAR_VALUES = [
       // An earlier pillar-api has no such route.
       const found = isSealed ? undefined : await api.tryCall('GET /pillars/:pid/type', { params });
       const old = found?.type ?? undefined;
-      const value = inOldType(typed, old, given.options);
+      const value = inOldType(session.out, typed, old, given.options);
       const text = isSealed ? undefined : typeWarning(value, old, given.options);
       if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, given.options.yes);
       const answer = await api.call('POST /pillars/:pid/replace', {

@@ -1,12 +1,23 @@
 import { nameType, tryJson, typeOfValue, type Value, type ValueType } from '@colonnade/value';
-import { formatNamedBy, type ValueOptions } from '../terminal/input.ts';
+import { formatNamedBy, pointOut, type ValueOptions } from '../terminal/input.ts';
+import type { Output } from '../terminal/output.ts';
 
-/** Input without a named format has the type of the secret that it replaces, if it spells that type exactly in JSON. */
-export function inOldType(value: Value, old: ValueType | undefined, options: ValueOptions): Value {
+/**
+ * Reads text without a named format as JSON, if that gives the type of the secret that it replaces. A lone number that
+ * would lose its spelling, such as `1.10`, stays text.
+ */
+export function inOldType(
+  out: Output,
+  value: Value,
+  old: ValueType | undefined,
+  options: ValueOptions,
+): Value {
   if (typeof value !== 'string' || old === 'text' || formatNamedBy(options) !== undefined) return value;
   const read = tryJson(value);
-  const fits = read !== undefined && typeOfValue(read.value) === old && read.respellings.length === 0;
-  return fits ? read.value : value;
+  if (read === undefined || typeOfValue(read.value) !== old) return value;
+  if (old === 'number' && read.respellings.length > 0) return value;
+  pointOut(out, 'the new value', read.respellings, true);
+  return read.value;
 }
 
 /**

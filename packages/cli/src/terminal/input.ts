@@ -55,7 +55,7 @@ export type ValueOptions = {
   as: string | undefined;
 };
 
-/** Of the respellings of one input, so many are pointed out. */
+/** One input gets at most this many warnings of respellings. */
 const MOST_POINTED_OUT = 10;
 
 /**

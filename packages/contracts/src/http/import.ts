@@ -156,7 +156,7 @@ export const zImportReport = z.strictObject({
       is_secret: z.boolean().optional(),
       before: secretField(zValue, secretIfMarked).optional(),
       after: secretField(zValue, secretIfMarked).optional(),
-      /** What a secret that came readable is: `text, 8 characters`. */
+      /** Describes a secret that the file holds unencrypted: `text, 8 characters`. */
       holds: secretField(z.string()).optional(),
     }),
   ),
@@ -165,7 +165,7 @@ export const zImportReport = z.strictObject({
   problems: z.array(
     z.strictObject({ line: int(), code: z.string(), field: z.string().optional(), detail: z.string() }),
   ),
-  /** The first hundred things that may not be stored as they were meant. */
+  /** What may not be stored as it was meant: at most a hundred warnings, those of secrets first. */
   warnings: z.array(z.strictObject({ line: int(), detail: z.string() })),
 });
 export type ImportReport = z.output<typeof zImportReport>;

@@ -4,15 +4,23 @@ import type { Kms } from '../kms/kms.ts';
 import { findTypes } from '../secrets/types.ts';
 import type { Step } from './planned.ts';
 
-export type Warning = ImportReport['warnings'][number];
+export type Warning = ImportReport['warnings'][number] & { isOfSecret: boolean };
 
 /** What in a record may not be stored as it was meant. Audit records hold the report, so no warning repeats a value. */
 export function warningsOf(line: number, record: BulkRecord, respellings: readonly Respelling[]): Warning[] {
-  const respelled = respellings.map((one) => ({ line: one.line, detail: describeRespelling(one, true) }));
+  const isOfSecret = record.kind === 'pillar' && record.is_secret === true;
+  const respelled = respellings.map((one) => ({
+    line: one.line,
+    detail: describeRespelling(one, true),
+    isOfSecret,
+  }));
   if (record.kind !== 'pillar') return respelled;
-  const isEmpty = record.is_secret === true && (record.value === null || record.value === '');
+  const isEmpty = isOfSecret && (record.value === null || record.value === '');
   const doubts = [doubtName(record.name), isEmpty ? 'the secret is empty' : undefined];
-  return [...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail }])), ...respelled];
+  return [
+    ...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isOfSecret }])),
+    ...respelled,
+  ];
 }
 
 /** A warning for each secret that gets a value of another type. */
@@ -28,6 +36,8 @@ export async function findTypeChanges(
   return replaced.flatMap(({ line, newType }, i) => {
     const old = before[i];
     if (old === undefined || old === newType) return [];
-    return [{ line, detail: `the secret is ${nameType(old)}, and becomes ${nameType(newType)}` }];
+    return [
+      { line, detail: `the secret is ${nameType(old)}, and becomes ${nameType(newType)}`, isOfSecret: true },
+    ];
   });
 }
