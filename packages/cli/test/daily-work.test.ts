@@ -243,6 +243,15 @@ describe('the work of an operator', () => {
     assert.doesNotMatch(stdout + stderr, /345/u);
   });
 
+  test('the editor of another scope is not told the type of a secret', async () => {
+    const { pid } = JSON.parse(await run('pillar create typed --root --secret --json', 0, 'x'));
+    const { token } = JSON.parse(await run('token create eve --scope editor:collections=shop --json'));
+    const ask = (bearer: string) =>
+      stack.api.send('GET', `/pillars/${pid}/type`, undefined, { authorization: `Bearer ${bearer}` });
+    assert.deepEqual({ ...((await ask(stack.stack.secrets.adminToken)).value as object) }, { type: 'text' });
+    assert.equal((await ask(token)).status, 403);
+  });
+
   test('what is stored otherwise than it looks is pointed out, and a value over its limit names that limit', async () => {
     const { stderr } = await cli.pipe(['pillar', 'create', 'pad ', '--root', '--value', '1.10']);
     assert.match(stderr, /the name "pad " begins or ends with a blank\n.*1\.10 becomes 1\.1.*--as text\n$/u);

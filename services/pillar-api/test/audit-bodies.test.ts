@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secretFields, zProblem } from '@colonnade/contracts';
+import { secretFields, zImportReport, zProblem } from '@colonnade/contracts';
 import { z } from 'zod';
 import { allRoutes } from '../src/resources/index.generated.ts';
 
@@ -70,4 +70,10 @@ test('of a refusal only what somebody else wrote has no form', () => {
   const found: Found = { open: [], secret: [] };
   look(zProblem, '', found);
   assert.deepEqual(found, { open: [], secret: ['said'] });
+});
+
+test('the length of an imported secret is masked in the report', () => {
+  const found: Found = { open: [], secret: [] };
+  look(zImportReport, '', found);
+  assert.ok(found.secret.includes('holds'));
 });
