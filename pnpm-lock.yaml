@@ -222,6 +222,9 @@ importers:
       '@colonnade/deploy':
         specifier: workspace:*
         version: link:../deploy
+      '@colonnade/embedded':
+        specifier: workspace:*
+        version: link:../embedded
       '@colonnade/estate-files':
         specifier: workspace:*
         version: link:../estate-files
@@ -268,6 +271,9 @@ importers:
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../policies
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../service-kit
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value

@@ -2,8 +2,8 @@
 import { chmod, mkdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { build } from 'esbuild';
-
-const root = path.dirname(import.meta.dirname);
+import { PACKAGE_ROOT, PROGRAMS } from '../packages/service-kit/src/programs.ts';
+import { BESIDE_SOURCES, BUNDLE_OPTIONS } from './bundle/options.ts';
 
 /** Parses on any Node.js since 18, so that an old one says what it lacks instead of where the syntax surprised it. */
 const TARGET = 'node18';
@@ -13,38 +13,19 @@ if (Number(process.versions.node.split('.')[0]) < 24) {
   process.exit(2);
 }`;
 
-/** Never there, and asked for inside a try: what MongoDB's driver can use beside itself. */
-const OPTIONAL = [
-  'kerberos',
-  'snappy',
-  'socks',
-  'aws4',
-  'gcp-metadata',
-  'mongodb-client-encryption',
-  '@mongodb-js/zstd',
-  '@aws-sdk/credential-providers',
-];
-
 /** Whole or not at all. */
 async function bundle(file: string): Promise<void> {
   await mkdir(path.dirname(file), { recursive: true });
   const draft = `${file}.${process.pid}`;
   try {
     await build({
-      entryPoints: [path.join(root, 'packages', 'cli', 'src', 'main.ts')],
+      ...BUNDLE_OPTIONS,
+      entryPoints: [PROGRAMS.colonnade],
       outfile: draft,
-      bundle: true,
-      platform: 'node',
-      // As CommonJS a module is run when it is first needed: MongoDB's driver and SQLite only by what works on a store.
-      format: 'cjs',
       target: TARGET,
-      supported: { 'dynamic-import': false },
       banner: { js: BANNER },
-      define: { 'import.meta.url': 'undefined' },
-      external: OPTIONAL,
+      plugins: [BESIDE_SOURCES],
       legalComments: 'eof',
-      logLevel: 'warning',
-      logOverride: { 'empty-import-meta': 'silent' },
     });
     await chmod(draft, 0o755);
     await rename(draft, file);
@@ -53,4 +34,4 @@ async function bundle(file: string): Promise<void> {
   }
 }
 
-await bundle(path.resolve(process.argv[2] ?? path.join(root, '.colonnade', 'cli', 'colonnade.cjs')));
+await bundle(path.resolve(process.argv[2] ?? path.join(PACKAGE_ROOT, '.colonnade', 'cli', 'colonnade.cjs')));

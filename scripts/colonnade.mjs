@@ -1,23 +1,34 @@
 #!/usr/bin/env node
 // Starts the command: plain JavaScript for Node.js 18 and later.
-// The npm package has only the bundle. A checkout (`npx . pillar list`) brings the bundle up to date first.
+// It installs Node.js 24 if this one is older. A checkout (`npx . pillar list`) brings the bundles up to date first.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const bundle = fileURLToPath(new URL('../.colonnade/cli/colonnade.cjs', import.meta.url));
-const isCheckout = existsSync(new URL('./bootstrap', import.meta.url));
-const { node, program } = isCheckout
-  ? await (await import('./bootstrap/bundle.mjs')).ensureBundle()
-  : { node: process.execPath, program: bundle };
+const bundle = fileURLToPath(new URL('../lib/colonnade.cjs', import.meta.url));
+const isCheckout = existsSync(new URL('./bundle', import.meta.url));
+const isStart = process.argv[2] === 'start';
+const needsNothing = !isCheckout && !isStart && Number.parseInt(process.versions.node, 10) >= 24;
+const { node, program, cache } = needsNothing
+  ? { node: process.execPath, program: bundle, cache: undefined }
+  : await (await import('./bootstrap/bundle.mjs')).ensureBundle();
+
+if (isStart) {
+  // The servers go into the same cache, and hooks find this Node.js.
+  process.env.COLONNADE_CACHE = cache;
+  process.env.PATH = `${path.dirname(node)}${path.delimiter}${process.env.PATH ?? ''}`;
+}
 
 if (!existsSync(program)) {
   console.error(
-    'colonnade: this package was made without its bundle; pack or install it without --ignore-scripts',
+    'colonnade: this package was made without its bundles; pack or install it without --ignore-scripts',
   );
   process.exitCode = 2;
 } else if (node === process.execPath && program === bundle) {
+  // Only npm is watched: a shell may end and leave us running on purpose.
+  if (isStart && process.env.npm_lifecycle_event) await import('./bootstrap/end-with-parent.mjs');
   process.argv[1] = bundle;
   createRequire(import.meta.url)(bundle);
 } else {

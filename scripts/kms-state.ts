@@ -50,7 +50,7 @@ if (command === undefined) {
   process.stdout.write(usage);
   process.exitCode = process.argv.includes('--help') ? 0 : 2;
 } else {
-  await run(command).catch((error: Error) => {
+  run(command).catch((error: Error) => {
     process.stderr.write(`${error.message}\n`);
     process.exitCode = 1;
   });

@@ -1,4 +1,4 @@
-// The lists of all operations, routes and commands. They are made from the folders, so that a new file needs no line elsewhere.
+// The lists of all operations, routes, commands and settings. They are made from the folders, so that a new file needs no line elsewhere.
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 
@@ -57,6 +57,18 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
       ...names.map((name) => `  ${name},`),
       '].flat();',
     ]);
+  },
+  async 'packages/embedded/src/setting-names.generated.ts'() {
+    const { SERVICE_SETTINGS } = await import('./reference/settings.ts');
+    const { 'tls-rotator': _, ...started } = SERVICE_SETTINGS;
+    const lists = Object.entries(started).flatMap(([service, settings]) => [
+      `  '${service}': [`,
+      ...Object.values(settings)
+        .flatMap(({ env, secret }) => (secret ? [env, `${env}_FILE`] : [env]))
+        .map((name) => `    '${name}',`),
+      '  ],',
+    ]);
+    return textOf(['export const SETTING_NAMES = {', ...lists, '} as const;']);
   },
 };
 

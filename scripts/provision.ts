@@ -185,10 +185,10 @@ if (values.help || command === undefined) {
   process.stdout.write(usage);
   process.exitCode = values.help ? 0 : 2;
 } else {
-  try {
-    await command();
-  } catch (thrown) {
-    process.stderr.write(`${thrown instanceof Error ? thrown.message : String(thrown)}\n`);
-    process.exitCode = 1;
-  }
+  Promise.resolve()
+    .then(command)
+    .catch((thrown: unknown) => {
+      process.stderr.write(`${thrown instanceof Error ? thrown.message : String(thrown)}\n`);
+      process.exitCode = 1;
+    });
 }

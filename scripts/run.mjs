@@ -15,7 +15,6 @@ const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 
 /** @type {Record<string, string>} */
 const programs = {
-  start: 'packages/embedded/src/main.ts',
   test: 'test/run.ts',
   verify: 'scripts/verify.ts',
   generate: 'scripts/generate.ts',

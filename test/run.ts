@@ -1,10 +1,11 @@
 // `npm test`, `test:long` and `test:soak`: runs each file once, and ends with one line that says how it went.
+
 import { randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { toolsCache } from '@colonnade/embedded/servers';
-import { bundlePrograms } from './runner/bundle-programs.ts';
+import { ensureBundle } from '../scripts/bootstrap/bundle.mjs';
 import { readRunOptions, usage } from './runner/options.ts';
 import { startFilesInOwnSessions } from './runner/own-sessions.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
@@ -78,7 +79,9 @@ async function chooseFiles(): Promise<string[]> {
 const report = (text: string) => console.error(`colonnade: ${text}`);
 await prepareServers(report);
 void prepareSlow(root, files, report);
-await using _bundles = await bundlePrograms(root, report);
+// The tests start the programs as they are shipped, which is also several times faster.
+await ensureBundle();
+process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
 await using _mongo = await shareMongo(root, files, report);
 startFilesInOwnSessions();
 const start = Date.now();

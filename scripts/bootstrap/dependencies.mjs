@@ -10,6 +10,8 @@ import { npmInstall, runInstaller } from './npm.mjs';
 import { step } from './steps.mjs';
 
 const pnpmVersion = '12.21.0';
+const pnpmIntegrity =
+  'sha512-Zv2CeO4ok1zpUXktNDZ/869cQyonVkRYIwKVM4NbjaUpu+C+UTCv1W7QcT+4eJ5Hutgtk71a4v5UsVVi1idu8A==';
 
 /**
  * @param {string} root the checkout
@@ -41,14 +43,16 @@ export async function ensureDependencies(root, cache, node, env) {
  * @param {NodeJS.ProcessEnv} env
  * @returns {Promise<string>} the script to run with Node.js
  */
-export async function ensurePnpm(cache, env) {
+async function ensurePnpm(cache, env) {
   const dir = path.join(cache, `pnpm-${pnpmVersion}-${process.platform}-${process.arch}`);
   const script = path.join(dir, 'node_modules', 'pnpm', 'bin', 'pnpm.mjs');
   if (existsSync(script)) return script;
   await withLock(`${dir}.lock`, async () => {
     if (existsSync(script)) return;
     await step(`pnpm ${pnpmVersion} from npm`, () =>
-      installOnce(dir, (partial) => npmInstall(partial, [`pnpm@${pnpmVersion}`], env)),
+      installOnce(dir, (partial) =>
+        npmInstall(partial, { name: 'pnpm', version: pnpmVersion, integrity: pnpmIntegrity }, env),
+      ),
     );
   });
   return script;

@@ -1,7 +1,7 @@
 // npm, run quietly and without install scripts: the only installer that is certain to be there.
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
@@ -41,20 +41,30 @@ export function installEnv(cache, env) {
   return result;
 }
 
+/** @typedef {{ name: string, version: string, integrity: string }} Pinned */
+
 /**
- * Installs packages into a folder that holds nothing else.
+ * Installs a package into a folder that holds nothing else. None of its code has run when the checksum is compared.
  * @param {string} dir
- * @param {string[]} packages each with its exact version
+ * @param {Pinned} wanted
  * @param {NodeJS.ProcessEnv} env
  */
-export async function npmInstall(dir, packages, env) {
+export async function npmInstall(dir, { name, version, integrity }, env) {
   await writeFile(path.join(dir, 'package.json'), '{"private":true}\n');
-  const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--no-package-lock', '--loglevel=error'];
-  const args = ['install', ...flags, ...packages];
+  const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--package-lock', '--loglevel=error'];
+  const args = ['install', ...flags, `${name}@${version}`];
   const cli = env.npm_execpath;
   // npm's own script, when npm started us, runs on the Node.js that we run on.
   const command = cli?.endsWith('npm-cli.js') && existsSync(cli) ? [process.execPath, cli] : ['npm'];
   await runInstaller([...command, ...args], { cwd: dir, env });
+  // npm has compared the download with the checksum in its lockfile.
+  const lock = JSON.parse(await readFile(path.join(dir, 'package-lock.json'), 'utf8'));
+  const found = lock.packages?.[`node_modules/${name}`]?.integrity;
+  if (found?.split(' ').includes(integrity)) return;
+  throw new StepError(`${name} ${version} has another checksum than Colonnade expects, and is not used`, {
+    detail: `expected ${integrity}\nfound    ${found}`,
+    fix: 'Check which registry npm uses: npm config get registry.',
+  });
 }
 
 /**

@@ -97,7 +97,7 @@ describe('the bootstrap', () => {
     const script = path.join(checkout, 'scripts', 'run.mjs');
     const unknown = await run(process.execPath, [script, 'begin'], dir.path, process.env);
     assert.equal(unknown.code, 1);
-    assert.match(unknown.stderr, /no command "begin"\n {2}to do: Use one of: start, test, verify/);
+    assert.match(unknown.stderr, /no command "begin"\n {2}to do: Use one of: test, verify/);
     const env = { ...process.env, COLONNADE_CACHE: path.join(dir.path, 'file', 'cache') };
     const unwritable = await run(process.execPath, [script, 'verify'], dir.path, env);
     assert.equal(unwritable.code, 1);

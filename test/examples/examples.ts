@@ -4,6 +4,8 @@ import { isSoakTest } from '../support/generated-cases.ts';
 
 function groupOf(example: string) {
   if (/^(?:colonnade )?(?:deploy|doctor|backup)\b/u.test(example)) return 'onHosts';
+  // test/newcomer runs it.
+  if (example.startsWith('start ')) return 'inPackage';
   return /^(?:colonnade )?tls |tls-rotator/u.test(example) ? 'withKubernetes' : 'onOneStack';
 }
 

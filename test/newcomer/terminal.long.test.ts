@@ -23,8 +23,8 @@ test('what the README says of a terminal runs as written, beside npm start', {
   timeout: 300_000,
 }, async () => {
   await using dir = await tempDir('terminal');
-  const main = path.join(checkout, 'packages', 'embedded', 'src', 'main.ts');
-  const started = spawn(process.execPath, [main, '--exchange', '0'], {
+  const main = path.join(checkout, 'scripts', 'colonnade.mjs');
+  const started = spawn(process.execPath, [main, 'start', '--exchange', '0'], {
     cwd: dir.path,
     stdio: ['ignore', 'pipe', 'pipe'],
   });

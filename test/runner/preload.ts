@@ -5,21 +5,16 @@ import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
 import threads, { isMainThread, type WorkerOptions } from 'node:worker_threads';
-import { servicePrograms } from '../../packages/embedded/src/service-programs.ts';
-import { BUNDLED_SERVICES, BUNDLED_WORKERS } from '../support/bundles.ts';
+import { WORKERS } from '../../scripts/bundle/workers.ts';
 
 const bundles = process.env.COLONNADE_TEST_BUNDLES;
-if (bundles !== undefined) {
-  for (const name of BUNDLED_SERVICES) servicePrograms.set(name, path.join(bundles, `${name}.cjs`));
-  startThreadsFrom(bundles);
-}
+if (bundles !== undefined) startThreadsFrom(bundles);
 
 /** A store that a test opens starts a thread, which loads in a fifth of the time from its bundle. */
 function startThreadsFrom(folder: string): void {
   threads.Worker = class extends threads.Worker {
     constructor(file: string | URL, options?: WorkerOptions) {
-      const [name] =
-        Object.entries(BUNDLED_WORKERS).find(([, source]) => String(file).endsWith(source)) ?? [];
+      const [name] = Object.entries(WORKERS).find(([, source]) => String(file).endsWith(source)) ?? [];
       if (name === undefined) super(file, options);
       else super(path.join(folder, `${name}.cjs`), { ...options, execArgv: [] });
     }

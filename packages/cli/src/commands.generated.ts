@@ -9,6 +9,8 @@ import { busExchange } from './host/bus-exchange.ts';
 import { DEAD_LETTERS } from './host/dead-letters.ts';
 import { DEPLOY } from './host/deploy.ts';
 import { PROFILES } from './host/login.ts';
+import { saltModule } from './host/salt-module.ts';
+import { start } from './host/start.ts';
 import { status } from './host/status.ts';
 import { STORES } from './host/store.ts';
 import { TLS } from './host/tls.ts';
@@ -52,6 +54,8 @@ export const FOUND_COMMANDS = [
   DEAD_LETTERS,
   DEPLOY,
   PROFILES,
+  saltModule,
+  start,
   status,
   STORES,
   TLS,

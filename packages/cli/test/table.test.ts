@@ -38,6 +38,8 @@ describe('the table of commands', () => {
     );
     // These need hosts: test/deploy runs them.
     for (const { path } of DEPLOY) run.add(path.join(' '));
+    // These need the package: test/newcomer runs them.
+    run.add('start').add('master module');
     // test/examples runs the examples of every command, which is enough for one request.
     for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());

@@ -1,20 +1,18 @@
 import { readFile, stat } from 'node:fs/promises';
-import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { BusUser } from '@colonnade/contracts';
+import { type ProgramName, programOf } from '@colonnade/service-kit/programs';
 import { startChild } from './servers/child.ts';
 import { freePort } from './servers/free-port.ts';
 import { type RunningServer, superviseServer, waitReady } from './servers/supervise.ts';
 import type { Report } from './servers/tools.ts';
-import { servicePrograms } from './service-programs.ts';
 
-const SERVICES = fileURLToPath(new URL('../../../services/', import.meta.url));
+type ServiceName = BusUser & ProgramName;
 
 /** A service as a child process of its own; a restart keeps its environment and its port. */
-export type ServiceProcess = RunningServer & { readonly name: BusUser; readonly url: string };
+export type ServiceProcess = RunningServer & { readonly name: ServiceName; readonly url: string };
 
 export type ServiceOptions = {
-  name: BusUser;
+  name: ServiceName;
   /** The program, where it is that of another version. */
   main?: string;
   /** The whole environment, beside PATH and where Node.js keeps compiled code. */
@@ -37,11 +35,14 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     );
     const child = await startChild({
       command: process.execPath,
-      args: [options.main ?? servicePrograms.get(name) ?? path.join(SERVICES, name, 'src', 'main.ts')],
+      args: [options.main ?? programOf(name)],
       logFile,
       env: { ...launchEnv(), ...options.env, [portVariable]: port },
     });
-    const url = await waitReady(name, child, logFile, () => readReadyUrl(logFile, from), options);
+    // Above the level `info`, a service logs no ready line.
+    const isQuiet = ['warn', 'error', 'fatal', 'silent'].includes(options.env.LOG_LEVEL ?? '');
+    const probe = () => (isQuiet ? askHealth(`http://127.0.0.1:${port}`) : readReadyUrl(logFile, from));
+    const url = await waitReady(name, child, logFile, probe, options);
     return { child, url };
   };
   const first = await launch();
@@ -57,6 +58,12 @@ function launchEnv(): Record<string, string> {
     /^(?:PATH|NODE_COMPILE_CACHE|OTEL_.+)$/u.test(name),
   );
   return Object.fromEntries(passed) as Record<string, string>;
+}
+
+async function askHealth(url: string): Promise<string | undefined> {
+  const answer = await fetch(`${url}/healthz`).catch(() => undefined);
+  await answer?.body?.cancel();
+  return answer?.ok ? url : undefined;
 }
 
 /** The URL in the ready line written after `from` bytes of the log; undefined while there is none. */

@@ -1,10 +1,11 @@
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connectBus, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
 import { ColonnadeError, mergerAclRules } from '@colonnade/contracts';
-import { holdApiPort } from './api-port.ts';
 import { startExchange } from './exchange.ts';
+import { holdLastingPort } from './lasting-port.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
 import {
   findNatsServer,
@@ -76,18 +77,23 @@ export type Stack = AsyncDisposable & {
   startMerger(): Promise<ServiceProcess>;
 };
 
-/** Starts everything in the order of need. @throws ColonnadeError when a part does not start; what ran is stopped */
+/** Starts everything, side by side where one part does not need the other. @throws ColonnadeError when a part does not start; what ran is stopped */
 export async function startStack(options: StackOptions): Promise<Stack> {
   await using started = new AsyncDisposableStack();
   const { dir, report } = options;
   const logs = path.join(dir, 'logs');
   await mkdir(logs, { recursive: true, mode: 0o700 });
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
-  const apiPort = started.use(await holdApiPort(dir, options.httpPort ?? 0));
-  const nats = started.use(await launchNats(options, secrets));
-  report(`nats-server on ${nats.url}`);
-  const redis = started.use(await launchRedis(options, secrets));
-  report(`redis-server on ${redis.url}`);
+  const apiPort = started.use(await holdLastingPort(dir, 'api', options.httpPort));
+  const announce = <T extends AsyncDisposable & { url: string }>(name: string, part: T): T => {
+    report(`${name} on ${part.url}`);
+    return part;
+  };
+  const [nats, redis, exchange] = await useAll(started, [
+    launchNats(options, secrets).then((server) => announce('nats-server', server)),
+    launchRedis(options, secrets).then((server) => announce('redis-server', server)),
+    startExchange(options),
+  ]);
   await provisionWithRetries(nats, secrets, options);
 
   const launch = async (
@@ -97,37 +103,38 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   ) => {
     const more =
       typeof options.env === 'function' ? await options.env({ name, index, nats, redis }) : options.env;
-    return await startService({
+    const service = await startService({
       name,
       report,
       portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
       logFile: path.join(logs, index === 0 ? `${name}.log` : `${name}-${index}.log`),
       env: { ...common(name, nats, secrets), ...policyEnv(options), ...env, ...more },
     });
+    return announce(name, service);
   };
   const storePath = path.join(dir, 'estate', 'estate.sqlite');
-  const kms = started.use(await launch('crypto-kms', kmsEnv(dir, secrets, apiPort.port)));
-  report(`crypto-kms on ${kms.url}`);
   const auditLog = path.join(dir, 'audit', 'audit.log');
-  const sink = started.use(await launch('audit-sink', sinkEnv(auditLog, options.auditWebhookFile)));
-  report(`audit-sink on ${sink.url}`);
   const hooksDir = path.join(dir, 'hooks.d');
-  const hooks = started.use(await launch('hook-runner', hooksEnv(dir, hooksDir)));
-  report(`hook-runner on ${hooks.url}`);
-  await apiPort[Symbol.asyncDispose]();
-  const exchange = started.use(await startExchange(options));
-  const api = started.use(
-    await launch('pillar-api', { ...apiEnv(storePath, secrets, apiPort.port), ...exchange?.apiEnv }),
-  );
-  report(`pillar-api on ${api.url}`);
-  const mergers: ServiceProcess[] = [];
-  const startMerger = async () => {
-    const merger = await launch('pillar-merger', mergerEnv(storePath, redis, secrets), mergers.length + 1);
-    mergers.push(started.use(merger));
-    report(`pillar-merger on ${merger.url}`);
-    return merger;
+  const launchMerger = (index: number) =>
+    launch('pillar-merger', mergerEnv(storePath, redis, secrets), index);
+  const isFirstStart = !existsSync(storePath);
+  const startingKms = launch('crypto-kms', kmsEnv(dir, secrets, apiPort.port));
+  const startingApi = startingKms.then(async () => {
+    await apiPort[Symbol.asyncDispose]();
+    return await launch('pillar-api', { ...apiEnv(storePath, secrets, apiPort.port), ...exchange?.apiEnv });
+  });
+  // pillar-api creates the store, and migrates an older one.
+  const startMerger = (index: number) => {
+    const afterApi = () => startingApi.then(() => launchMerger(index));
+    return isFirstStart ? afterApi() : startingKms.then(() => launchMerger(index).catch(afterApi));
   };
-  for (let i = 0; i < (options.mergers ?? 1); i++) await startMerger();
+  const [kms, sink, hooks, api, ...mergers] = await useAll(started, [
+    startingKms,
+    launch('audit-sink', sinkEnv(auditLog, options.auditWebhookFile)),
+    launch('hook-runner', hooksEnv(dir, hooksDir)),
+    startingApi,
+    ...Array.from({ length: options.mergers ?? 1 }, (_, index) => startMerger(index + 1)),
+  ]);
   for (const service of [kms, api, ...mergers]) await untilReady(service, report);
   const owned = started.move();
   // A merger that is started later must be stopped too, so it has a stack of its own.
@@ -147,7 +154,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     api,
     mergers,
     async startMerger() {
-      const merger = await launch('pillar-merger', mergerEnv(storePath, redis, secrets), mergers.length + 1);
+      const merger = await launchMerger(mergers.length + 1);
       mergers.push(later.use(merger));
       return merger;
     },
@@ -156,6 +163,16 @@ export async function startStack(options: StackOptions): Promise<Stack> {
       await owned.disposeAsync();
     },
   };
+}
+
+/** Waits for parts that start side by side. `owner` stops them from the last to the first, also if one of them fails. */
+async function useAll<const Starts extends readonly Promise<AsyncDisposable | undefined>[]>(
+  owner: AsyncDisposableStack,
+  starts: Starts,
+) {
+  for (const start of await Promise.allSettled(starts))
+    if (start.status === 'fulfilled') owner.use(start.value);
+  return await Promise.all(starts);
 }
 
 /**
@@ -206,8 +223,11 @@ async function launchNats(options: StackOptions, secrets: InstallationSecrets): 
 async function launchRedis(options: StackOptions, secrets: InstallationSecrets): Promise<RedisServer> {
   const { path: binary } = await findRedisServer({ report: options.report });
   const merger = `user ${REDIS_MERGER_USER} ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
+  const held = await holdLastingPort(options.dir, 'redis');
+  await held[Symbol.asyncDispose]();
   return startRedis({
     binary,
+    port: held.port,
     dir: path.join(options.dir, 'redis'),
     adminPassword: secrets.redisAdminPassword,
     aclUsers: [merger],

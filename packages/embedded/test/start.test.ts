@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
-import { holdApiPort } from '../src/api-port.ts';
+import { holdLastingPort } from '../src/lasting-port.ts';
 import { startChild, waitReady } from '../src/servers/index.ts';
 
 test('a part that takes hours to start is waited for, and told of', async (t) => {
@@ -40,13 +40,13 @@ test('a part that has ended is not waited for', async () => {
 
 test('an installation gets its port again, or another one while somebody has it; a port that was asked for is given or refused', async () => {
   await using dir = await tempDir('port');
-  const first = await holdApiPort(dir.path, 0);
-  await assert.rejects(holdApiPort(dir.path, first.port), { code: 'unavailable' });
+  const first = await holdLastingPort(dir.path, 'api', 0);
+  await assert.rejects(holdLastingPort(dir.path, 'api', first.port), { code: 'unavailable' });
   await first[Symbol.asyncDispose]();
   {
-    await using again = await holdApiPort(dir.path, 0);
+    await using again = await holdLastingPort(dir.path, 'api', 0);
     assert.equal(again.port, first.port);
-    await using other = await holdApiPort(dir.path, 0);
+    await using other = await holdLastingPort(dir.path, 'api', 0);
     assert.notEqual(other.port, first.port);
   }
 });

@@ -2,7 +2,7 @@ import { runService } from '@colonnade/service-kit';
 import { readAuditSinkConfig } from './config.ts';
 import { createAuditSink } from './service.ts';
 
-await runService({
+void runService({
   name: 'audit-sink',
   // Standard output belongs to the records when they go there.
   logFd: (env) => (env.AUDIT_LOG_PATH === '-' ? 2 : 1),

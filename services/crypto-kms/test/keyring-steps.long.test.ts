@@ -6,12 +6,12 @@ import { after, before, describe, test } from 'node:test';
 import { ColonnadeError, encodeTree, zEnc } from '@colonnade/contracts';
 import { folderState, type Keyring, openKeyring, openValue, sealValue, toRootKey } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
-import { programOf } from '../../../test/support/bundles.ts';
+import { bundleFixture } from '../../../test/support/bundle-fixture.ts';
 import { type DeathOrder, killAtEachStep, runMortal } from '../../../test/support/die-at.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { ACTS, type ActName, act, type OPENINGS, UNDO_MS } from './keyring-acts.ts';
 
-const program = programOf('keyring-act');
+const program = await bundleFixture(path.join(import.meta.dirname, 'fixtures', 'keyring-act.ts'));
 const [ROOT, NEXT_ROOT] = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];
 const rootKey = (hex: string) => toRootKey(createSecretKey(Buffer.from(hex, 'hex')));
 const AAD = 'root:root:base:db';

@@ -2,7 +2,7 @@ import { runService } from '@colonnade/service-kit';
 import { readHookRunnerConfig } from './config.ts';
 import { createHookRunner } from './service.ts';
 
-await runService({
+void runService({
   name: 'hook-runner',
   start: async (env, logger) => createHookRunner(readHookRunnerConfig(env), { logger, env }),
 });

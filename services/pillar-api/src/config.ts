@@ -46,7 +46,10 @@ export const settings = {
     help: 'File (0600) with the first admin token',
   }),
   consoleCodeFile: optionalSetting('CONSOLE_CODE_FILE', filePath, {
-    help: 'For `npm start`: file (0600) with a code that signs in to the console once, from this host, as the first admin',
+    help: 'For `colonnade start`: file (0600) with a code that signs in to the console once, from this host, as the first admin',
+  }),
+  redisUsersDir: optionalSetting('REDIS_USERS_DIR', filePath, {
+    help: 'For `colonnade start`: folder that gets the Redis user of each new master, as a line of users.acl',
   }),
   metricsAnonymous: setting('METRICS_ANONYMOUS', trueOrFalse, {
     default: 'false',

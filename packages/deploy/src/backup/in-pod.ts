@@ -62,12 +62,13 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   load,
 };
 
-const [step = '', ...args] = process.argv.slice(2);
-try {
+async function main([step = '', ...args]: string[]): Promise<void> {
   const run = STEPS[step];
   if (run === undefined) throw new Error(`no step "${step}": use the command of this image's version`);
   await run(...args);
-} catch (thrown) {
+}
+
+main(process.argv.slice(2)).catch((thrown: unknown) => {
   console.error(messageOf(thrown));
   process.exitCode = 1;
-}
+});

@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { ApiClient } from '@colonnade/api-client';
 import { ColonnadeError, masterAclRules, masterRedisUser } from '@colonnade/contracts';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
-import { Redis } from 'ioredis';
+import { changeRedisUsers } from '../redis-users.ts';
 import { writeSecret } from '../secrets.ts';
 import type { RedisServer } from '../servers/index.ts';
 import { sampleCollections, sampleMasters, sampleMinions, samplePillars } from './estate.ts';
@@ -23,15 +23,18 @@ export type MasterCredentials = {
  * Loads the sample estate into a new installation, through the API as an operator would, and lets its masters into Redis.
  * Once it was loaded whole it is never loaded again: from then on the estate is its owner's to change.
  * @param dir keeps the masters' credentials and a mark
+ * @param empty leaves the sample out, also at later starts
  */
 export async function loadSample(
   api: ApiClient,
   redis: RedisServer,
   dir: string,
+  { empty = false } = {},
 ): Promise<Map<string, MasterCredentials>> {
   const mark = path.join(dir, 'loaded');
   if (!existsSync(mark)) {
-    await loadEstate(api, dir);
+    await mkdir(dir, { recursive: true, mode: 0o700 });
+    if (!empty) await loadEstate(api, dir);
     await writeSecret(mark, new Date().toISOString());
   }
   const credentials = new Map<string, MasterCredentials>();
@@ -44,7 +47,6 @@ export async function loadSample(
 }
 
 async function loadEstate(api: ApiClient, dir: string): Promise<void> {
-  await mkdir(dir, { recursive: true, mode: 0o700 });
   for (const { id, envs } of sampleMasters) {
     if ((await readMaster(dir, id)) !== undefined) continue;
     const made = await registerOrRenew(api, id, envs);
@@ -112,19 +114,7 @@ async function registerOrRenew(
 
 /** What an operator does once for each master: its Redis user, with exactly the rights the API named. */
 export async function admitMaster(redis: RedisServer, credentials: MasterCredentials): Promise<void> {
-  const admin = new Redis({
-    host: redis.host,
-    port: redis.port,
-    username: redis.adminUser,
-    password: redis.adminPassword,
-    maxRetriesPerRequest: 1,
-  });
-  try {
-    await admin.call('ACL', 'SETUSER', credentials.redisUser, ...credentials.redisAclRules);
-    await admin.call('ACL', 'SAVE');
-  } finally {
-    admin.disconnect();
-  }
+  await changeRedisUsers(redis, [['SETUSER', credentials.redisUser, ...credentials.redisAclRules]]);
 }
 
 /** Creates; what is there already is left as it is. */

@@ -46,6 +46,17 @@ export function redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, e
 }
 
 /**
+ * The lines of redis.conf that only some servers know. Valkey has a `redis-server` too, and since 8.1 keeps large
+ * requests and replies in a log.
+ * @param version what `redis-server --version` prints, or the name of an image
+ */
+export function serverSettings(version: string): string[] {
+  const hasCommandLog =
+    /valkey/iu.test(version) && !/(?:v=|:)(?:7\b|8\.0\b)/u.test(version.replace(/ sha=.*/su, ''));
+  return hasCommandLog ? ['commandlog-request-larger-than -1', 'commandlog-reply-larger-than -1'] : [];
+}
+
+/**
  * The ACL file: nobody without a name, one administrator, and the users given. It holds no password, only hashes.
  * @throws ColonnadeError `bad_request` for a line that is more than one
  */

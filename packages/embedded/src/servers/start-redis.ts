@@ -3,9 +3,9 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startChild } from './child.ts';
 import { freePort } from './free-port.ts';
-import { redisAclText, redisConfigText } from './redis-config.ts';
+import { redisAclText, redisConfigText, serverSettings } from './redis-config.ts';
 import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
-import type { Report } from './tools.ts';
+import { type Report, runCommand } from './tools.ts';
 
 export type RedisOptions = {
   /** The program, from `findRedisServer`. */
@@ -68,7 +68,8 @@ async function launch(options: RedisOptions, port: number) {
   const { dir, unixSocket, maxMemoryMb = 256, extraConfig = '' } = options;
   const configFile = path.join(dir, 'redis.conf');
   const aclFile = path.join(dir, 'users.acl');
-  const text = redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, extra: extraConfig });
+  const extra = [...serverSettings(await runCommand(options.binary, ['--version'])), extraConfig].join('\n');
+  const text = redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, extra });
   await writeFile(configFile, text, { mode: 0o600 });
   const logFile = path.join(dir, 'redis.log');
   const from = await sizeOf(logFile);

@@ -88,6 +88,10 @@ export async function authenticate(
   if (oidc !== undefined && looksLikeJwt(token)) {
     return { ...(await ofIssuer(store, oidc, token, nowMs)), renew };
   }
+  if (looksLikeJwt(token)) {
+    const why = 'pillar-api has no OpenID Connect issuer: set OIDC_ISSUER, or use an API token';
+    throw new ColonnadeError('unauthorized', `the bearer token is a JWT, and ${why}`);
+  }
   const id = apiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
   if (!matches(record, token) || record === undefined || isExpired(record, nowMs)) {

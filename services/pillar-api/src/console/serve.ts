@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
-import { buildConsole } from '@colonnade/console';
+import { loadConsole } from '@colonnade/console';
 import { ColonnadeError } from '@colonnade/contracts';
 import { shareRun } from '@colonnade/service-kit';
 import type { FastifyInstance } from 'fastify';
@@ -14,7 +14,7 @@ const HEADERS = {
   vary: 'accept-encoding',
 };
 
-/** Serves the console to everybody: its files say nothing of the estate. The first request builds them. */
+/** Serves the console to everybody: its files say nothing of the estate. The first request loads them. */
 export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): void {
   const open = { config: { permission: 'anonymous', scope: 'none' } } as const;
   const build = shareRun(prepareFiles);
@@ -35,7 +35,7 @@ export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): vo
 }
 
 async function prepareFiles() {
-  const prepared = (await buildConsole()).map((file) => {
+  const prepared = (await loadConsole()).map((file) => {
     const etag = `W/"${hash('sha256', file.bytes, 'base64url')}"`;
     return [file.name, { ...file, etag, gzipped: gzipSync(file.bytes) }] as const;
   });

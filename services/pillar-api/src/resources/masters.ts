@@ -1,12 +1,5 @@
-import { randomBytes, randomUUID } from 'node:crypto';
-import {
-  type Call,
-  ColonnadeError,
-  LIMITS,
-  masterAclRules,
-  masterRedisUser,
-  type Workload,
-} from '@colonnade/contracts';
+import { randomUUID } from 'node:crypto';
+import { type Call, ColonnadeError, LIMITS, type Workload } from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { type Estate, whileRaced } from '../estate/estate.ts';
@@ -16,12 +9,14 @@ import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { asHalfDeleted, issueToken, revokeQuietly } from '../identity/master-tokens.ts';
+import { redisUsersIn } from '../identity/redis-users.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
 import { viewMaster } from './views.ts';
 
 /** Logical masters: a failover group shares one. Their tokens are made and revoked by crypto-kms. */
-export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
+export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
+  const redisUsers = redisUsersIn(config.redisUsersDir);
   const masters = recordsOf(estate, {
     what: 'master',
     find: ({ id }: { id: string }) => estate.store.getMaster(id),
@@ -48,7 +43,7 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
       });
       const { clock } = await revokeQuietly(kms, principal, token.jti, call, written);
       const view = viewMaster({ ...record, tick: clock.tick }, clock.incarnation);
-      return { body: { ...view, token, bridge: bridgeAccess(id) }, location: `/masters/${id}` };
+      return { body: { ...view, token, bridge: await redisUsers.create(id) }, location: `/masters/${id}` };
     }),
     implement(
       'GET /masters',
@@ -126,16 +121,6 @@ export function masterRoutes({ estate, kms }: Parts): readonly Route[] {
       return { body: view, location: `/masters/${master.id}/tokens/${view.id}` };
     }),
   ];
-}
-
-/** The Redis user of a master with a password made here, shown once and kept nowhere. */
-function bridgeAccess(master: string) {
-  const password = randomBytes(32).toString('base64url');
-  return {
-    redis_user: masterRedisUser(master),
-    redis_password: password,
-    redis_acl_rules: [...masterAclRules(master, password)],
-  };
 }
 
 /** Lists a token of a master, which makes it count. @throws ColonnadeError `conflict` */

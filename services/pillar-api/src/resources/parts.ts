@@ -43,6 +43,7 @@ export type Parts = {
     | 'exchangeUrl'
     | 'inboxEvents'
     | 'requestBudgetMs'
+    | 'redisUsersDir'
     | 'store'
     | 'mongodbImportMaxMib'
   >;

@@ -5,14 +5,14 @@ import { freePort } from './servers/free-port.ts';
 import { type HeldPort, holdPort } from './servers/hold-port.ts';
 
 /**
- * Takes the port of pillar-api before anything starts: it is in the issuer of identities. An installation gets the port of its last
- * start again if that is free, so that its identities stay valid.
+ * Takes the port of a part before anything starts. An installation gets the port of its last start again if that is
+ * free: the port of pillar-api is in the issuer of identities, and that of Redis in the configuration of Salt masters.
  * @param dir folder of the installation
  * @param wanted 0: the last port, or any free one
  * @throws ColonnadeError `unavailable`: another process has the wanted port
  */
-export async function holdApiPort(dir: string, wanted: number): Promise<HeldPort> {
-  const file = path.join(dir, 'api-port');
+export async function holdLastingPort(dir: string, part: 'api' | 'redis', wanted = 0): Promise<HeldPort> {
+  const file = path.join(dir, `${part}-port`);
   const last = Number(await readFile(file, 'utf8').catch(() => '0'));
   const held =
     wanted === 0

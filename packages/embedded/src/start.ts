@@ -3,31 +3,57 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import { ColonnadeError, encodeTree, zExplanation } from '@colonnade/contracts';
+import { encodeTree, zExplanation } from '@colonnade/contracts';
 import { orderedText } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
 import { writeCliEnv } from './cli-env.ts';
 import { createConsoleLink } from './console-link.ts';
 import { demonstrate, renderDemonstration } from './demo.ts';
+import { givenSettings, ignoredSettings } from './given-settings.ts';
 import { keepRunning } from './keep-running.ts';
 import { lockFolder } from './lock-folder.ts';
-import { readOptions, type StartOptions, usage } from './options.ts';
+import { followRedisUsers } from './redis-users.ts';
 import { loadSample } from './sample/load.ts';
 import type { RunningServer } from './servers/index.ts';
 import { type Stack, startStack } from './stack.ts';
 
 const SHOWN = { master: 'salt-east', minionId: 'shop-1.example' };
 
-/** `npm start`: everything on one host, the sample estate, one merged pillar with its reasons. */
-async function main(args: readonly string[]): Promise<void> {
-  const options = readOptions(args);
-  if (options.help) return void process.stdout.write(usage);
+export type StartOptions = {
+  once: boolean;
+  empty: boolean;
+  data: string | undefined;
+  mergers: number;
+  httpPort: number;
+  exchangePort: number | undefined;
+  /** Absolute. */
+  auditPolicy: string | undefined;
+  auditWebhook: string | undefined;
+  json: boolean;
+  /** The settings of the services are taken from it. */
+  env: NodeJS.ProcessEnv;
+  /** How the user runs the command, such as `npx colonnade`. */
+  command: string;
+};
+
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/**
+ * `colonnade start`: everything on one host, the sample estate, one merged pillar with its reasons. Runs until a signal.
+ * @throws ColonnadeError if a part does not start
+ */
+export async function start(options: StartOptions): Promise<void> {
+  const { env } = options;
   const began = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - began) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
   await using cleanup = new AsyncDisposableStack();
   const dir = await prepareFolder(options, cleanup);
-  const starting = leaveAtOnce();
+  const ignored = ignoredSettings(env);
+  if (ignored.length > 0)
+    report(`ignored, because this command sets up these parts itself: ${ignored.join(', ')}`);
+  const signals = watchSignals();
+  const redisUsers = path.join(dir, 'redis-users');
   const stack = cleanup.use(
     await startStack({
       dir,
@@ -36,23 +62,38 @@ async function main(args: readonly string[]): Promise<void> {
       httpPort: options.httpPort,
       exchangePort: options.exchangePort,
       maxSharedFilesBytes: 256 * 2 ** 20,
-      auditPolicyFile: options.auditPolicy,
-      auditWebhookFile: options.auditWebhook,
+      auditPolicyFile: options.auditPolicy ?? (env.AUDIT_POLICY_FILE || undefined),
+      auditWebhookFile: options.auditWebhook ?? (env.AUDIT_WEBHOOK_CONFIG_FILE || undefined),
+      env: async ({ name }) => {
+        // These two came with the options above.
+        const {
+          AUDIT_POLICY_FILE: _policy,
+          AUDIT_WEBHOOK_CONFIG_FILE: _webhook,
+          ...given
+        } = givenSettings(name, env);
+        return name === 'pillar-api' ? { ...given, REDIS_USERS_DIR: redisUsers } : given;
+      },
     }),
   );
-  await show(stack, options, report).catch((thrown: unknown) => {
+  cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
+  const hasSample = await show(stack, options, report).catch((thrown: unknown) => {
     // The owner of an installation may have changed or removed the sample, which is no reason to stop.
     if (options.once) throw thrown;
     report(`the sample cannot be shown: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
   });
-  starting[Symbol.dispose]();
+  const asked = signals.untilStop();
   if (options.once) return;
-  const link = await createConsoleLink(stack, `minions/${SHOWN.master}/${SHOWN.minionId}`);
-  (options.json ? process.stderr : process.stdout).write(doors(stack, link, await writeCliEnv(stack)));
+  const link = await createConsoleLink(
+    stack,
+    hasSample ? `minions/${SHOWN.master}/${SHOWN.minionId}` : 'minions',
+  );
+  (options.json ? process.stderr : process.stdout).write(
+    doors(stack, link, await writeCliEnv(stack), options.command),
+  );
   const stopped = new AbortController();
   for (const [name, server] of partsOf(stack)) void keepRunning(name, server, report, stopped.signal);
   if (stack.exchange) void keepRunning('exchange', stack.exchange, report, stopped.signal);
-  await stopSignal();
+  await asked;
   report('stopping');
   stopped.abort();
 }
@@ -68,12 +109,17 @@ async function prepareFolder(options: StartOptions, cleanup: AsyncDisposableStac
   return dir;
 }
 
-async function show(stack: Stack, options: StartOptions, report: (text: string) => void): Promise<void> {
+/** @returns whether the installation has the sample */
+async function show(stack: Stack, options: StartOptions, report: (text: string) => void): Promise<boolean> {
   const api = createApiClient(stack.api.url, stack.secrets.adminToken);
-  const masters = await loadSample(api, stack.redis, path.join(stack.dir, 'secrets', 'masters'));
-  report(`sample estate loaded: masters ${[...masters.keys()].join(', ')}`);
+  const masters = await loadSample(api, stack.redis, path.join(stack.dir, 'secrets', 'masters'), options);
   const credentials = masters.get(SHOWN.master);
-  if (credentials === undefined) throw new ColonnadeError('internal', 'the sample lost its master');
+  if (credentials === undefined || options.empty) {
+    report('ready');
+    if (options.json) process.stdout.write(`${orderedText({ api: stack.api.url })}\n`);
+    return false;
+  }
+  report(`sample estate loaded: masters ${[...masters.keys()].join(', ')}`);
   await using bridge = connectBridge({
     host: stack.redis.host,
     port: stack.redis.port,
@@ -83,13 +129,13 @@ async function show(stack: Stack, options: StartOptions, report: (text: string) 
     token: credentials.token,
   });
   const demo = await demonstrate(bridge.ask, api, SHOWN.master, SHOWN.minionId);
-  if (!options.json) return void process.stdout.write(`\n${renderDemonstration(demo)}\n\n`);
   const { pillar, explanation } = demo;
   const document = { pillar, explanation: encodeTree(zExplanation, explanation), api: stack.api.url };
-  process.stdout.write(`${orderedText(document)}\n`);
+  process.stdout.write(options.json ? `${orderedText(document)}\n` : `\n${renderDemonstration(demo)}\n\n`);
+  return true;
 }
 
-function doors(stack: Stack, consoleLink: string, cliEnv: string): string {
+function doors(stack: Stack, consoleLink: string, cliEnv: string, command: string): string {
   const rows = [
     ['console (signs in once)', consoleLink],
     ['pillar-api', stack.api.url],
@@ -106,7 +152,7 @@ function doors(stack: Stack, consoleLink: string, cliEnv: string): string {
     ['admin token', stack.secrets.adminToken],
   ];
   const example = `curl -H "Authorization: Bearer ${stack.secrets.adminToken}" ${stack.api.url}/masters`;
-  const terminal = `. ${path.relative('', cliEnv)}; npx . status`;
+  const terminal = `. ${path.relative('', cliEnv)}; ${command} status`;
   return `${rows.map(([name, value]) => `  ${String(name).padEnd(26)} ${value}`).join('\n')}\n\nTry: ${example}\nFrom another terminal, here: ${terminal}\nCtrl-C stops everything.\n`;
 }
 
@@ -126,28 +172,17 @@ function partsOf({
   ];
 }
 
-/** While parts are still being started, a signal ends us at once; they end with us. */
-function leaveAtOnce(): Disposable {
-  const leave = () => process.exit(130);
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const signal of signals) process.once(signal, leave);
+/**
+ * While parts are still being started, a signal ends us at once, and they end with us. After `untilStop`, it ends the
+ * wait. A second signal changes nothing: one that is sent to the process group comes through npm too.
+ */
+function watchSignals(): { untilStop(): Promise<void> } {
+  let onSignal = (): void => process.exit(130);
+  for (const signal of STOP_SIGNALS) process.removeAllListeners(signal).on(signal, () => onSignal());
   return {
-    [Symbol.dispose]() {
-      for (const signal of signals) process.off(signal, leave);
-    },
+    untilStop: () =>
+      new Promise((resolve) => {
+        onSignal = resolve;
+      }),
   };
 }
-
-function stopSignal(): Promise<void> {
-  return new Promise((resolve) => {
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => resolve());
-  });
-}
-
-await main(process.argv.slice(2)).catch((thrown: unknown) => {
-  const wrongOption = thrown instanceof ColonnadeError && thrown.code === 'bad_request';
-  process.stderr.write(
-    `${thrown instanceof Error ? thrown.message : String(thrown)}\n${wrongOption ? `\n${usage}` : ''}`,
-  );
-  process.exitCode = wrongOption ? 2 : 1;
-});

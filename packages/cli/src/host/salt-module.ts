@@ -1,0 +1,53 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { allFields, show } from '../terminal/answers.ts';
+
+const SHIPPED = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
+
+export const saltModule = defineCommand({
+  path: 'master module',
+  summary: 'write the Salt module of this version into a folder',
+  details:
+    'The command replaces an earlier module in that folder whole. Salt also needs the Python package redis: salt-pip install redis.',
+  args: { dir: { help: 'a new folder, or one that holds an earlier module' } },
+  examples: [['master module colonnade_salt', 'then name the folder in module_dirs of the master']],
+  async run(session, { args }) {
+    requirePackage('"colonnade master module"');
+    const folder = path.resolve(args.dir);
+    if (!mayReplace(folder)) throw usageError(`${args.dir} has other files: name a new folder`);
+    try {
+      replaceFolder(folder);
+    } catch (thrown) {
+      throw usageError(`${args.dir} cannot be written: ${(thrown as Error).message}`);
+    }
+    await show(session, { folder }, allFields);
+    session.out.note(
+      `Add "module_dirs: [${folder}]" to the configuration of the master, and restart salt-master.`,
+    );
+  },
+});
+
+/** A folder of modules may also hold those of others, so each of its files must be one of ours. */
+function mayReplace(folder: string): boolean {
+  if (!existsSync(folder)) return true;
+  if (!statSync(folder).isDirectory()) return false;
+  const isOurs = (name: string) =>
+    existsSync(path.join(SHIPPED, name)) ||
+    /^lib\/|__pycache__|(?:^|\/)colonnade\w*\.(?:py|sls)$/u.test(name);
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return names.length === 0 || (names.includes('pillar/colonnade.py') && names.every(isOurs));
+}
+
+function replaceFolder(folder: string): void {
+  const draft = `${folder}.new-${process.pid}`;
+  mkdirSync(path.dirname(folder), { recursive: true });
+  cpSync(SHIPPED, draft, { recursive: true, filter: (file) => !file.endsWith('__pycache__') });
+  // Salt may run as another user.
+  execFileSync('chmod', ['-R', 'a+rX', draft]);
+  rmSync(folder, { recursive: true, force: true });
+  renameSync(draft, folder);
+}

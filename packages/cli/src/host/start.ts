@@ -1,0 +1,87 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+
+/** A part did not start. */
+const NOT_STARTED = 1;
+
+export const start = defineCommand({
+  path: 'start',
+  summary: 'run Colonnade on this host, with a sample estate',
+  details:
+    'The first start installs nats-server and redis-server if they are missing. The services get their settings from the environment. Exit codes: 0 done or stopped with Ctrl-C, 1 a part did not start, 2 wrong option, 130 interrupted while starting.',
+  options: {
+    once: { help: "show the sample minion's pillar and exit" },
+    empty: { help: 'leave out the sample estate, also at later starts with this folder' },
+    data: {
+      value: 'DIR',
+      help: 'keep everything in DIR (default: .colonnade/data; with --once a temporary folder)',
+    },
+    mergers: { value: 'N', help: 'processes that answer the masters, 1 to 16 (default: 1)' },
+    port: {
+      value: 'N',
+      help: 'HTTP port of pillar-api on 127.0.0.1 (default: that of the last start, or any free one)',
+    },
+    exchange: {
+      value: 'PORT',
+      help: 'also start the exchange on 127.0.0.1, so that services can subscribe to events',
+    },
+    'audit-policy': {
+      value: 'FILE',
+      help: 'what goes on record (audit.k8s.io/v1 Policy; default: metadata of everything); read again when it changes',
+    },
+    'audit-webhook': {
+      value: 'FILE',
+      help: 'kubeconfig file of a webhook that gets the records beside the audit log; read again after a delivery failed',
+    },
+  },
+  examples: [
+    ['start --once', 'print one merged pillar'],
+    ['start --empty --port 8080 --data colonnade-data', 'an installation of your own; Ctrl-C stops it'],
+  ],
+  async run({ env, json, out }, { options }) {
+    if (options.data === '') throw usageError('--data must name a folder');
+    const asked = {
+      once: options.once,
+      empty: options.empty,
+      data: options.data,
+      mergers: count('--mergers', options.mergers ?? '1', 1, 16),
+      httpPort: count('--port', options.port ?? '0', 0, 65_535),
+      exchangePort:
+        options.exchange === undefined ? undefined : count('--exchange', options.exchange, 0, 65_535),
+      auditPolicy: file('--audit-policy', options['audit-policy']),
+      auditWebhook: file('--audit-webhook', options['audit-webhook']),
+    };
+    requirePackage('"colonnade start"');
+    const embedded = await import('@colonnade/embedded/start');
+    try {
+      await embedded.start({ ...asked, json, env, command: commandOf(env) });
+      return 0;
+    } catch (thrown) {
+      for (const line of (thrown instanceof Error ? thrown.message : String(thrown)).split('\n'))
+        out.note(line);
+      return NOT_STARTED;
+    }
+  },
+});
+
+/** What a user types in this folder to run the command. */
+function commandOf(env: NodeJS.ProcessEnv): string {
+  if (!PACKAGE_ROOT.includes('node_modules')) return 'npx .';
+  return env.npm_command === undefined ? 'colonnade' : 'npx colonnade';
+}
+
+/** The services get the absolute path. */
+function file(name: string, given: string | undefined): string | undefined {
+  if (given === undefined) return undefined;
+  if (!existsSync(given)) throw usageError(`${name} ${given}: there is no such file`);
+  return path.resolve(given);
+}
+
+function count(name: string, text: string, min: number, max: number): number {
+  const value = /^\d{1,5}$/u.test(text) ? Number(text) : Number.NaN;
+  if (value >= min && value <= max) return value;
+  throw usageError(`${name} must be a whole number from ${min} to ${max}`);
+}

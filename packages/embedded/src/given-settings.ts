@@ -1,0 +1,34 @@
+// Which settings of the environment `colonnade start` passes on to its services.
+import { SETTING_NAMES } from './setting-names.generated.ts';
+
+/** They say where the parts of this installation, their keys and their data are. */
+const OWN = [
+  /^(?:NATS|REDIS|EXCHANGE|OPS|HTTP|PILLARS)_/u,
+  /^STORE_(?!RESTORED$)/u,
+  /^KMS_(?:STATE|ROOT_KEY_|OLD_ROOT_KEY_|IDENTITY_ISSUER$)/u,
+  /^(?:BOOTSTRAP_TOKEN_FILE|CONSOLE_CODE_FILE|AUDIT_LOG_PATH|AUDIT_LOG_COPY|HOOKS_DIR|HOOKS_STATE_DIR|HOOKS_HISTORY_COPY)$/u,
+];
+
+/** Node.js itself reads these. */
+const OF_NODE = ['NODE_EXTRA_CA_CERTS', 'TZ'];
+
+const isOwn = (name: string) => OWN.some((pattern) => pattern.test(name));
+
+/** The settings of one service that the environment has. */
+export function givenSettings(
+  service: keyof typeof SETTING_NAMES,
+  env: NodeJS.ProcessEnv,
+): Record<string, string> {
+  const forHooks =
+    service === 'hook-runner' ? (env.HOOKS_ENV ?? '').split(',').map((name) => name.trim()) : [];
+  const names = [...SETTING_NAMES[service], ...OF_NODE, ...forHooks].filter(
+    (name) => !isOwn(name) && env[name],
+  );
+  return Object.fromEntries(names.map((name) => [name, String(env[name])]));
+}
+
+/** The settings in the environment that no service gets, because `colonnade start` decides them. */
+export function ignoredSettings(env: NodeJS.ProcessEnv): string[] {
+  const names = new Set<string>([...Object.values(SETTING_NAMES).flat(), 'STORE_PATH']);
+  return [...names].filter((name) => isOwn(name) && env[name]).sort();
+}

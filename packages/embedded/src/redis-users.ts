@@ -1,0 +1,60 @@
+import { watch } from 'node:fs';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { startJob } from '@colonnade/service-kit/jobs';
+import { Redis } from 'ioredis';
+import type { RedisServer, Report } from './servers/index.ts';
+
+/** Runs commands as the administrator of a Redis, and saves its users for its next start. */
+export async function changeRedisUsers(
+  redis: RedisServer,
+  changes: readonly (readonly string[])[],
+): Promise<void> {
+  const { host, port, adminUser: username, adminPassword: password } = redis;
+  const admin = new Redis({ host, port, username, password, maxRetriesPerRequest: 1 });
+  // The command that fails has the reason too.
+  admin.on('error', () => {});
+  try {
+    for (const change of changes) await admin.call('ACL', ...change);
+    await admin.call('ACL', 'SAVE');
+  } finally {
+    admin.disconnect();
+  }
+}
+
+/** Keeps the users of Redis equal to the files that pillar-api writes into its REDIS_USERS_DIR. They are there on return. */
+export async function followRedisUsers(
+  dir: string,
+  redis: RedisServer,
+  report: Report,
+): Promise<AsyncDisposable> {
+  await mkdir(dir, { recursive: true, mode: 0o700 });
+  let loaded = new Map<string, string>();
+  const load = async () => {
+    const users = await readUsers(dir);
+    const added = [...users].filter(([user, rules]) => loaded.get(user) !== rules);
+    const changes = [
+      ...added.map(([user, rules]) => ['SETUSER', user, ...rules.split(' ')]),
+      ...[...loaded.keys()].filter((user) => !users.has(user)).map((user) => ['DELUSER', user]),
+    ];
+    if (changes.length > 0) await changeRedisUsers(redis, changes);
+    loaded = users;
+  };
+  await load();
+  const following = new AsyncDisposableStack();
+  const logFailure = (error: unknown) => report(`Redis did not get the users of ${dir}: ${String(error)}`);
+  const job = following.use(startJob({ everyMs: 5000, run: load, logFailure }));
+  const watcher = watch(dir, () => job.wake()).on('error', logFailure);
+  following.defer(() => watcher.close());
+  return following;
+}
+
+/** The rules of each user. A file is one line: `user NAME RULES`. */
+async function readUsers(dir: string): Promise<Map<string, string>> {
+  const users = new Map<string, string>();
+  for (const name of (await readdir(dir)).filter((one) => one.endsWith('.acl'))) {
+    const [, user, rules] = /^user (\S+) (.+)/u.exec(await readFile(path.join(dir, name), 'utf8')) ?? [];
+    if (user && rules) users.set(user, rules);
+  }
+  return users;
+}

@@ -1,0 +1,86 @@
+// Writes `lib/`: every program as one file, and the console. `bootstrap/bundle.mjs` runs this when a source has changed.
+import { hash } from 'node:crypto';
+import { mkdir, readdir, readFile, rm, utimes } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { buildConsole } from '../../packages/console/src/build.ts';
+import { PACKAGE_ROOT, PROGRAMS } from '../../packages/service-kit/src/programs.ts';
+import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
+import { licencesOf } from './licences.ts';
+import { BESIDE_SOURCES, BUNDLE_OPTIONS, ENGLISH_ONLY } from './options.ts';
+import { WORKERS } from './workers.ts';
+
+const LIB = path.join(PACKAGE_ROOT, 'lib');
+/** Its time says how new the bundles are. */
+const MARK = 'licences.txt';
+
+/** Large libraries that most processes never load. Each is a bundle of its own. */
+const ON_DEMAND = [
+  { name: 'mongodb', library: 'mongodb', user: 'estate-store' },
+  { name: 'opentelemetry', library: '@opentelemetry/sdk-node', user: 'service-kit' },
+];
+
+const LOAD_ON_DEMAND: Plugin = {
+  name: 'libraries on demand',
+  setup({ onResolve }) {
+    for (const { name, library } of ON_DEMAND)
+      onResolve({ filter: new RegExp(`^${library}$`) }, () => ({ path: `./${name}.cjs`, external: true }));
+  },
+};
+
+type File = readonly [name: string, content: string | Uint8Array];
+
+/** @returns for each entry point its code, and a starter whose name stays */
+async function bundle(entryPoints: Record<string, string>, more: BuildOptions = {}) {
+  const { outputFiles = [], metafile } = await build({
+    ...BUNDLE_OPTIONS,
+    plugins: [BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND],
+    // Logs name the class of an error.
+    keepNames: true,
+    ...more,
+    entryPoints,
+    outdir: LIB,
+    write: false,
+    metafile: true,
+  });
+  const files = outputFiles.flatMap(({ path: file, contents }): File[] => {
+    const name = path.basename(file, '.js');
+    const code = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
+    const starter = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${code}\`);\n`;
+    return [
+      [code, contents],
+      [`${name}.cjs`, starter],
+    ];
+  });
+  return { files, inputs: Object.keys(metafile.inputs) };
+}
+
+/** Replaces one file after the other, so that a program which starts meanwhile finds whole files. */
+async function writeLib(files: readonly File[]): Promise<void> {
+  await mkdir(path.join(LIB, 'console'), { recursive: true });
+  for (const [name, content] of files) await replaceFile(path.join(LIB, name), content, { mode: 0o644 });
+  const kept = new Set(['console', ...files.flatMap(([name]) => [name, `${name}.compiled`])]);
+  for (const name of await readdir(LIB, { recursive: true }))
+    if (!kept.has(name)) await rm(path.join(LIB, name), { force: true });
+}
+
+const began = new Date();
+const { colonnade, ...services } = PROGRAMS;
+const libraries = ON_DEMAND.map(({ name, library, user }) => {
+  const manifest = path.join(PACKAGE_ROOT, 'packages', user, 'package.json');
+  return [name, createRequire(manifest).resolve(library)];
+});
+const bundles = await Promise.all([
+  bundle({ colonnade }, { keepNames: false }),
+  bundle({ ...services, ...WORKERS }),
+  bundle(Object.fromEntries(libraries), { plugins: [] }),
+]);
+await writeLib([
+  ['warm-start.cjs', await readFile(path.join(import.meta.dirname, 'warm-start.cjs'))],
+  ...bundles.flatMap(({ files }) => files),
+  ...(await buildConsole()).map(({ name, bytes }): File => [`console/${name}`, bytes]),
+  [MARK, licencesOf(bundles.flatMap(({ inputs }) => inputs))],
+]);
+// A source that was saved meanwhile counts as newer.
+await utimes(path.join(LIB, MARK), began, began);

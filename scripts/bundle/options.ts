@@ -1,0 +1,66 @@
+// How esbuild makes one file of a program.
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import type { BuildOptions, Plugin } from 'esbuild';
+import { PACKAGE_ROOT } from '../../packages/service-kit/src/programs.ts';
+import { WORKERS } from './workers.ts';
+
+/** Never there, and asked for inside a try: what MongoDB's driver and ssh2 can use beside themselves. */
+const OPTIONAL = [
+  'kerberos',
+  'snappy',
+  'socks',
+  'aws4',
+  'gcp-metadata',
+  'mongodb-client-encryption',
+  '@mongodb-js/zstd',
+  '@aws-sdk/credential-providers',
+  'cpu-features',
+  '*.node',
+];
+
+export const BUNDLE_OPTIONS = {
+  absWorkingDir: PACKAGE_ROOT,
+  bundle: true,
+  platform: 'node',
+  // In CommonJS a module runs when it is first needed: MongoDB's driver only for a store in MongoDB.
+  format: 'cjs',
+  supported: { 'dynamic-import': false },
+  // A release has its console built already.
+  external: [...OPTIONAL, 'esbuild'],
+  logLevel: 'warning',
+} satisfies BuildOptions;
+
+/** zod has its messages in dozens of languages, and Colonnade speaks one. */
+export const ENGLISH_ONLY: Plugin = {
+  name: 'English only',
+  setup({ onLoad }) {
+    onLoad({ filter: /zod\/v4\/locales\/index\.js$/ }, () => ({
+      contents: "export { default as en } from './en.js';",
+    }));
+  },
+};
+
+/** Lets a bundle in `lib/` find the files that lie beside its sources, and the bundles of its threads. */
+export const BESIDE_SOURCES: Plugin = {
+  name: 'beside the sources',
+  setup({ onLoad }) {
+    onLoad({ filter: /\.ts$/ }, async ({ path: file }) => {
+      const text = await readFile(file, 'utf8');
+      if (!text.includes('import.meta.')) return undefined;
+      return { contents: relocate(text, path.relative(PACKAGE_ROOT, file)), loader: 'ts' };
+    });
+  },
+};
+
+function relocate(text: string, source: string): string {
+  const fromLib = (file: string) => `require('node:path').join(__dirname, ${JSON.stringify(file)})`;
+  return text
+    .replace(/new URL\('([^']+)', import\.meta\.url\)/gu, (whole, target: string) => {
+      const file = path.join(path.dirname(source), target);
+      const [worker] = Object.entries(WORKERS).find(([, one]) => one === file) ?? [];
+      return worker === undefined ? whole : fromLib(`${worker}.cjs`);
+    })
+    .replaceAll('import.meta.url', `require('node:url').pathToFileURL(${fromLib(`../${source}`)})`)
+    .replaceAll('import.meta.dirname', fromLib(`../${path.dirname(source)}`));
+}

@@ -1,0 +1,5 @@
+/** The threads that services start. Each is a bundle of its own. */
+export const WORKERS = {
+  'writer-worker': 'packages/estate-store/src/sqlite/writer-worker.ts',
+  'schema-worker': 'services/pillar-api/src/schemas/worker.ts',
+} as const;
