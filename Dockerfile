@@ -11,5 +11,5 @@ COPY --from=release /usr/local/bin/node /usr/local/bin/node
 COPY --from=release /opt/colonnade /opt/colonnade
 WORKDIR /opt/colonnade
 USER 10001:10001
-# A service is `node services/NAME/src/main.ts`. No service writes to the image, so run it read-only.
-CMD ["node", "packages/cli/src/main.ts", "--help"]
+# A service is `node lib/NAME.cjs`. No service writes to the image, so run it read-only.
+CMD ["node", "lib/colonnade.cjs", "--help"]

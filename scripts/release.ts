@@ -1,15 +1,11 @@
-// `npm run release`: the services with their packages, as an archive for hosts or as a folder for the image.
-// It imports no package, so that it runs in a fresh checkout.
-import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+// `npm run release`: the npm package as an archive for hosts, or as a folder for the image.
+// It imports the workspace only after installing it, so that it runs in a fresh checkout.
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import manifest from '../package.json' with { type: 'json' };
-import { resolveCache } from './bootstrap/cache.mjs';
-import { ensurePnpm } from './bootstrap/dependencies.mjs';
-import { installEnv, runInstaller } from './bootstrap/npm.mjs';
-import { StepError, step } from './bootstrap/steps.mjs';
+import { ensureBundle } from './bootstrap/bundle.mjs';
 
 const root = path.dirname(import.meta.dirname);
 const ARCHIVE = `dist/colonnade-${manifest.version}.tar.gz`;
@@ -18,57 +14,24 @@ const USAGE = `npm run release [-- --archive FILE | --folder DIR]
   --archive FILE   write the release to this file (default: ${ARCHIVE})
   --folder DIR     write it into a new folder, unpacked`;
 
-const FILES = [
-  'package.json',
-  'pnpm-lock.yaml',
-  'pnpm-workspace.yaml',
-  'test/package.json',
-  'LICENSE',
-  'README.md',
-  'CHANGELOG.md',
-];
-const FOLDERS = ['docs', 'infra', 'packages', 'scripts', 'services'];
-const FOR_DEVELOPERS = /\/(node_modules|__pycache__|dist|\.colonnade)$|^\w+\/[^/]+\/tests?$|\.test\.ts$/u;
-const NEVER_LOADED = /\.(map|d\.[cm]?ts)$/u;
+async function prepare() {
+  const { program } = await ensureBundle();
+  if (program.endsWith('.ts'))
+    throw new Error('a release needs the bundler: install the packages without --prod');
+  return await import('../packages/deploy/src/release-files.ts');
+}
 
 async function writeFolder(folder: string): Promise<void> {
   if (existsSync(folder)) throw new Error(`${folder} exists already: name a new folder`);
-  const filter = (file: string) => !FOR_DEVELOPERS.test(path.relative(root, file));
-  for (const name of [...FILES, ...FOLDERS]) {
-    cpSync(path.join(root, name), path.join(folder, name), { recursive: true, filter });
-  }
-  const cache = resolveCache(root, process.env);
-  const env = { ...installEnv(cache, process.env), CI: 'true' };
-  const install = [
-    'install',
-    '--frozen-lockfile',
-    '--prod',
-    '--prefer-offline',
-    '--package-import-method=copy',
-  ];
-  const pnpm = await ensurePnpm(cache, env);
-  await step('packages of the release', () =>
-    runInstaller([process.execPath, pnpm, ...install], { cwd: folder, env }),
-  );
-  prune(path.join(folder, 'node_modules'));
-  // Each service has an account of its own, whatever the umask of this checkout was.
-  execFileSync('chmod', ['-R', 'a+rX,go-w', folder]);
-}
-
-function prune(folder: string): void {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const file = path.join(folder, entry.name);
-    if (entry.isDirectory()) prune(file);
-    else if (NEVER_LOADED.test(entry.name)) rmSync(file);
-  }
+  (await prepare()).writeRelease(folder);
 }
 
 async function writeArchive(file: string): Promise<void> {
+  const { packRelease } = await prepare();
   const draft = mkdtempSync(path.join(tmpdir(), 'colonnade-release-'));
   try {
-    await writeFolder(path.join(draft, 'colonnade'));
     mkdirSync(path.dirname(file), { recursive: true });
-    execFileSync('tar', ['-C', draft, '-czf', `${file}.partial`, 'colonnade']);
+    packRelease(`${file}.partial`, draft);
     renameSync(`${file}.partial`, file);
   } finally {
     rmSync(draft, { recursive: true, force: true });
@@ -83,6 +46,6 @@ try {
   if (!help) await (folder === undefined ? writeArchive(target) : writeFolder(target));
   console.log(help ? USAGE : target);
 } catch (thrown) {
-  console.error(thrown instanceof StepError ? thrown.report() : (thrown as Error).message);
+  console.error((thrown as Error).message);
   process.exitCode = 1;
 }

@@ -1,4 +1,5 @@
 // `npm run bench`: each figure beside its floor, in the same run. Nothing here is a test: no figure makes it fail.
+
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -23,6 +24,7 @@ import { policies } from './figures/policies.ts';
 import { rewrap } from './figures/rewrap.ts';
 import { saltExport } from './figures/salt-export.ts';
 import { size } from './figures/size.ts';
+import { start } from './figures/start.ts';
 import { storm } from './figures/storm.ts';
 import { tls } from './figures/tls.ts';
 import { writes } from './figures/writes.ts';
@@ -52,6 +54,7 @@ const figures: readonly Figure[] = [
     identity,
     webConsole,
     rewrap,
+    start,
     tls,
   ],
 ];

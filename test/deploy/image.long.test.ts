@@ -34,10 +34,8 @@ describe('the image', { skip }, () => {
     assert.equal(run({ command: ['id', '-un'] }).stdout, 'colonnade\n');
     assert.match(run({ command: ['touch', 'x'] }).stderr, /Read-only/u);
     assert.match(run().stdout, /pillar/u);
-    const build =
-      "for (const { name } of await (await import('./packages/console/src/index.ts')).buildConsole()) console.log(name)";
-    const built = run({ command: ['node', '--input-type=module', '--eval', build] });
-    assert.match(built.stdout, /main\.js/u, `the console is built without writing: ${built.stderr}`);
+    assert.match(run({ command: ['ls', 'lib/console'] }).stdout, /main\.js/u);
+    // Units of operators name the paths of the sources.
     const { status, stderr } = run({ command: ['node', 'services/tls-rotator/src/main.ts'] });
     assert.equal(status, 78, `it loads, and misses its settings: ${stderr}`);
   });

@@ -35,7 +35,12 @@ test('kube-apiserver takes the kustomization, an upgrade of it, and its pods und
     assert.ok(status < 300, `${one.kind} ${one.metadata.name}: ${inspect(value, { depth: 5 })}`);
   };
   const deploy = async (image: string) => {
-    await operator.describe({ kubernetes: 'pillars', url: 'https://pillars.example', image });
+    await operator.describe({
+      kubernetes: 'pillars',
+      url: 'https://pillars.example',
+      image,
+      scale_on_backlog: true,
+    });
     const text = await operator.run(`colonnade deploy files out >/dev/null; ${tools}/kustomize build out`);
     const manifests = parseAllDocuments(text).map((document) => document.toJS());
     for (const one of manifests) await apply(one);
@@ -63,5 +68,8 @@ test('kube-apiserver takes the kustomization, an upgrade of it, and its pods und
 
   const [metric] = /colonnade_\w+/u.exec(await operator.run('cat out/pillar-merger.yaml')) ?? [];
   assert.ok((await readFile(`${checkout}/docs/reference/metrics.md`, 'utf8')).includes(`\`${metric}\``));
-  assert.equal(await operator.run('grep -rlFf secrets/root-key out'), 'out/secrets.yaml\n');
+  assert.equal(
+    await operator.run('tr -d "\\n" <secrets/root-key | base64 | grep -rlFf - -f secrets/root-key out'),
+    'out/secrets.yaml\n',
+  );
 });

@@ -1,20 +1,18 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { findNatsServer } from '@colonnade/embedded/servers';
 import { parse, stringify } from 'yaml';
 import { bundledCli } from '../../packages/cli/test/support.ts';
 import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyLibrary } from '../support/salt.ts';
+import { compilePillar } from '../support/compile-pillar.ts';
 
 export const checkout = path.join(import.meta.dirname, '..', '..');
 
 export type Operator = Awaited<ReturnType<typeof createOperator>>;
 
-/** Somebody with an empty folder, a shell, nats-server, and the command `colonnade` as one file. */
+/** Somebody with an empty folder, a shell, nats-server, and the command `colonnade`. */
 export async function createOperator() {
   const nats = path.dirname((await findNatsServer({ report: () => {} })).path);
   const cli = await bundledCli({ PATH: `${process.env.PATH}:${nats}` });
@@ -64,28 +62,10 @@ export async function compileInSalt(
   master: string,
   minion: string,
 ): Promise<Record<string, unknown>> {
-  const python = await ensureVenv(
-    'salt-3008',
-    await readRequirements(path.join(checkout, 'test/salt/requirements-3008.txt')),
-  );
-  const [dir, files] = [at('salt'), at(`secrets/masters/${master}`)];
-  if (await mkdir(dir, { recursive: true })) await copyLibrary(path.join(dir, 'lib'));
+  const files = at(`secrets/masters/${master}`);
   const given = parse(
     (await readFile(path.join(files, 'colonnade.conf'), 'utf8')).replaceAll('/etc/salt/colonnade', files),
   );
-  const own = {
-    root_dir: dir,
-    id: master,
-    module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')],
-    enable_fqdns_grains: false,
-  };
-  await writeFile(path.join(dir, 'master'), stringify({ ...given, ...own }));
-  const compile = `import json, salt.config, salt.pillar
-options = salt.config.master_config('master')
-print(json.dumps(salt.pillar.Pillar(options, {'id': '${minion}'}, '${minion}', 'base').compile_pillar()))`;
-  const { stdout } = await promisify(execFile)(python, ['-c', compile], {
-    cwd: dir,
-    env: { ...process.env, PYTHONPATH: path.join(dir, 'lib') },
-  });
-  return JSON.parse(stdout);
+  const config = { ...given, id: master, module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')] };
+  return await compilePillar(at('salt'), config, minion);
 }

@@ -1,13 +1,11 @@
-// Three empty hosts, and an operator who has a release and a hook for them.
+// Three empty hosts, and an operator who has the package and a hook for them.
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { skipWithoutNodes, skipWithoutSystemd } from '../support/kube-nodes/network.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { startSpanCollector } from '../support/span-collector.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type Host, startHosts } from './hosts.ts';
-import { checkout, compileInSalt, createOperator } from './operator.ts';
+import { compileInSalt, createOperator } from './operator.ts';
 import { skipWithoutProxy } from './programs.ts';
 
 /** Most looks start a program, and the hosts need the processor meanwhile. */
@@ -29,16 +27,12 @@ export async function skipWithoutSite(): Promise<false | string> {
 /** The whole audit log of a host. */
 export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT}/*.log`);
 
-/** Boots the hosts and builds `first.tar.gz`. Nothing is installed yet. */
+/** Boots the hosts. Nothing is installed yet. */
 export async function startSite() {
   await using started = new AsyncDisposableStack();
   const operator = started.use(await createOperator());
-  const release = [`${checkout}/scripts/release.ts`, '--archive', operator.at('first.tar.gz')];
-  const built = promisify(execFile)(process.execPath, release);
-  built.catch(() => {});
   const hosts = started.use(await startHosts());
   const collector = started.use(await startSpanCollector(hosts.gateway));
-  await built;
   await operator.run(`mkdir -p hooks.d/pillar-changed; cd hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
 
@@ -100,7 +94,6 @@ colonnade audit verify --log log/audit.log`);
     describeAs: (changes: object = {}) =>
       operator.describe({
         hosts: hosts.all.map(({ address }) => address),
-        release: 'first.tar.gz',
         url: `https://${hosts.all[1].address}:8443`,
         ssh: hosts.ssh,
         settings: { 'pillar-merger': collector.env, 'crypto-kms': collector.env },

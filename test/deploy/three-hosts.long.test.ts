@@ -10,7 +10,7 @@ import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
 import { onHosts } from '../examples/examples.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Host, Hosts } from './hosts.ts';
-import { type Operator, signAgain } from './operator.ts';
+import { checkout, type Operator, signAgain } from './operator.ts';
 import {
   auditOf,
   type Contents,
@@ -21,11 +21,10 @@ import {
   startSite,
 } from './site.ts';
 
-/** In this release, the process of each service is called "second SERVICE". The last copy of a file in an archive wins. */
-const SECOND_RELEASE = `file=colonnade/packages/service-kit/src/run-service.ts
-gzip -dc first.tar.gz >second.tar; tar -xpf second.tar $file
-echo "process.title = 'second ' + process.argv[1].split('/').at(-3);" >>$file
-tar -rf second.tar $file; gzip -1 second.tar`;
+/** In this release, the process of each service is called "second SERVICE". */
+const SECOND_RELEASE = `'${process.execPath}' '${checkout}/scripts/release.ts' --folder second/colonnade
+echo "if (require('node:worker_threads').isMainThread) process.title = 'second ' + require('node:path').basename(process.argv[1], '.cjs');" >>second/colonnade/lib/warm-start.cjs
+tar -C second -cf - colonnade | gzip -1 >second.tar.gz`;
 
 describe('an installation on three hosts', { skip: await skipWithoutSite(), timeout: 1_800_000 }, () => {
   let site: Site;
@@ -49,7 +48,14 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
 
   test('one command installs it, and Salt gets a secret', async () => {
     await site.describeAs();
+    assert.match(
+      await runExample('deploy apply --dry-run'),
+      new RegExp(`^${c.address}: mongodb +install$`, 'mu'),
+    );
+    await operator.run('[ ! -e secrets ]');
     await runExample('deploy apply');
+    assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
+    await a.sh('/opt/colonnade/bin/colonnade audit tail --lines 1 --once');
     await runExample('deploy master salt-east');
     await operator.run('printf first | colonnade pillar create password --root --secret');
     await site.untilSaltGets('first');
@@ -114,9 +120,24 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
 
   test('nothing replaces its keys, its servers or its data by mistake', async () => {
     await operator.refused(
-      'mkdir other; cp colonnade.yaml first.tar.gz other; colonnade deploy apply --file other/colonnade.yaml',
+      'mkdir other; cp colonnade.yaml other; colonnade deploy apply --file other/colonnade.yaml',
+      /is installed, and .*root-key is missing/u,
+    );
+    const applyOther = 'colonnade deploy apply --file other/colonnade.yaml';
+    await operator.refused(
+      `mkdir other/secrets; cp secrets/root-key other/secrets; ${applyOther}`,
+      /missing in .*: admin-token, .*ca\.crt, /u,
+    );
+    assert.equal(await operator.run('ls other/secrets'), 'root-key\n');
+    await operator.refused(
+      `cp -r secrets other; echo other >other/secrets/redis-merger; ${applyOther}`,
+      /replace redis-merger on the hosts.*add --yes/u,
+    );
+    await operator.refused(
+      `openssl rand -base64 32 >other/secrets/root-key; ${applyOther}`,
       /installed with another root key/u,
     );
+    await operator.run('rm -r other/secrets');
     await site.describeAs({ hosts: [b.address] });
     await operator.refused('colonnade deploy apply', /to change that, restore a backup/u);
     await site.describeAs({ streams: { audit_mib: 100 } });
@@ -160,6 +181,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     const [ca, token] = await Promise.all(
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
     );
+    assert.match(await operator.run('colonnade deploy apply --dry-run'), /pillar-api +restart/u);
     const upgrade = operator.run('colonnade deploy apply 2>&1');
     const statuses: number[] = [];
     while (!(await Promise.race([upgrade, sleep(500)]))) {
@@ -178,7 +200,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       [b, ['audit-sink']],
       [c, []],
     ] as const) {
-      const running = await host.sh("pgrep -af '^second |[s]rc/main.ts' | cut -d ' ' -f 2,3");
+      const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3");
       assert.deepEqual(
         running.trim().split('\n').sort(),
         [...everywhere, ...more].map((name) => `second ${name}`).sort(),
@@ -190,7 +212,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     backedUp = await site.readContents(a);
     await runExample('backup create backups/monday');
     await runExample('backup verify backups/monday');
-    assert.match(await runExample('backup drill backups/monday'), /^decrypted +3$/mu);
+    assert.match(await runExample('backup drill backups/monday'), /^decrypted +3$.*^sign_in +works/msu);
     // Earlier releases wrote no counts of rows.
     await operator.run('cp -r backups/monday plain; rm plain/estate-rows.json');
     await signAgain(operator, 'plain');
@@ -209,17 +231,34 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     );
   });
 
-  test('the backup restores onto one empty host, with SQLite', async () => {
+  test('the backup and the root key restore onto one empty host, with SQLite and other ports', async () => {
     await Promise.all([a.destroy(), b.destroy().then(b.boot), c.destroy()]);
-    await site.describeAs({ hosts: [b.address] });
-    await runExample('backup restore backups/monday');
+    await site.describeAs({
+      hosts: [b.address],
+      url: undefined,
+      ports: { api: 443, redis: 7380, 'crypto-kms': 9082 },
+    });
+    await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-* secrets');
+    const told = await runExample('backup restore backups/monday', '2>&1');
+    assert.match(told, /The master salt-east gets no pillars yet\. Run "colonnade deploy master salt-east"/u);
     await site.assertRestored(b, backedUp, 'second');
+    assert.match(await auditOf(b), /"resource":"tokens".*"subresource":"bootstrap"/u);
   });
 
   test('a restore over a running host keeps its data aside, and hooks and records go on', async () => {
     await runExample('backup restore backups/monday --replace', '--yes --verify');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
     await site.assertGoesOn([b], backedUp);
+  });
+
+  test('a lost folder of secrets is rebuilt from the host, and the master goes on with its files', async () => {
+    await operator.run('rm -r lost; mv secrets lost');
+    await operator.refused('colonnade deploy recover', /no host holds .*operator\.nk.*ca\.key.*add --yes/su);
+    await runExample('deploy recover --yes');
+    await operator.run('cmp lost/root-key secrets/root-key; colonnade pillar reveal password --root');
+    await operator.run('cp -r lost/masters secrets');
+    await site.untilSaltGets('second');
+    await site.untilRuns('colonnade status');
   });
 
   test('the remaining examples of --help work', async () => {

@@ -8,22 +8,22 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import { toolsCache } from '@colonnade/embedded/servers';
+import { packageFiles } from '../../packages/deploy/src/release-files.ts';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
+import { compilePillar } from '../support/compile-pillar.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { startAsUser } from './start-as-user.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
-const CONTENT = [
-  '.colonnade/cli/colonnade.cjs',
-  'LICENSE',
-  'README.md',
-  'package.json',
-  'scripts/colonnade.mjs',
-];
+/** A bundle names the folders of its sources, so its hash can differ between checkouts. */
+const withoutHash = (file: string) => file.replace(/\.[0-9a-f]{12}\.js$/u, '.js');
 const VERSION = /^\d+\.\d+\.\d+\n$/u;
 
-describe('the npm package of the command', { timeout: 900_000 }, () => {
+describe('the npm package', { timeout: 900_000 }, () => {
   const owned = new AsyncDisposableStack();
   let dir: string;
   let repository: string;
@@ -39,6 +39,7 @@ describe('the npm package of the command', { timeout: 900_000 }, () => {
       PATH: `${path.dirname(process.execPath)}${path.delimiter}${process.env.PATH}`,
       npm_config_cache: path.join(dir, 'cache'),
       npm_config_audit: 'false',
+      COLONNADE_CACHE: toolsCache(process.env),
       ...more,
     };
     return (await promisify(execFile)(command, args, { cwd, env })).stdout;
@@ -54,11 +55,15 @@ describe('the npm package of the command', { timeout: 900_000 }, () => {
       one.isFile(),
     );
     assert.deepEqual(
-      files.map((one) => path.relative(installed, path.join(one.parentPath, one.name))).sort(),
-      CONTENT,
+      files.map((one) => withoutHash(path.relative(installed, path.join(one.parentPath, one.name)))).sort(),
+      packageFiles().map(withoutHash).sort(),
     );
     const command = path.join(folder, 'node_modules', '.bin', 'colonnade');
     assert.match(await run(folder, [command, 'pillar', 'list', '--help']), /Examples:/u);
+    assert.match(
+      await run(folder, ['npx', 'colonnade', 'start', '--once']),
+      /received it over Redis.*overrode/su,
+    );
     return command;
   };
 
@@ -78,13 +83,34 @@ describe('the npm package of the command', { timeout: 900_000 }, () => {
   });
   after(() => owned.disposeAsync());
 
-  test('installs from the tarball, and tells an old Node.js which one it needs', async () => {
+  test('installs from the tarball, and gives a real Salt master its pillar', async () => {
     const command = await install('tarball', tarball);
-    const old = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'})`;
-    await assert.rejects(run(dir, [process.execPath, old, command]), {
-      code: 2,
-      stderr: /needs Node\.js 24/u,
-    });
+    const folder = path.join(dir, 'tarball');
+    await using started = await startAsUser(command, folder, ['--empty']);
+    await started.shell(`colonnade master create salt-test --save salt-test; colonnade master module module
+printf s3cret | colonnade pillar create password --root --secret`);
+    const colonnade = {
+      master: 'salt-test',
+      port: started.redisPort,
+      username: 'master-salt-test',
+      password_file: path.join(folder, 'salt-test', 'redis-password'),
+      token_file: path.join(folder, 'salt-test', 'token'),
+    };
+    const config = { ext_pillar: [{ colonnade }], module_dirs: [path.join(folder, 'module')] };
+    // Salt gives up after two seconds, which a busy machine can take for a first merge.
+    await waitFor(
+      'the secret in Salt',
+      async () => (await compilePillar(path.join(folder, 'salt'), config, 'web-1')).password === 's3cret',
+      { limitMs: 180_000 },
+    );
+    assert.match(await (await fetch(`${started.url}/console/main.js`)).text(), /colonnade/iu);
+    assert.equal((await fetch(`${started.url}/docs`)).status, 200);
+  });
+
+  test('hands over to Node.js 24 when an older one runs it', async () => {
+    const command = path.join(dir, 'tarball', 'node_modules', '.bin', 'colonnade');
+    const old = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});Object.defineProperty(process,'version',{value:'v20.0.0'})`;
+    assert.match(await run(dir, [process.execPath, old, command, '--version']), VERSION);
   });
 
   test('runs with npx, from the tarball and in the checkout', async () => {

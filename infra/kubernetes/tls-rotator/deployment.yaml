@@ -24,7 +24,8 @@ spec:
       containers:
         - name: tls-rotator
           image: colonnade:0.1.0
-          command: [node, services/tls-rotator/src/main.ts]
+          # A core dump would hold private keys.
+          command: [sh, -ec, 'ulimit -c 0; exec node lib/tls-rotator.cjs']
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

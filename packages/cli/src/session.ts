@@ -41,9 +41,9 @@ export function createSession(
     csv: options.csv ?? false,
     api() {
       if (api !== undefined) return api;
-      const { url, token, caFile } = apiSettings(env, chosen);
+      const { url, token, caFile, otherUrls } = apiSettings(env, chosen);
       trustAuthority(caFile);
-      api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS });
+      api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
       return api;
     },
     async inspector() {

@@ -162,6 +162,15 @@ export const kmsDeleteReader = defineGranted({
   response: z.strictObject({ deleted: z.boolean() }),
 });
 
+/** Whether crypto-kms has read this token from its own BOOTSTRAP_TOKEN_FILE, and no admin has deleted it since. */
+export const kmsHasBootstrap = defineEndpoint({
+  subject: subjectOf('kms', 'readers-bootstrap.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ token_id: z.string().min(1).max(32) }),
+  response: z.strictObject({ registered: z.boolean() }),
+});
+
 export const IDENTITY_ISSUER = 'colonnade';
 export const BRIDGE_AUDIENCE = 'colonnade:bridge';
 /** `typ` in the header of a master's token: no other token of the same issuer can stand in for one (RFC 8725, 3.11). */

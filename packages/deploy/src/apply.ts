@@ -1,39 +1,72 @@
-import path from 'node:path';
-import { ColonnadeError } from '@colonnade/contracts';
-import { natsUrl } from './config/nats.ts';
-import { install, runtimeOf, uninstall } from './hosts/install.ts';
-import { checkHosts, prepareHosts } from './hosts/prepare.ts';
+import { dropHost } from './hosts/drop.ts';
+import { install, runtimeOf, STARTED, uninstall } from './hosts/install.ts';
+import { prepareFiles, prepareHosts } from './hosts/prepare.ts';
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
 import { type Installation, type Instance, instancesOf } from './installation.ts';
-import { checkMastersKept } from './masters.ts';
+import { writeOperatorFiles } from './operator-files.ts';
 import { type Part, SERVERS, SERVICES } from './parts.ts';
+import { type Plan, renewSecrets } from './plan.ts';
 import { retry } from './retry.ts';
-import { writePrivate } from './secrets.ts';
 import { callApi, findApi } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
 import { provisionRedis } from './servers/redis.ts';
-import { messageOf, quote } from './text.ts';
+import { messageOf } from './text.ts';
+
+/** Processes with the old and the new text of such a secret cannot work together, so they all restart at once. */
+const SHARED_BY: Readonly<Record<string, Part>> = {
+  'nats-routes': 'nats',
+  'exchange-routes': 'exchange',
+  'mongodb-members': 'mongodb',
+  'redis-admin': 'redis',
+  'redis-replica': 'redis',
+  sentinel: 'sentinel',
+};
 
 /**
  * Makes the hosts run what the description says: installs, changes or upgrades. It can be run again at any point.
+ * @returns what is left for the operator to do
  * @throws ColonnadeError `misconfigured`; `unavailable` at the first process that does not become ready
  */
-export async function apply(site: Installation): Promise<void> {
-  if (site.description.kubernetes)
-    throw new ColonnadeError(
-      'misconfigured',
-      'this command needs "hosts". With Kubernetes, run "colonnade deploy files DIR", then "kubectl apply -k DIR"',
-    );
-  const release = await checkHosts(site);
-  await checkMastersKept(site);
+export async function apply(site: Installation, plan: Plan): Promise<string[]> {
+  const { release, installed, replaced } = plan;
+  renewSecrets(site.secrets, plan.renewed);
+  await prepareFiles(site);
+  // Before the proxies forget them, because only the proxies' files name these hosts.
+  for (const host of plan.dropped) {
+    const left = await dropHost(site, host, installed);
+    if (left !== undefined) site.say(left);
+  }
   await prepareHosts(site, release);
   if (!site.description.exchange)
     await Promise.all(site.hosts.map((host) => uninstall(site, { part: 'exchange', host })));
+  const together = instancesOf(site, [...new Set(replaced.flatMap((name) => SHARED_BY[name] ?? []))]);
+  await Promise.all(
+    together.map(({ part, host }) =>
+      runOn(
+        site,
+        host,
+        `[ ! -e ${STARTED}/${part} ] || { : >${STARTED}/${part}; ${runtimeOf(site, host).stop(part)}; }`,
+      ),
+    ),
+  );
   await startServers(site, release);
   await startServices(site, release);
+  return [
+    ...(replaced.includes('admin-token')
+      ? ['The old admin token stays valid. Find it with "colonnade token list", and delete it.']
+      : []),
+    ...(replaced.some((name) => /^ca\./u.test(name))
+      ? [
+          'The CA has changed. Run "colonnade deploy master ID" for each master, and give it the new ca.crt. Other clients need that file too, at the latest when the certificates are renewed.',
+        ]
+      : []),
+    ...(replaced.includes('tls-rotator.nk')
+      ? ['If you run tls-rotator, give it the new secrets/tls-rotator.nk.']
+      : []),
+  ];
 }
 
 /** Sets up running servers: the replica set, its users, and the streams. @throws ColonnadeError */
@@ -62,7 +95,7 @@ export async function startServices(site: Installation, release: Release): Promi
   await retry(site, 'the streams', () => provisionStreams(site, false));
   await rollOut(site, SERVICES, release);
   await retry(site, 'the API', async () => callApi(site, `${await findApi(site)}/masters`));
-  writeCliEnv(site);
+  writeOperatorFiles(site);
 }
 
 /** Starts what is down, all at once. Then replaces what works, one process at a time, so that a majority stays. */
@@ -78,8 +111,12 @@ async function rollOut(
   const down = all.filter((_, index) => looks[index]?.status === 'rejected');
   await Promise.all(
     [...Map.groupBy(down, ({ host }) => host)].map(async ([host, instances]) => {
-      site.say(`${host}: starting ${instances.map(({ part }) => part).join(', ')}`);
-      for (const instance of instances) await install(site, instance, release);
+      const started: Part[] = [];
+      for (const instance of instances)
+        if (await install(site, instance, release)) started.push(instance.part);
+      const others = instances.map(({ part }) => part).filter((part) => !started.includes(part));
+      if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
+      if (others.length > 0) site.say(`${host}: unchanged, and not ready yet: ${others.join(', ')}`);
     }),
   );
   await onceStarted?.();
@@ -101,19 +138,4 @@ export async function untilReady(site: Installation, instance: Instance): Promis
     () => probe(site, instance),
     async () => `. Its log: ${(await log()).replaceAll('\n', ' | ')}`,
   );
-}
-
-function writeCliEnv(site: Installation): void {
-  const variables = {
-    URL: site.url,
-    TOKEN_FILE: site.secrets.path('admin-token'),
-    CA_FILE: site.secrets.path('ca.crt'),
-    NATS_URL: natsUrl(site),
-    NATS_NKEY_FILE: site.secrets.path('operator.nk'),
-    NATS_CA_FILE: site.secrets.path('ca.crt'),
-  };
-  const lines = Object.entries(variables).map(
-    ([name, value]) => `export COLONNADE_${name}=${quote(value)}\n`,
-  );
-  writePrivate(path.join(site.dir, 'cli.env'), lines.join(''));
 }

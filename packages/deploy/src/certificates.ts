@@ -15,8 +15,27 @@ export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Da
 
 /** The certificate of a CA as PEM. A new CA is valid for ten years. */
 export function authority(secrets: Secrets, name: Authority = 'ca'): string {
+  return `${secrets.get(`${name}.crt`, () => signAuthority(secrets, name, name))}\n`;
+}
+
+/**
+ * Gives a CA a new key. Its file keeps the old certificate behind the new one, so that the servers' certificates stay
+ * valid until they are renewed.
+ */
+export function renewAuthority(secrets: Secrets, name: string): void {
+  const old = secrets.find(`${name}.crt`) ?? '';
+  secrets.remove(`${name}.key`);
+  // Clients find the issuer by its name, so the two must differ.
+  secrets.put(`${name}.crt`, `${signAuthority(secrets, name, `${name} ${Date.now()}`)}${old}`);
+}
+
+/** Whether `deploy` made this CA. */
+export const isOwnAuthority = (pem: string): boolean =>
+  new X509Certificate(pem).subject.startsWith('CN=Colonnade ');
+
+function signAuthority(secrets: Secrets, name: string, title: string): string {
   const extensions = ['basicConstraints=critical,CA:TRUE', 'keyUsage=critical,keyCertSign,cRLSign'];
-  return `${secrets.get(`${name}.crt`, () => sign(secrets, name, extensions, ['-days', '3650']))}\n`;
+  return sign(secrets, name, extensions, ['-days', '3650'], title);
 }
 
 /**
@@ -62,12 +81,13 @@ function sign(
   name: string,
   extensions: readonly string[],
   more: readonly string[],
+  title = name,
 ): string {
   secrets.get(`${name}.key`, () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     return String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
   });
-  const subject = ['-key', secrets.path(`${name}.key`), '-subj', `/CN=${`Colonnade ${name}`.slice(0, 64)}`];
+  const subject = ['-key', secrets.path(`${name}.key`), '-subj', `/CN=${`Colonnade ${title}`.slice(0, 64)}`];
   const added = ['subjectKeyIdentifier=hash', ...extensions].flatMap((one) => ['-addext', one]);
   try {
     return execFileSync('openssl', ['req', '-x509', '-config', '/dev/null', ...subject, ...added, ...more], {

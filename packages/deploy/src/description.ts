@@ -1,17 +1,28 @@
 import { readFileSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { ColonnadeError } from '@colonnade/contracts';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { SERVERS, SERVICES } from './parts.ts';
+import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
 import { messageOf } from './text.ts';
 
-const EXAMPLE = '{hosts: [a.example, b.example, c.example], release: colonnade-0.1.0.tar.gz}';
+const EXAMPLE = '{hosts: [a.example, b.example, c.example]}';
 
 const zHost = z
   .string()
   .toLowerCase()
+  .refine((host) => !isIPv6(host.replace(/^\[|\]$/gu, '')), {
+    error:
+      'is an IPv6 address, and the servers listen on IPv4 only: give an IPv4 address, or a name that has one',
+    abort: true,
+  })
   .regex(/^[a-z0-9][a-z0-9.-]*$/u, 'must be a host name or an IPv4 address, without user or port');
 const zMib = z.coerce.number().int().min(16);
+const zPort = z
+  .string()
+  .regex(/^\d+$/u, 'must be a number')
+  .transform(Number)
+  .pipe(z.number().min(1).max(65_535));
 const zVariables = z.record(z.string().regex(/^[A-Za-z_]\w*$/u), z.string());
 
 const zFields = z.strictObject({
@@ -31,6 +42,7 @@ const zFields = z.strictObject({
   image: z.string().min(1).optional(),
   images: z.partialRecord(z.enum([...SERVERS, 'proxy']), z.string()).default({}),
   url: z.url({ protocol: /^https$/u, error: 'must begin with https://' }).optional(),
+  ports: z.partialRecord(z.enum(Object.keys(PORT_NAMES) as (keyof typeof PORT_NAMES)[]), zPort).default({}),
   ssh: z.array(z.string(), 'must be a list of options, such as [-l, admin]').default([]),
   streams: z
     .strictObject({
@@ -41,12 +53,25 @@ const zFields = z.strictObject({
     })
     .prefault({}),
   exchange: z.stringbool('must be true or false').default(false),
+  scale_on_backlog: z.stringbool('must be true or false').default(false),
   settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
 });
 
 const zDescription = zFields
   .refine((d) => !d.hosts !== !d.kubernetes, 'needs either "hosts" or "kubernetes"')
-  .refine((d) => !d.release !== !d.image, 'needs either "release" (systemd) or "image" (containers)')
+  .refine((d) => !(d.release && d.image), 'takes "release" (systemd) or "image" (containers), not both')
+  .refine(
+    (d) => !d.kubernetes || Object.keys(d.ports).length === 0,
+    '"ports" is for hosts: in Kubernetes, set the port at your ingress',
+  )
+  .refine((d) => {
+    const ports = Object.values(portsOf(d.ports));
+    return new Set(ports).size === ports.length;
+  }, 'ports: two parts would have the same port')
+  .refine(
+    (d) => Object.entries(d.ports).every(([name, port]) => port >= 1024 || (name === 'api' && !d.image)),
+    'ports: only "api" can be below 1024, and not with "image"',
+  )
   .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
 
 /** What an operator writes into colonnade.yaml. */
@@ -57,6 +82,8 @@ export function readDescription(file: string): Description {
   const result = zDescription.safeParse(readYaml(file) ?? {});
   if (result.success) return result.data;
   const faults = result.error.issues.map(({ code, path, message }) => {
+    if (path.join() === 'ports' && code === 'unrecognized_keys')
+      return `ports: ${message} (known: ${Object.keys(PORT_NAMES).join(', ')})`;
     if (path.length > 0) return `${path.join('.')}: ${message}`;
     return code === 'unrecognized_keys'
       ? `${message} (known: ${Object.keys(zFields.shape).join(', ')})`

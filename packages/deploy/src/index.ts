@@ -6,4 +6,6 @@ export { restoreBackup } from './backup/restore.ts';
 export { examine, type Finding } from './doctor.ts';
 export { type Installation, openInstallation } from './installation.ts';
 export { addMaster } from './masters.ts';
+export { listChanges, makePlan, questionOf } from './plan.ts';
+export { recoverSecrets } from './recover.ts';
 export { writeFiles } from './write-files.ts';

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { type Description, readDescription } from './description.ts';
-import { isService, PARTS, type Part, PORTS, PROGRAMS, STATE_ROOT } from './parts.ts';
+import { isService, PARTS, type Part, type Ports, PROGRAMS, portsOf, STATE_ROOT } from './parts.ts';
 import { openSecrets, type Secrets } from './secrets.ts';
 
 /** What the calling command gives. */
@@ -20,10 +20,21 @@ export type Installation = Caller & {
   secrets: Secrets;
   /** Empty with Kubernetes. */
   hosts: readonly string[];
+  ports: Ports;
+  /** What `checkHosts` has seen on each host. Empty for commands that ask no host. */
+  facts: Map<string, HostFacts>;
   /** Whether there are three of each server. If not, the store is SQLite. */
   isCluster: boolean;
   /** Where clients reach the API. */
   url: string;
+};
+
+/** What the files of a host depend on, beside the description. */
+export type HostFacts = {
+  /** What `redis-server --version` prints. */
+  redisVersion: string;
+  /** The IPv4 address of each named host, as this host resolves it. */
+  addresses: ReadonlyMap<string, string>;
 };
 
 /** One process of a part. With Kubernetes, `host` is the name of a pod or a Service. */
@@ -32,7 +43,8 @@ export type Instance = { part: Part; host: string };
 /** Reads a description; writes nothing yet. @throws ColonnadeError `misconfigured` */
 export function openInstallation(file: string, caller: Caller & { createSecrets: boolean }): Installation {
   const description = readDescription(file);
-  const { hosts = [], url = `https://${hosts[0]}:${PORTS.proxy}` } = description;
+  const ports = portsOf(description.ports);
+  const { hosts = [], url = `https://${hosts[0]}:${ports.proxy}` } = description;
   const dir = path.dirname(path.resolve(file));
   const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets);
   return {
@@ -41,6 +53,8 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
     dir,
     secrets,
     hosts,
+    ports,
+    facts: new Map(),
     isCluster: hosts.length !== 1,
     url: url.replace(/\/+$/u, ''),
   };
@@ -63,7 +77,7 @@ export function hostsOf({ description, hosts, isCluster }: Installation, part: P
 
 /** `host:port` of each process of a part. */
 export const addressesOf = (site: Installation, part: Part): string[] =>
-  hostsOf(site, part).map((host) => `${host}:${PORTS[part]}`);
+  hostsOf(site, part).map((host) => `${host}:${site.ports[part]}`);
 
 /** Every process of some parts, in their order. */
 export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>

@@ -1,18 +1,21 @@
-import { ColonnadeError, type zMasterCreated } from '@colonnade/contracts';
+import { randomBytes } from 'node:crypto';
+import { ColonnadeError, masterAclRules, masterRedisUser, type zMasterCreated } from '@colonnade/contracts';
 import type { z } from 'zod';
+import { heldCredentials } from './compare-secrets.ts';
 import { BRIDGE, redisUsers } from './config/redis.ts';
 import { replaceFiles } from './hosts/install.ts';
-import { addressesOf, hostsOf, type Installation, instancesOf } from './installation.ts';
-import { PORTS } from './parts.ts';
+import { type Installed, readInstalled } from './hosts/installed.ts';
+import { addressesOf, type Installation, instancesOf } from './installation.ts';
 import { retry } from './retry.ts';
 import { callApi, findApi, listApi } from './servers/http.ts';
-import { listRedisUsers, provisionRedis } from './servers/redis.ts';
+import { provisionRedis } from './servers/redis.ts';
 import { toYaml } from './text.ts';
 
 const ON_MASTER = '/etc/salt/colonnade';
+const CREDENTIALS = ['token', 'redis-password', 'users.acl'];
 
 /**
- * Registers a Salt master, and gives its user to every Redis. A second run only repeats the last step.
+ * Registers a Salt master, and gives its user to every Redis. A second run makes only the files that are missing.
  * @returns the folder with the files for the master
  * @throws ColonnadeError of the API, `misconfigured`, `unavailable`
  */
@@ -20,17 +23,8 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   if (!/^\w[\w.-]*$/u.test(id))
     throw new ColonnadeError('misconfigured', 'the id of a master has only A-Z a-z 0-9 . _ -');
   const { secrets } = site;
-  if (!site.description.kubernetes) await checkMastersKept(site);
-  if (!secrets.has(`masters/${id}/users.acl`)) {
-    const { token, bridge } = await callApi<z.infer<typeof zMasterCreated>>(
-      site,
-      `${await findApi(site)}/masters`,
-      { id },
-    );
-    secrets.put(`masters/${id}/token`, token.token);
-    secrets.put(`masters/${id}/redis-password`, bridge.redis_password);
-    secrets.put(`masters/${id}/users.acl`, `user ${bridge.redis_user} ${bridge.redis_acl_rules.join(' ')}`);
-  }
+  if (!site.description.kubernetes) await checkMastersKept(site, await readInstalled(site));
+  if (!CREDENTIALS.every((file) => secrets.has(`masters/${id}/${file}`))) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id));
   if (site.description.kubernetes) {
@@ -43,21 +37,51 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   return secrets.path(`masters/${id}`);
 }
 
-/** @throws ColonnadeError `misconfigured` if this copy of the secrets would take its Redis user from a registered master */
-export async function checkMastersKept(site: Installation): Promise<void> {
-  const users = await Promise.any(hostsOf(site, 'redis').map((host) => listRedisUsers(site, host))).catch(
-    () => [],
+/** Registers a master, or gives a registered one more credentials. Those that it has stay valid. */
+async function makeCredentials(site: Installation, id: string): Promise<void> {
+  const at = (file: string) => `masters/${id}/${file}`;
+  const { secrets } = site;
+  const url = `${await findApi(site)}/masters`;
+  if (!(await listApi<{ id: string }>(site, url)).some((master) => master.id === id)) {
+    const { token, bridge } = await callApi<z.infer<typeof zMasterCreated>>(site, url, { id });
+    secrets.put(at('token'), token.token);
+    secrets.put(at('redis-password'), bridge.redis_password);
+    secrets.remove(at('users.acl'));
+  }
+  if (!secrets.has(at('token')))
+    secrets.put(at('token'), (await callApi<{ token: string }>(site, `${url}/${id}/tokens`, {})).token);
+  const password = secrets.find(at('redis-password')) ?? randomBytes(32).toString('base64url');
+  const rules = masterAclRules(id, password);
+  const earlier = secrets.find(at('users.acl'))?.match(/#\w{64}/gu) ?? [];
+  secrets.put(
+    at('users.acl'),
+    `user ${masterRedisUser(id)} ${[...new Set([...rules, ...earlier])].join(' ')}`,
   );
-  const dropped = users
-    .flatMap((user) => /^master-(.+)/u.exec(user)?.[1] ?? [])
-    .filter((id) => !site.secrets.has(`masters/${id}/users.acl`));
+  secrets.put(at('redis-password'), password);
+}
+
+/** For each registered master without files here, what it needs before it gets pillars again. */
+export function listMastersToRenew(site: Installation, ids: readonly string[]): string[] {
+  return ids
+    .filter((id) => !site.secrets.has(`masters/${id}/users.acl`))
+    .map(
+      (id) =>
+        `The master ${id} gets no pillars yet. Run "colonnade deploy master ${id}". On the master, replace token, redis-password and ca.crt in ${ON_MASTER}, and colonnade.conf in /etc/salt/master.d. Then restart salt-master.`,
+    );
+}
+
+/** @throws ColonnadeError `misconfigured` if this copy of the secrets would take its Redis user from a registered master */
+export async function checkMastersKept(site: Installation, installed: readonly Installed[]): Promise<void> {
+  const dropped = heldCredentials(site, installed).flatMap(({ name }) =>
+    site.secrets.has(name) ? [] : (/^masters\/([^/]+)/u.exec(name)?.[1] ?? []),
+  );
   if (dropped.length === 0) return;
   const masters = await listApi<{ id: string }>(site, `${await findApi(site)}/masters`);
   const inUse = masters.find(({ id }) => dropped.includes(id));
   if (inUse === undefined) return;
   throw new ColonnadeError(
     'misconfigured',
-    `${site.secrets.path(`masters/${inUse.id}/users.acl`)} is missing, so that master would be locked out: bring the file, or delete the master`,
+    `${site.secrets.path(`masters/${inUse.id}/users.acl`)} is missing, so that master would be locked out: bring the file, run "colonnade deploy recover", or delete the master`,
   );
 }
 
@@ -66,7 +90,7 @@ function saltConfig(site: Installation, master: string): string {
     master,
     ...(site.isCluster
       ? { sentinel: { hosts: addressesOf(site, 'sentinel'), service: BRIDGE } }
-      : { host: site.hosts[0], port: PORTS.redis }),
+      : { host: site.hosts[0], port: site.ports.redis }),
     username: `master-${master}`,
     password_file: `${ON_MASTER}/redis-password`,
     token_file: `${ON_MASTER}/token`,

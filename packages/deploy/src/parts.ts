@@ -9,7 +9,7 @@ export type Service = (typeof SERVICES)[number];
 export type NatsPart = 'nats' | 'exchange';
 export type Part = (typeof PARTS)[number];
 
-export const PORTS = {
+export const DEFAULT_PORTS = {
   nats: 4222,
   natsRoutes: 6222,
   natsMonitor: 8222,
@@ -29,10 +29,44 @@ export const PORTS = {
   'hook-runner': 8086,
 } as const;
 
+export type Ports = Readonly<Record<keyof typeof DEFAULT_PORTS, number>>;
+
+/** What the key `ports` of the description calls each port. */
+export const PORT_NAMES = {
+  api: 'proxy',
+  api_peers: 'proxyPeers',
+  nats: 'nats',
+  nats_routes: 'natsRoutes',
+  nats_monitor: 'natsMonitor',
+  exchange: 'exchange',
+  exchange_routes: 'exchangeRoutes',
+  exchange_monitor: 'exchangeMonitor',
+  mongodb: 'mongodb',
+  redis: 'redis',
+  sentinel: 'sentinel',
+  'pillar-api': 'pillar-api',
+  'crypto-kms': 'crypto-kms',
+  'pillar-merger': 'pillar-merger',
+  'audit-sink': 'audit-sink',
+  'hook-runner': 'hook-runner',
+} as const satisfies Record<string, keyof Ports>;
+
+/** Every port, with the given ones in place of the defaults. */
+export function portsOf(given: Partial<Record<keyof typeof PORT_NAMES, number>>): Ports {
+  const changed = Object.entries(given).map(([name, port]) => [
+    PORT_NAMES[name as keyof typeof PORT_NAMES],
+    port,
+  ]);
+  return { ...DEFAULT_PORTS, ...Object.fromEntries(changed) };
+}
+
+/** Earlier versions can empty a copy of a stream when its leader changes. */
+export const LEAST_CLUSTER_NATS = '2.15.3';
+
 /** What runs a part: a program on a host, or an image that has it and a shell. */
 export const PROGRAMS = {
-  nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15-alpine' },
-  exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15-alpine' },
+  nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
+  exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
   mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0' },
   redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },
   sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4' },

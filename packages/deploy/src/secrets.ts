@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -14,6 +14,7 @@ export type Secrets = {
   /** The text of a file, if it is there. */
   find(name: string): string | undefined;
   put(name: string, text: string): void;
+  remove(name: string): void;
   nkey(user: string): UserNkey;
   adminToken(): string;
   rootKey(): string;
@@ -31,7 +32,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     if (!has(name) && !mayCreate) {
       throw new ColonnadeError(
         'misconfigured',
-        `${at(name)} is missing: bring the folder that "colonnade deploy" wrote`,
+        `${at(name)} is missing: bring the folder that "colonnade deploy" wrote, or run "colonnade deploy recover"`,
       );
     }
     if (!has(name)) put(name, create());
@@ -44,6 +45,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     has,
     get,
     put,
+    remove: (name) => rmSync(at(name), { force: true }),
     find: (name) => (has(name) ? get(name) : undefined),
     nkey: (user) => readUserNkey(get(`${user}.nk`, () => createUserNkey().seed)),
     adminToken: () =>

@@ -8,8 +8,11 @@ import { parse } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
 import { FOLDERS } from '../src/backup/manifest.ts';
 import { filesOf } from '../src/config/files.ts';
+import { wantedOf } from '../src/hosts/install.ts';
+import { refusesKernel } from '../src/hosts/prepare.ts';
 import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
-import { PARTS, SERVICES, STATE_ROOT } from '../src/parts.ts';
+import { scrapeFile } from '../src/operator-files.ts';
+import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, STATE_ROOT } from '../src/parts.ts';
 
 const ONE = 'hosts: [a.example]\nrelease: r.tar.gz\n';
 const THREE = 'hosts: [a.example, b.example, c.example]\nrelease: r.tar.gz\n';
@@ -34,7 +37,12 @@ async function written(t: TestContext, text: string) {
 test('a wrong description is refused with what is right', async (t) => {
   const cases = {
     '': /needs either "hosts" or "kubernetes"/u,
-    'hosts: [a]': /"release" \(systemd\) or "image"/u,
+    [`${ONE}image: i`]: /"release" \(systemd\) or "image".*not both/u,
+    'hosts: ["fd77::14"]': /IPv6 address.*give an IPv4 address/u,
+    [`${ONE}ports: {http: 80}`]: /ports: .*"http".*known: api, /u,
+    [`${ONE}ports: {api: 8080}`]: /two parts would have the same port/u,
+    [`${ONE}ports: {api: 70000}`]: /ports.api/u,
+    [`${ONE}ports: {redis: 999}`]: /only "api" can be below 1024/u,
     'hosts: a, b, c': /hosts: must be a list/u,
     'hosts: [a, b]': /at least three/u,
     'hosts: [a, b, A]': /twice/u,
@@ -140,6 +148,7 @@ test('services stop before the NATS of their host, and a single NATS is killed',
   const { services } = parse(four(`a/${file}`));
   assert.deepEqual(services['pillar-api'].depends_on, ['nats']);
   assert.equal(services.nats.stop_signal, undefined);
+  assert.equal(services.proxy.stop_signal, 'SIGTERM');
   assert.doesNotMatch(four(`d/${file}`), /nats/u);
   const one = await written(t, 'hosts: [a]\nimage: i');
   assert.equal(parse(one(`a/${file}`)).services.nats.stop_signal, 'SIGKILL');
@@ -164,4 +173,74 @@ test('a pod invites Prometheus only if its metrics need no token', async (t) => 
   assert.doesNotMatch(read('pillar-api.yaml'), /prometheus\.io/u);
   const open = await written(t, `${text}\nsettings: {pillar-api: {METRICS_ANONYMOUS: true}}`);
   assert.match(open('pillar-api.yaml'), /prometheus\.io\/scrape/u);
+});
+
+test('no file of a host keeps the default of a port that the description moves', async (t) => {
+  const names = Object.keys(PORT_NAMES);
+  const ports = names.map((name, index) => `${name}: ${name === 'api' ? 443 : 40_000 + index}`).join(', ');
+  const site = await siteOf(t, `${THREE}exchange: true\nports: {${ports}}`);
+  const files = PARTS.flatMap((part) => Object.entries(filesOf(site, { part, host })));
+  const text = files.flatMap(([name, one]) => (/^start$|\.(?:conf|cfg)$/u.test(name) ? one : [])).join('\n');
+  for (const port of Object.values(DEFAULT_PORTS))
+    assert.doesNotMatch(text, new RegExp(`\\b${port}\\b`, 'u'));
+  for (const port of Object.values(site.ports)) assert.match(text, new RegExp(`\\b${port}\\b`, 'u'));
+  assert.equal(site.url, 'https://a.example:443');
+  assert.match(scrapeFile(site), /a\.example:443/u);
+});
+
+test('Sentinel and the proxy get the addresses of named hosts, and Valkey gets its own setting', async (t) => {
+  const site = await siteOf(t, THREE);
+  const before = wantedOf(site, { part: 'sentinel', host }, { folder: '/' });
+  site.facts.set(host, {
+    redisVersion: 'Valkey server v=9.1.0 sha=0:0',
+    addresses: new Map([['b.example', '192.0.2.2']]),
+  });
+  for (const part of ['sentinel', 'redis', 'proxy'] as const) {
+    const { files, units, wanted } = wantedOf(site, { part, host }, { folder: '/' });
+    assert.match(String(files.hosts), /^192\.0\.2\.2 b\.example$/mu);
+    assert.ok(
+      Object.values(units).join().includes(`BindReadOnlyPaths=/etc/colonnade/${part}/hosts:/etc/hosts`),
+    );
+    assert.notEqual(wanted, before.wanted);
+  }
+  assert.match(
+    String(filesOf(site, { part: 'proxy', host })['haproxy.cfg']),
+    /c\.example:8444 .* init-addr libc,none$/mu,
+  );
+  assert.match(
+    String(filesOf(site, { part: 'redis', host })['redis.conf']),
+    /^commandlog-request-larger-than -1$/mu,
+  );
+  assert.doesNotMatch(
+    String(filesOf(site, { part: 'redis', host: 'b.example' })['redis.conf']),
+    /commandlog/u,
+  );
+});
+
+test('MongoDB 8 is known to refuse some kernels', () => {
+  assert.equal(refusesKernel('db version v8.0.32', '7.0.0'), true);
+  assert.equal(refusesKernel('mongo:8.0', '6.19.1'), true);
+  assert.equal(refusesKernel('mongo:7.0', '7.0.0'), false);
+  assert.equal(refusesKernel('mongo:8.0', '6.8.0'), false);
+  assert.equal(refusesKernel('mongo:8.0', '7.0.14'), false);
+});
+
+test('pods write no core dump, and their volumes, ports and metrics follow the description', async (t) => {
+  const text = 'kubernetes: colonnade\nimage: i\nurl: https://a.example\n';
+  const plain = await written(t, text);
+  for (const file of ['crypto-kms', 'pillar-merger', 'redis', 'operator'])
+    assert.match(plain(`${file}.yaml`), /ulimit -c 0/u);
+  assert.doesNotMatch(plain('secrets.yaml'), /stringData/u);
+  assert.doesNotMatch(plain('pillar-merger.yaml'), /backlog/u);
+  assert.match(plain('nats.yaml'), /storage: 20Gi/u);
+  const more =
+    'streams: {audit_mib: 32768}\nscale_on_backlog: true\nsettings: {audit-sink: {INGEST_PORT: 9443}}';
+  const read = await written(t, text + more);
+  assert.match(read('nats.yaml'), /storage: 71Gi/u);
+  assert.match(read('pillar-merger.yaml'), /colonnade_merger_backlog_seconds/u);
+  assert.equal(
+    read('audit-sink.yaml').match(/port: 9443/gu)?.length,
+    2,
+    'in the Service and the network policy',
+  );
 });

@@ -45,7 +45,7 @@ type ServiceEnv = Readonly<Record<string, string>>;
 
 /** A service that is about to start, and the servers it would talk to. */
 export type LaunchedService = {
-  name: ServiceProcess['name'];
+  name: Exclude<ServiceProcess['name'], 'tls-rotator'>;
   /** A merger's number, from 1. Other services have 0. */
   index: number;
   nats: NatsServer;
@@ -89,18 +89,15 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     report(`${name} on ${part.url}`);
     return part;
   };
-  const [nats, redis, exchange] = await useAll(started, [
+  const startingServers = [
     launchNats(options, secrets).then((server) => announce('nats-server', server)),
     launchRedis(options, secrets).then((server) => announce('redis-server', server)),
     startExchange(options),
-  ]);
+  ] as const;
+  const [nats, redis, exchange] = await useAll(started, startingServers);
   await provisionWithRetries(nats, secrets, options);
 
-  const launch = async (
-    name: 'crypto-kms' | 'audit-sink' | 'hook-runner' | 'pillar-api' | 'pillar-merger',
-    env: Record<string, string>,
-    index = 0,
-  ) => {
+  const launch = async (name: LaunchedService['name'], env: Record<string, string>, index = 0) => {
     const more =
       typeof options.env === 'function' ? await options.env({ name, index, nats, redis }) : options.env;
     const service = await startService({
@@ -169,8 +166,8 @@ export async function startStack(options: StackOptions): Promise<Stack> {
 async function useAll<const Starts extends readonly Promise<AsyncDisposable | undefined>[]>(
   owner: AsyncDisposableStack,
   starts: Starts,
-) {
-  for (const start of await Promise.allSettled(starts))
+): Promise<{ -readonly [Index in keyof Starts]: Awaited<Starts[Index]> }> {
+  for (const start of await Promise.allSettled<AsyncDisposable | undefined>([...starts]))
     if (start.status === 'fulfilled') owner.use(start.value);
   return await Promise.all(starts);
 }

@@ -1,5 +1,11 @@
 import { type Route, route } from '@colonnade/bus';
-import { kmsDeleteReader, kmsIssueMaster, kmsPutReader, kmsRevokeIdentity } from '@colonnade/contracts';
+import {
+  kmsDeleteReader,
+  kmsHasBootstrap,
+  kmsIssueMaster,
+  kmsPutReader,
+  kmsRevokeIdentity,
+} from '@colonnade/contracts';
 import type { Readers } from './api-tokens.ts';
 import { changeOnRecord } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
@@ -37,6 +43,9 @@ export function identityRoutes(
 /** The registry of grant keys. */
 export function readerRoutes(readers: Readers, guard: GrantGuard): Route[] {
   return [
+    route(kmsHasBootstrap, async ({ token_id }) => ({
+      registered: (await readers.find(token_id))?.origin === 'bootstrap',
+    })),
     route(kmsPutReader, (message, call) => {
       const { grant: _, ...reader } = message;
       const objectRef = { resource: 'readers', name: reader.token_id };

@@ -43,7 +43,7 @@ export const settings = {
   }),
   ...busSettings('pillar-api'),
   bootstrapTokenFile: optionalSetting('BOOTSTRAP_TOKEN_FILE', filePath, {
-    help: 'File (0600) with the first admin token',
+    help: 'File (0600) with the first admin token. A new token in this file and in that of crypto-kms becomes one more admin',
   }),
   consoleCodeFile: optionalSetting('CONSOLE_CODE_FILE', filePath, {
     help: 'For `colonnade start`: file (0600) with a code that signs in to the console once, from this host, as the first admin',

@@ -45,6 +45,7 @@ export type JobParts = {
   events: Events;
   /** Wakes the job `deliverEvents`. */
   wakeDelivery(): void;
+  registerNewAdmin(): Promise<void>;
 };
 
 export function pillarApiJobs(parts: JobParts) {
@@ -105,6 +106,11 @@ export function pillarApiJobs(parts: JobParts) {
       lease: leases.delivery,
       run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
       ...reportDelivery(events.delivery),
+    },
+    // Runs until it has succeeded once.
+    registerNewAdmin: {
+      run: () => parts.registerNewAdmin(),
+      logFailure: (error) => events.jobFailed('registerNewAdmin', error),
     },
     // The report logs its own failure, with the number of denials.
     recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },

@@ -13,7 +13,6 @@ import {
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { registerBootstrapToken } from './auth/first-admin.ts';
 import { readOidc } from './auth/oidc.ts';
 import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
@@ -28,6 +27,7 @@ import { createApp } from './http/app.ts';
 import { createAudit, recordSuppressed } from './http/audit.ts';
 import { createDenialLimit } from './http/denials.ts';
 import { createIdempotency } from './http/idempotency.ts';
+import { registerFirstAdmin, registerNewAdmin } from './identity/bootstrap-token.ts';
 import { discoveryRoutes } from './identity/discovery.ts';
 import { leasesOf, pillarApiJobs } from './jobs.ts';
 import { createKms } from './kms/kms.ts';
@@ -65,7 +65,8 @@ export async function createPillarApi(
   const metrics = createMetrics(SERVICE.name);
   const events = createEvents(logger, metrics);
   const store = stack.use(await openStore(config, logger));
-  await registerBootstrapToken(store, config.bootstrapTokenFile, events);
+  const bootstrap = { store, file: config.bootstrapTokenFile, events };
+  await registerFirstAdmin(bootstrap);
   const bus = stack.use(await connectService(SERVICE.name, config, logger));
   const { auditor, watch } = stack.use(openAuditor({ bus, service: SERVICE.name, config, logger, metrics }));
   const kms = createKms(bus);
@@ -118,6 +119,7 @@ export async function createPillarApi(
         denials,
         events,
         wakeDelivery,
+        registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
       }),
     ),
   );

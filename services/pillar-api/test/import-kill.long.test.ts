@@ -3,7 +3,6 @@ import { readFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { servicePrograms } from '../../../packages/embedded/src/service-programs.ts';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
@@ -16,9 +15,6 @@ const TEXT = 'x'.repeat(200);
 const MAX_RSS_MIB = 450;
 /** Without a cap V8 collects garbage when it likes, and the peak varies by over 100 MiB. */
 const HEAP_CAP = { NODE_OPTIONS: '--max-old-space-size=224' };
-
-// The memory of the service as it is shipped: a bundle keeps all its text and compiled code besides.
-servicePrograms.delete('pillar-api');
 
 /** Lines of pillars, a secret among a hundred; pauses at `gate` until it is opened. */
 async function* lines(gate?: { at: number; open: Promise<void> }): AsyncGenerator<Buffer> {

@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { type InstallationSecrets, type ServiceProcess, startService } from '@colonnade/embedded';
 import { runCommand } from '@colonnade/embedded/servers';
+import { PROGRAMS, type ProgramName, programOf } from '../../../packages/service-kit/src/programs.ts';
 import { waitFor } from '../../support/wait-for.ts';
 
 /** The folder of this version of Colonnade. */
@@ -23,6 +24,10 @@ type ReplicaOptions = {
   env(id: string): Env;
 };
 
+/** Earlier releases run from their sources. */
+const programIn = (root: string, name: ProgramName): string =>
+  root === CHECKOUT ? programOf(name) : path.join(root, PROGRAMS[name]);
+
 /** Starts two processes of each service, and waits until they are ready. `owner` stops them. */
 export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposableStack) {
   const { dir, secrets, root } = options;
@@ -33,7 +38,7 @@ export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposa
     for (const id of [`${name}-1`, `${name}-2`]) {
       const service = await startService({
         name,
-        main: path.join(root, 'services', name, 'src', 'main.ts'),
+        main: programIn(root, name),
         portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
         logFile: path.join(dir, 'logs', `${id}.log`),
         env: {
@@ -87,7 +92,7 @@ export async function untilReady(services: readonly ServiceProcess[]): Promise<v
 
 /** Runs `scripts/provision.ts streams` of the Colonnade in `root`. */
 export async function provision(root: string, secrets: InstallationSecrets, env: Env): Promise<void> {
-  await runCommand(process.execPath, [path.join(root, 'scripts', 'provision.ts'), 'streams'], {
+  await runCommand(process.execPath, [programIn(root, 'provision'), 'streams'], {
     env: { NATS_NKEY_SEED_FILE: secrets.busNkeyFiles.provisioner, ...env },
   });
 }

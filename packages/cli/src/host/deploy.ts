@@ -1,3 +1,4 @@
+import { quantity } from '@colonnade/contracts';
 import type { Finding } from '@colonnade/deploy';
 import { fromPlain } from '@colonnade/value';
 import manifest from '../../../../package.json' with { type: 'json' };
@@ -17,16 +18,45 @@ export const DEPLOY = [
     group: 'a whole installation, from colonnade.yaml',
     summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
     details:
-      'Works over SSH, as root or with sudo. Creates missing secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. You can run it again at any point.',
-    options: FILE,
-    examples: [['deploy apply', 'with colonnade.yaml of this folder']],
+      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Asks before it replaces a credential or drops a host. You can run it again at any point.',
+    options: {
+      ...FILE,
+      'dry-run': { help: 'list what would change, and change nothing' },
+      renew: {
+        value: 'NAME',
+        repeat: true,
+        help: 'make this file of "secrets" anew, and give it to the hosts; repeatable',
+      },
+      ...YES_OPTION,
+    },
+    examples: [
+      ['deploy apply', 'with colonnade.yaml of this folder'],
+      ['deploy apply --dry-run', 'what would change'],
+    ],
     async run(session, { options }) {
-      const { deploy, site } = await open(session, options.file, { createSecrets: true });
-      await deploy.apply(site);
-      await report(session, { url: site.url, secrets: site.secrets.path('') });
-      session.out.note(
-        `Keep a copy of the secrets in a safe place. To use this installation: . ${site.dir}/cli.env`,
-      );
+      const opened = await open(session, options.file, { createSecrets: true });
+      if (!options['dry-run']) return await apply(session, opened, options.renew, options.yes);
+      const { deploy, site } = opened;
+      const changes = await deploy.listChanges(site, await deploy.makePlan(site, options.renew));
+      if (session.json) await session.out.json(fromPlain({ changes }));
+      else await session.out.fields(changes.map(({ where, what, change }) => [`${where}: ${what}`, change]));
+      session.out.note(`dry run: ${quantity(changes.length, 'change')}; nothing was changed`);
+    },
+  }),
+  defineCommand({
+    path: 'deploy recover',
+    summary: 'rebuild a lost folder "secrets" from the hosts',
+    details:
+      "Writes each missing file that the hosts hold, the root key too. No host holds the keys of the CAs, or the operator's own keys and passwords. After asking, the command makes those anew and applies the description, which restarts the servers. Salt masters keep their credentials.",
+    options: { ...FILE, ...YES_OPTION },
+    examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
+    async run(session, { options }) {
+      const opened = await open(session, options.file, { createSecrets: true });
+      const { recovered, lost } = await opened.deploy.recoverSecrets(opened.site);
+      session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
+      if (lost.length === 0) return await report(session, { secrets: opened.site.secrets.path('') });
+      session.out.note(`no host holds ${lost.join(', ')}`);
+      await apply(session, opened, lost, options.yes);
     },
   }),
   defineCommand({
@@ -48,6 +78,8 @@ export const DEPLOY = [
   defineCommand({
     path: 'deploy master',
     summary: 'register a Salt master, add its user to every Redis, and write its files',
+    details:
+      'For a master that is registered, the command makes the files that are missing. Its earlier credentials stay valid.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: FILE,
     examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
@@ -112,7 +144,7 @@ export const DEPLOY = [
     path: 'backup drill',
     summary: 'prove a backup by restoring it on this machine',
     details:
-      'Restores into a temporary folder, counts rows and messages, decrypts every secret, and verifies the audit logs. No service starts and no hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged, and 2 if its backup.json cannot be read.',
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged, and 2 if its backup.json cannot be read.',
     args: { dir: { help: 'folder of "backup create"' } },
     options: FILE,
     examples: [['backup drill backups/monday', 'the installation goes on undisturbed']],
@@ -125,7 +157,7 @@ export const DEPLOY = [
     path: 'backup restore',
     summary: 'install colonnade.yaml with the data of a backup',
     details:
-      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The command needs the root key in the folder "secrets". It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
+      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The root key in the folder "secrets" is enough: the command makes the other files anew, and lists what each master needs. It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
     args: { dir: { help: 'folder of "backup create"' } },
     options: {
       ...FILE,
@@ -156,6 +188,23 @@ export const DEPLOY = [
     },
   }),
 ];
+
+async function apply(
+  session: Session,
+  { deploy, site }: Awaited<ReturnType<typeof open>>,
+  renewed: readonly string[],
+  yes: boolean,
+): Promise<void> {
+  const plan = await deploy.makePlan(site, renewed);
+  const question = deploy.questionOf(plan);
+  if (question !== undefined) await confirm(question, yes);
+  const steps = await deploy.apply(site, plan);
+  await report(session, { url: site.url, secrets: site.secrets.path('') });
+  for (const step of steps) session.out.note(step);
+  session.out.note(
+    `Keep a copy of the secrets in a safe place. To use this installation: . ${site.dir}/cli.env`,
+  );
+}
 
 async function open({ signal, out }: Session, file = 'colonnade.yaml', { createSecrets = false } = {}) {
   // It brings the clients of all servers, which other commands do not need.

@@ -88,6 +88,8 @@ export function readPrivate(file: string, what: string): string | undefined {
 /** Environment variables of the command; each beats the profile. */
 export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_URL: 'address of pillar-api',
+  COLONNADE_URLS:
+    'all addresses of one pillar-api, separated by commas. If the address in use is among them and cannot be reached, the others are tried',
   COLONNADE_TOKEN_FILE: 'file (0600) with the token; `COLONNADE_TOKEN` holds the token itself',
   COLONNADE_TOKEN: 'the token itself, if you cannot use a file; other processes of the user can see it',
   COLONNADE_CA_FILE: 'CA of pillar-api, PEM, where the system does not know it',
@@ -97,13 +99,14 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_NATS_CA_FILE: 'CA of the NATS servers',
   COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, as `--log`',
   COLONNADE_EXPECT: 'optional services that `status` requires, as `--expect`',
+  HTTPS_PROXY: 'proxy for requests to pillar-api; `HTTP_PROXY` and `NO_PROXY` count too',
   EDITOR: 'editor of `pillar edit`; `VISUAL` takes precedence',
   NO_COLOR: 'set to anything: no bold text',
 };
 
 export type Chosen = { profile: string | undefined; url: string | undefined };
 
-export type ApiSettings = { url: string; token: string; caFile: string | undefined };
+export type ApiSettings = { url: string; token: string; otherUrls?: string[]; caFile: string | undefined };
 export type BusSettings = { url: string; nkeySeed: string; caFile: string | undefined };
 
 const HOW = 'log in with "colonnade login", or set COLONNADE_URL and COLONNADE_TOKEN_FILE';
@@ -129,13 +132,24 @@ export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings
   if (url === undefined) throw usageError(`there is no profile "${name}": ${HOW}`);
   checkUrl(url);
   const caFile = variable(env, 'COLONNADE_CA_FILE') ?? profile?.ca_file;
-  if (ownToken !== undefined) return { url, token: ownToken, caFile };
+  if (ownToken !== undefined) {
+    const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
+    return { url, token: ownToken, caFile, ...(otherUrls.length > 0 && { otherUrls }) };
+  }
   if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${HOW}`);
   if (new URL(profile.url).origin !== new URL(url).origin) {
     const why = `the token of profile "${name}" is for ${profile.url} and is not sent to ${url}`;
     throw usageError(`${why}: set COLONNADE_TOKEN_FILE, or log in there under another profile`);
   }
   return { url, token: profile.token, caFile };
+}
+
+/** The variable may be left over from another installation, which must not get this token. */
+function otherUrlsOf(env: NodeJS.ProcessEnv, used: string): string[] {
+  const urls = variable(env, 'COLONNADE_URLS')?.split(',') ?? [];
+  if (!urls.includes(used)) return [];
+  for (const url of urls) checkUrl(url);
+  return urls.filter((url) => url !== used);
 }
 
 /** @throws ColonnadeError `misconfigured` */

@@ -27,6 +27,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
   const facts = { created_at: await save(site, source, dir), streams: await streamsIn(dir) };
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...facts });
   await source.remember(manifest.created_at);
+  site.say('resuming audit-sink, hook-runner and pillar-api');
   await source.untilReady(PAUSED);
   return manifest;
 }
@@ -60,7 +61,11 @@ function reachHosts(site: Installation): Source {
     saveFolder: ({ host, pack }, file) => downloadFrom(site, host, pack, file),
     remember: async (moment) => site.secrets.put(LAST_BACKUP, moment),
     async untilReady(parts) {
-      for (const instance of instancesOf(site, parts)) await untilReady(site, instance);
+      for (const instance of instancesOf(site, parts))
+        await untilReady(
+          { ...site, say: () => site.say(`${instance.host}: ${instance.part} is still starting`) },
+          instance,
+        );
     },
     [Symbol.asyncDispose]: async () => {},
   };

@@ -1,11 +1,11 @@
 import { createReadStream, existsSync, statSync } from 'node:fs';
-import { chmod, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, copyFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { quantity } from '@colonnade/contracts';
-import { type CopyReport, copyStore, type EstatePlace } from '@colonnade/estate-store';
+import { type CopyReport, copyStore, type EstatePlace, openSqliteSource } from '@colonnade/estate-store';
 import { downloadFrom, runOn } from '../hosts/shell.ts';
 import { type Installation, stateDir } from '../installation.ts';
+import { scratch } from '../scratch.ts';
 import { mongodbEstate } from '../servers/mongodb.ts';
 import { damage } from './damage.ts';
 import { ESTATE } from './manifest.ts';
@@ -14,12 +14,6 @@ import { ESTATE } from './manifest.ts';
 const ROWS = 'estate-rows.json';
 
 const sqlite = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE) }) as const;
-
-/** A private temporary folder, which the disposal removes. */
-export async function scratch(): Promise<AsyncDisposable & { dir: string }> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-backup-'));
-  return { dir, [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) };
-}
 
 /** Answers expire, so they do not count. */
 const rowsOf = ({ tables: { answers: _, ...tables } }: CopyReport): Record<string, number> =>
@@ -74,10 +68,24 @@ export async function rehearseEstate(dir: string, into: string): Promise<number>
   return Object.values(found).reduce((sum, rows) => sum + rows);
 }
 
+/** The ids of the masters in the estate of a backup. */
+export async function mastersIn(dir: string): Promise<string[]> {
+  await using copy = await writableCopy(dir);
+  await using source = await openSqliteSource(sqlite(copy.dir).path);
+  return (await Array.fromAsync(source.readRows('masters'))).flat().map(({ id }) => id);
+}
+
 async function copyFromBackup(dir: string, to: EstatePlace): Promise<CopyReport> {
-  // SQLite writes beside a file that it reads, and a backup may be read-only.
-  await using copy = await scratch();
+  await using copy = await writableCopy(dir);
+  return await copyStore(sqlite(copy.dir), to);
+}
+
+/** SQLite writes beside a file that it reads, and a backup may be read-only. */
+async function writableCopy(dir: string): ReturnType<typeof scratch> {
+  await using made = new AsyncDisposableStack();
+  const copy = made.use(await scratch());
   await copyFile(sqlite(dir).path, sqlite(copy.dir).path);
   await chmod(sqlite(copy.dir).path, 0o600);
-  return await copyStore(sqlite(copy.dir), to);
+  made.move();
+  return copy;
 }

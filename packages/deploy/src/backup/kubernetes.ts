@@ -83,7 +83,7 @@ export async function restoreInCluster(
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadServers(site, dir, manifest, verify);
   for (const folder of foldersOf(site, manifest)) {
-    await apply([claimOf(folder)]);
+    await apply([claimOf(site, folder)]);
     await using volume = await reachVolume(site, folder);
     await readOutput(volume.start(folder.unpack), createReadStream(path.join(dir, folder.file)));
   }
@@ -118,7 +118,7 @@ export async function requireOwnCluster(site: Installation): Promise<void> {
 }
 
 function reachVolume(site: Installation, folder: Folder) {
-  const { name } = claimOf(folder).metadata;
+  const { name } = claimOf(site, folder).metadata;
   return startPod(site, `backup-${name}`, volumePod(site, name));
 }
 

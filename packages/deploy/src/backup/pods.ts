@@ -53,7 +53,7 @@ export async function startPod(site: Installation, name: string, spec: object): 
     throw new ColonnadeError('unavailable', `another backup or restore is running: it has the pod ${name}`);
   });
   const start = (script: string) =>
-    startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', script], `pod ${name}`);
+    startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
   const beat = () => readOutput(start(`touch ${BEAT_FILE}`));
   let isLeft = false;
   const warn = (thrown: unknown) => {

@@ -1,4 +1,5 @@
-// Restores a backup on this machine. No service starts, so no hook runs and nothing leaves the machine.
+// Restores a backup on this machine. No hook runs, and nothing leaves the machine.
+
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { verifyLog } from '@colonnade/audit-log';
@@ -15,18 +16,27 @@ import {
 import { findOnPath, startNats } from '@colonnade/embedded/servers';
 import { openSqliteSource } from '@colonnade/estate-store';
 import { openRestoredKeys } from '@colonnade/keyring';
+import { hasPackage } from '@colonnade/service-kit/programs';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { readOutput, startProgram } from '../program.ts';
+import { scratch } from '../scratch.ts';
 import { QUIET } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
 import { damage, isDamage, isSystemError } from './damage.ts';
-import { rehearseEstate, scratch } from './estate.ts';
+import { rehearseEstate } from './estate.ts';
 import { ESTATE, type Manifest } from './manifest.ts';
+import { proveSignIn } from './sign-in.ts';
 import { loadStream } from './streams.ts';
 
 /** What a proof has seen. */
-export type Proof = { rows: number; messages: number; decrypted: number; audit_lines: number };
+export type Proof = {
+  rows: number;
+  messages: number;
+  decrypted: number;
+  audit_lines: number;
+  sign_in: string;
+};
 
 /** Streams reserve their space, and this machine needs only what they use. */
 const MAX_FILE_BYTES = 2 ** 50;
@@ -65,7 +75,12 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
     lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), work.dir));
-  return { rows, messages, decrypted, audit_lines: lines };
+  // Last, because the services write to the restored copy.
+  if (hasPackage()) await check('the sign-in', () => proveSignIn(site, work.dir, server));
+  const signIn = hasPackage()
+    ? 'works with the root key alone'
+    : 'not tried: that needs the whole npm package';
+  return { rows, messages, decrypted, audit_lines: lines, sign_in: signIn };
 }
 
 /** The root key is known to be the right one, so keys that it cannot open are missing or damaged. */
@@ -74,7 +89,7 @@ function blameKeys(thrown: unknown): never {
   throw isRefused && !isSystemError(thrown) ? damage(thrown.message) : thrown;
 }
 
-/** A server on the loopback address that admits only this process. */
+/** A server on the loopback address that admits only this process and its services. */
 async function startOwnNats(dir: string) {
   const [binary] = findOnPath('nats-server', process.env);
   if (binary === undefined)
@@ -94,7 +109,7 @@ authorization { users: [{ nkey: ${publicKey} }] }\n`;
     await connectBus({ servers, user: 'crypto-kms', nkeySeed: seed, name: 'drill', logger: QUIET }),
   );
   const kept = started.move();
-  return { nats, bus, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return { url: servers, seed, nats, bus, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
 /** @returns the number of secrets, with their earlier versions */

@@ -3,12 +3,13 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServers, startServices } from '../apply.ts';
 import { runtimeOf, STARTED } from '../hosts/install.ts';
-import { checkHosts, prepareHosts } from '../hosts/prepare.ts';
+import { checkHosts, prepareFiles, prepareHosts } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
+import { listMastersToRenew } from '../masters.ts';
 import { PARTS, STATE_ROOT } from '../parts.ts';
 import { proveOrRetract, rememberProven } from './drill.ts';
-import { loadEstate } from './estate.ts';
+import { loadEstate, mastersIn } from './estate.ts';
 import { restoreInCluster } from './kubernetes.ts';
 import { foldersOf, type Manifest, readManifest, requireRootKey, verifyFiles } from './manifest.ts';
 import type { Proof } from './prove.ts';
@@ -43,6 +44,7 @@ export async function restoreBackup(
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, options));
   if (proof) await rememberProven(site, manifest);
+  for (const step of listMastersToRenew(site, await mastersIn(dir))) site.say(step);
   return { restored: manifest.created_at, ...proof };
 }
 
@@ -53,6 +55,7 @@ async function restoreOnHosts(
   { replace, verify }: Options,
 ) {
   const release = await checkHosts(site, true);
+  await prepareFiles(site);
   await Promise.all(site.hosts.map((host) => (replace ? moveAside(site, host) : requireEmpty(site, host))));
   await prepareHosts(site, release);
   await startServers(site, release);

@@ -1,6 +1,7 @@
 import type { Installation, Instance } from '../installation.ts';
 import { isService } from '../parts.ts';
 import type { Files } from '../text.ts';
+import { hostNames } from './host-names.ts';
 import { mongodbFiles } from './mongodb.ts';
 import { exchangeFiles, natsFiles } from './nats.ts';
 import { proxyFiles } from './proxy.ts';
@@ -18,5 +19,6 @@ const OTHERS = {
 
 /** The configuration folder of a process. Every runtime runs its shell script `start`. Creates missing secrets. */
 export function filesOf(site: Installation, { part, host }: Instance): Files {
-  return isService(part) ? serviceFiles(site, part, host) : OTHERS[part](site, host);
+  if (isService(part)) return serviceFiles(site, part, host);
+  return { ...OTHERS[part](site, host), ...hostNames(site, part, host) };
 }

@@ -1,6 +1,6 @@
 import { certificate } from '../certificates.ts';
 import { addressesOf, type Installation, stateDir } from '../installation.ts';
-import { configDir, PORTS } from '../parts.ts';
+import { configDir } from '../parts.ts';
 import { type Files, toYaml } from '../text.ts';
 
 const DIR = configDir('mongodb');
@@ -25,7 +25,7 @@ export function mongodbFiles(site: Installation, host: string): Files {
     'tls.pem': certificates['tls.crt'] + key,
     'members.key': site.secrets.get('mongodb-members'),
     'mongod.conf': toYaml({
-      net: { port: PORTS.mongodb, bindIp: '0.0.0.0', unixDomainSocket: { enabled: false }, tls },
+      net: { port: site.ports.mongodb, bindIp: '0.0.0.0', unixDomainSocket: { enabled: false }, tls },
       replication: { replSetName: DATABASE, oplogSizeMB: 2048 },
       security: { authorization: 'enabled', keyFile: `${DIR}/members.key` },
       setParameter: { enableLocalhostAuthBypass: false, shutdownTimeoutMillisForSignaledShutdown: 3000 },

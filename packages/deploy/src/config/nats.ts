@@ -3,7 +3,7 @@ import { renderExchangeAccounts, renderNatsConfig } from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { certificate } from '../certificates.ts';
 import { addressesOf, hostsOf, type Installation, stateDir } from '../installation.ts';
-import { configDir, type NatsPart, PORTS } from '../parts.ts';
+import { configDir, type NatsPart } from '../parts.ts';
 import type { Files } from '../text.ts';
 
 /** Room for the small streams, beside AUDIT, EVENTS and their shares. */
@@ -27,20 +27,25 @@ export const natsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
     .map((address) => `tls://${address}`)
     .join(',');
 
+/** What the streams may take of a server's disk. */
+export function natsSpaceMib({ description }: Installation): number {
+  const { audit_mib, events_mib, hook_history_mib, shared_files_mib = 0 } = description.streams;
+  return 2 * (audit_mib + events_mib) + hook_history_mib + shared_files_mib + SPARE_MIB;
+}
+
 /** The files of one nats-server for Colonnade's services. */
 export function natsFiles(site: Installation, host: string): Files {
-  const { secrets, description } = site;
-  const { audit_mib, events_mib, hook_history_mib, shared_files_mib = 0 } = description.streams;
+  const { secrets } = site;
   const keys = BUS_USERS.map((user) => [user, secrets.nkey(user).publicKey]);
   const config = renderNatsConfig({
     serverName: host,
     host: '0.0.0.0',
-    port: PORTS.nats,
+    port: site.ports.nats,
     storeDir: stateDir(site, 'nats'),
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
     moreUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_RIGHTS }],
     syncAlways: true,
-    maxFileBytes: (2 * (audit_mib + events_mib) + hook_history_mib + shared_files_mib + SPARE_MIB) * 2 ** 20,
+    maxFileBytes: natsSpaceMib(site) * 2 ** 20,
   });
   return serverFiles(site, 'nats', host, config);
 }
@@ -48,7 +53,7 @@ export function natsFiles(site: Installation, host: string): Files {
 /** The files of one nats-server for outside services. */
 export function exchangeFiles(site: Installation, host: string): Files {
   const config = `server_name: "${host}"
-port: ${PORTS.exchange}
+port: ${site.ports.exchange}
 jetstream { store_dir: "${stateDir(site, 'exchange')}", sync_interval: always }
 ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
   return serverFiles(site, 'exchange', host, config);
@@ -69,7 +74,7 @@ function serverFiles(site: Installation, part: NatsPart, host: string, config: s
     ...certificate(secrets, `${part}-${host}`, names),
     start: `exec nats-server -c ${dir}/nats.conf\n`,
     'nats.conf': `${config}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
-http: "${description.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${PORTS[`${part}Monitor`]}"
+http: "${description.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${site.ports[`${part}Monitor`]}"
 ${site.isCluster ? clusterConfig(site, part, host) : ''}`,
   };
   if (!site.isCluster) return files;
@@ -86,7 +91,7 @@ ${site.isCluster ? clusterConfig(site, part, host) : ''}`,
 }
 
 function clusterConfig(site: Installation, part: NatsPart, host: string): string {
-  const [dir, port] = [configDir(part), PORTS[`${part}Routes`]];
+  const [dir, port] = [configDir(part), site.ports[`${part}Routes`]];
   const password = site.secrets.get(`${part}-routes`);
   const others = hostsOf(site, part).filter((other) => other !== host);
   // Else servers pass on each other's IP addresses, which the certificates do not have.

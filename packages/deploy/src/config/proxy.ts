@@ -1,6 +1,7 @@
+import { isIP } from 'node:net';
 import { certificate } from '../certificates.ts';
 import type { Installation } from '../installation.ts';
-import { configDir, PORTS } from '../parts.ts';
+import { configDir } from '../parts.ts';
 import type { Files } from '../text.ts';
 
 const DIR = configDir('proxy');
@@ -16,10 +17,14 @@ export function proxyFiles(site: Installation, host: string): Files {
   ]);
   const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;
   const mutual = `${tls} verify required ca-file ${DIR}/ca.crt`;
-  const local = `server local 127.0.0.1:${PORTS['pillar-api']}`;
+  const local = `server local 127.0.0.1:${site.ports['pillar-api']}`;
   const peers = site.hosts
     .filter((other) => other !== host)
-    .map((other) => `  server ${other} ${other}:${PORTS.proxyPeers} backup ${mutual} verifyhost ${PEER}\n`);
+    .map((other) => {
+      // Else a name without an address keeps the proxy from starting.
+      const lookUp = isIP(other) ? '' : ' init-addr libc,none';
+      return `  server ${other} ${other}:${site.ports.proxyPeers} backup ${mutual} verifyhost ${PEER}${lookUp}\n`;
+    });
   return {
     ...certificates,
     'tls.pem': certificates['tls.crt'] + key,
@@ -35,7 +40,7 @@ defaults
   timeout client 1h
   timeout server 1h
 listen api
-  bind :${PORTS.proxy} ${tls}
+  bind :${site.ports.proxy} ${tls}
   option forwardfor
   http-request set-header X-Forwarded-Proto https
   option httpchk GET /healthz
@@ -45,7 +50,7 @@ listen api
   default-server check inter 1s fall 2 rise 1 observe layer4 error-limit 1 on-error mark-down
   ${local}
 ${peers.join('')}listen peers
-  bind :${PORTS.proxyPeers} ${mutual}
+  bind :${site.ports.proxyPeers} ${mutual}
   retries 0
   ${local}
 `,

@@ -1,8 +1,9 @@
 import { globSync } from 'node:fs';
 import { LIMITS, mergerAclRules } from '@colonnade/contracts';
+import { serverSettings } from '@colonnade/embedded/servers';
 import { certificate } from '../certificates.ts';
-import { hostsOf, type Installation, stateDir } from '../installation.ts';
-import { configDir, PORTS } from '../parts.ts';
+import { hostsOf, type Installation, imageOf, stateDir } from '../installation.ts';
+import { configDir } from '../parts.ts';
 import { type Files, sha256 } from '../text.ts';
 
 /** The name of the Redis at the Sentinels. Every certificate of both has it, since Salt checks one name. */
@@ -30,6 +31,8 @@ export function redisUsers({ secrets }: Installation): string[] {
 /** The files of one Redis. Replies hold decrypted secrets, so none may reach a disk or a log. */
 export function redisFiles(site: Installation, host: string): Files {
   const [first] = hostsOf(site, 'redis');
+  const server = site.description.image ? imageOf(site, 'redis') : site.facts.get(host)?.redisVersion;
+  const more = serverSettings(server ?? '');
   return {
     ...certificate(site.secrets, `redis-${host}`, [host, BRIDGE]),
     'users.acl': `${redisUsers(site).join('\n')}\n`,
@@ -52,10 +55,10 @@ maxmemory-policy noeviction
 proto-max-bulk-len ${LIMITS.redisBulkBytes}
 client-query-buffer-limit ${LIMITS.redisQueryBufferBytes}
 maxmemory-clients ${LIMITS.redisClientsBytes}
-`,
+${more.map((line) => `${line}\n`).join('')}`,
     start: `# Redis writes the role that the Sentinels give it into its file. Only that line outlives a restart.
 cd ${stateDir(site, 'redis')}
-role='${host === first ? '' : `replicaof ${first} ${PORTS.redis}`}'
+role='${host === first ? '' : `replicaof ${first} ${site.ports.redis}`}'
 [ ! -e redis.conf ] || role=$(sed -n '/^replicaof /p' redis.conf)
 { cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
 mv next.conf redis.conf
@@ -78,10 +81,10 @@ sentinel announce-hostnames yes
 sentinel announce-ip ${host}
 sentinel sentinel-user colonnade-sentinel
 sentinel sentinel-pass ${password}
-sentinel monitor ${BRIDGE} ${hostsOf(site, 'redis')[0]} ${PORTS.redis} 2
+sentinel monitor ${BRIDGE} ${hostsOf(site, 'redis')[0]} ${site.ports.redis} 2
 ${hostsOf(site, 'redis')
   .slice(1)
-  .map((replica) => `sentinel known-replica ${BRIDGE} ${replica} ${PORTS.redis}`)
+  .map((replica) => `sentinel known-replica ${BRIDGE} ${replica} ${site.ports.redis}`)
   .join('\n')}
 sentinel auth-user ${BRIDGE} colonnade-sentinel
 sentinel auth-pass ${BRIDGE} ${site.secrets.get('redis-sentinel')}
@@ -100,7 +103,7 @@ function listener(site: Installation, part: 'redis' | 'sentinel'): string {
   const dir = configDir(part);
   return `bind 0.0.0.0
 port 0
-tls-port ${PORTS[part]}
+tls-port ${site.ports[part]}
 tls-auth-clients no
 tls-replication yes
 tls-cert-file ${dir}/tls.crt

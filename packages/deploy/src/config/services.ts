@@ -1,7 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts';
+import { bundleOf } from '@colonnade/service-kit/programs';
 import { authority } from '../certificates.ts';
 import { addressesOf, hostsOf, type Installation, stateDir } from '../installation.ts';
-import { configDir, type Service } from '../parts.ts';
+import { configDir, DEFAULT_PORTS, type Service } from '../parts.ts';
 import { type Files, quote } from '../text.ts';
 import { DATABASE, mongodbUrl } from './mongodb.ts';
 import { natsUrl } from './nats.ts';
@@ -11,7 +12,7 @@ import { ownFiles, ownHooks } from './own-files.ts';
 type Settings = Readonly<Record<string, string | { text: string }>>;
 
 const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a restore, or on a new disk.
-[ -e "$KMS_STATE_DIR/stream-copy.json" ] || node scripts/kms-state.ts new || true
+[ -e "$KMS_STATE_DIR/stream-copy.json" ] || node ${bundleOf('kms-state')} new 2>&1 | grep -v 'Start crypto-kms\\|holds another state' || true
 `;
 
 /** The files of a service: its settings, its secrets, and the operator's own from `files/SERVICE`. @throws ColonnadeError `misconfigured` */
@@ -23,6 +24,9 @@ export function serviceFiles(site: Installation, service: Service, host: string)
     NATS_URL: natsUrl(site),
     NATS_NKEY_SEED_FILE: { text: site.secrets.nkey(service).seed },
     NATS_CA_FILE: { text: authority(site.secrets) },
+    ...(site.ports[service] !== DEFAULT_PORTS[service] && {
+      [service === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT']: String(site.ports[service]),
+    }),
     ...ownSettings(site, service, isFirst),
   };
   // A store or log in another place would be missing from every backup.
@@ -30,7 +34,7 @@ export function serviceFiles(site: Installation, service: Service, host: string)
   if (taken)
     throw new ColonnadeError(
       'misconfigured',
-      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}`,
+      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}${taken.endsWith('_PORT') ? '. The key "ports" changes a port' : ''}`,
     );
   const defaults: Settings =
     service === 'pillar-api' ? { TRUSTED_PROXIES: '127.0.0.1' } : { OPS_HOST: '0.0.0.0' };
@@ -48,7 +52,7 @@ export function serviceFiles(site: Installation, service: Service, host: string)
   });
   if (hooks) lines.push(hooks.script);
   if (service === 'crypto-kms' && isFirst) lines.push(FIRST_KEYS);
-  return { ...files, start: `${lines.join('')}exec node services/${service}/src/main.ts\n` };
+  return { ...files, start: `${lines.join('')}exec node ${bundleOf(service)}\n` };
 }
 
 function ownSettings(site: Installation, service: Service, isFirst: boolean): Settings {

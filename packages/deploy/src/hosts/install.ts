@@ -14,15 +14,26 @@ export const STARTED = `${CONFIG_ROOT}/started`;
 
 /** What starts the parts of a host. */
 export const runtimeOf = (site: Installation, host: string): Runtime =>
-  site.description.image ? compose(site, host) : systemd(site);
+  site.description.image ? compose(site, host) : systemd(site, host);
+
+/** The files of a process, and their digest. A process that was started with another digest must restart. */
+export function wantedOf(site: Installation, instance: Instance, release: Pick<Release, 'folder'>) {
+  const { part, host } = instance;
+  const runtime = runtimeOf(site, host);
+  const [files, units] = [filesOf(site, instance), runtime.files(part, release.folder)];
+  // Redis gets its users while it runs.
+  const wanted = digest([
+    part === 'redis' ? { ...files, 'users.acl': '' } : files,
+    runtime.definition?.(part) ?? units,
+  ]);
+  return { files, units, wanted };
+}
 
 /** Writes the files of a process and starts it. A running one restarts only if they changed. @returns whether they did */
 export async function install(site: Installation, instance: Instance, release: Release): Promise<boolean> {
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
-  const [files, units] = [filesOf(site, instance), runtime.files(part, release.folder)];
-  // Redis gets its users while it runs.
-  const wanted = digest([part === 'redis' ? { ...files, 'users.acl': '' } : files, units]);
+  const { files, units, wanted } = wantedOf(site, instance, release);
   const script = `${Object.entries(units)
     .map(([file, text]) => writeFile(file, text))
     .join('\n')}

@@ -1,19 +1,26 @@
+import { isIP } from 'node:net';
 import { ColonnadeError } from '@colonnade/contracts';
 import { filesOf } from '../config/files.ts';
-import { hostsOf, type Installation, instancesOf, partsOn } from '../installation.ts';
-import { CONFIG_ROOT, isService, PROGRAMS, STATE_ROOT } from '../parts.ts';
-import { digest, messageOf } from '../text.ts';
+import { hostsOf, type Installation, imageOf, instancesOf, partsOn } from '../installation.ts';
+import { CONFIG_ROOT, DEFAULT_PORTS, isService, LEAST_CLUSTER_NATS, PROGRAMS, STATE_ROOT } from '../parts.ts';
+import { digest, messageOf, quote } from '../text.ts';
 import { type Release, readRelease, uploadRelease } from './release.ts';
 import { runOn } from './shell.ts';
 
 /** Says which installation a host belongs to: the digest of the root key, the runtime, and the hosts of the servers. */
-const MARK = `${CONFIG_ROOT}/installation`;
+export const MARK = `${CONFIG_ROOT}/installation`;
 
-const layoutOf = (site: Installation) =>
-  `${site.description.image ? 'Compose' : 'systemd'} on ${hostsOf(site, 'nats').join(', ')}`;
+/** The members of a cluster remember these ports of each other. */
+const CLUSTER_PORTS = ['natsRoutes', 'mongodb', 'redis', 'sentinel'] as const;
+
+function layoutOf(site: Installation): string {
+  const moved = CLUSTER_PORTS.filter((name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name]);
+  const ports = moved.map((name) => `, ${name} on port ${site.ports[name]}`).join('');
+  return `${site.description.image ? 'Compose' : 'systemd'} on ${hostsOf(site, 'nats').join(', ')}${ports}`;
+}
 
 /**
- * Checks the description, the release and every host, and changes no host.
+ * Checks the description, the release and every host. It changes no host, and creates no secret.
  * @param mayMove whether the hosts may have another layout now
  * @throws ColonnadeError `misconfigured` with the faults of all hosts
  */
@@ -26,43 +33,96 @@ export async function checkHosts(site: Installation, mayMove = false): Promise<R
   const faults = (await Promise.all(site.hosts.map((host) => check(host).catch(messageOf)))).flat();
   if (faults.length > 0)
     throw new ColonnadeError('misconfigured', `nothing was changed: ${faults.join('; ')}`);
-  for (const instance of instancesOf(site)) filesOf(site, instance);
   return release;
+}
+
+/** Creates the missing secrets and fetches the images, before any part changes. @throws ColonnadeError `misconfigured` */
+export async function prepareFiles(site: Installation): Promise<void> {
+  for (const instance of instancesOf(site)) filesOf(site, instance);
+  if (site.description.image) await Promise.all(site.hosts.map((host) => pullImages(site, host)));
 }
 
 /** Marks the hosts as this installation's, and gives them the release. */
 export async function prepareHosts(site: Installation, release: Release): Promise<void> {
   const mark = `${digest(site.secrets.rootKey())}\n${layoutOf(site)}\n`;
-  await Promise.all(
-    site.hosts.map(async (host) => {
-      await runOn(
-        site,
-        host,
-        `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`,
-        mark,
-      );
-      await uploadRelease(site, host, release);
-    }),
-  );
+  const script = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
+  await Promise.all(site.hosts.map((host) => runOn(site, host, script, mark)));
+  await uploadRelease(site, release);
 }
 
+async function pullImages(site: Installation, host: string): Promise<void> {
+  for (const image of new Set(partsOn(site, host).map((part) => String(imageOf(site, part))))) {
+    const script = `docker image inspect ${quote(image)} >/dev/null 2>&1 || docker pull --quiet ${quote(image)}`;
+    await runOn(site, host, script).catch((thrown) => {
+      const fix = 'Push the image to a registry that the hosts reach, or load it there';
+      throw new ColonnadeError(
+        'misconfigured',
+        `nothing was changed: the image ${image} is missing on ${messageOf(thrown)}. ${fix}`,
+      );
+    });
+  }
+}
+
+const isAtLeast = (version: string, least: string) =>
+  version.localeCompare(least, 'en', { numeric: true }) >= 0;
+
+/** Also notes the facts of the host. */
 async function missingPrograms(site: Installation, host: string): Promise<string[]> {
-  const servers = partsOn(site, host).flatMap((part) =>
-    isService(part) || part === 'sentinel' || part === 'exchange' ? [] : [PROGRAMS[part]],
-  );
+  const parts = partsOn(site, host);
+  const servers = parts.flatMap((part) => {
+    if (isService(part) || part === 'sentinel' || part === 'exchange') return [];
+    return part === 'nats' && site.isCluster
+      ? { ...PROGRAMS.nats, least: LEAST_CLUSTER_NATS }
+      : PROGRAMS[part];
+  });
   const needed = site.description.image
     ? [{ program: 'docker compose', least: '2' }]
     : [{ program: 'systemctl', least: '247' }, { program: 'node', least: '24' }, ...servers];
   const flags: Record<string, string> = { haproxy: '-v', 'docker compose': 'version' };
-  const asks = needed.map(
-    ({ program }) => `echo ":$(${program} ${flags[program] ?? '--version'} 2>/dev/null | head -n 1)"`,
-  );
-  const answers = (await runOn(site, host, asks.join('\n'))).split('\n');
-  return needed.flatMap(({ program, least }, index) => {
-    const found = /\d[\d.]*/u.exec(answers[index] ?? '')?.[0];
-    if (found && found.localeCompare(least, 'en', { numeric: true }) >= 0) return [];
-    return `${host} needs ${program} ${least} or later, and has ${found ?? 'none'}`;
+  const names = site.hosts.filter((one) => !isIP(one));
+  const questions = [
+    ...needed.map(({ program }) => [program, `${program} ${flags[program] ?? '--version'}`]),
+    ['kernel', 'uname -r'],
+    ...names.map((name) => [`address of ${name}`, `getent ahostsv4 ${name}`]),
+  ] as [topic: string, command: string][];
+  const script = questions.map(([, command]) => `echo ":$(${command} 2>/dev/null | head -n 1)"`).join('\n');
+  const lines = (await runOn(site, host, script)).split('\n');
+  const answer = (topic: string) => lines[questions.findIndex(([asked]) => asked === topic)]?.slice(1) ?? '';
+  const numberIn = (topic: string) => /\d[\d.]*/u.exec(answer(topic))?.[0];
+  const addresses = names.flatMap((name) => {
+    const address = numberIn(`address of ${name}`);
+    return address === undefined ? [] : [[name, address] as const];
   });
+  site.facts.set(host, { redisVersion: answer('redis-server'), addresses: new Map(addresses) });
+  const faults = needed.flatMap(({ program, least }) => {
+    const found = numberIn(program);
+    return found && isAtLeast(found, least)
+      ? []
+      : `${host} needs ${program} ${least} or later, and has ${found ?? 'none'}`;
+  });
+  const mongodb = site.description.image ? imageOf(site, 'mongodb') : answer('mongod');
+  if (parts.includes('mongodb') && refusesKernel(String(mongodb), numberIn('kernel') ?? '')) {
+    const fix = site.description.image
+      ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
+      : 'give a new installation MongoDB 7.0';
+    // Distributions mend a kernel without changing its number, so this is no refusal.
+    site.say(
+      `warning: MongoDB 8 does not start on kernels 6.19 to 7.0.13, and ${host} has ${answer('kernel')}. Use another kernel, or ${fix}`,
+    );
+  }
+  return faults;
+}
+
+/** @param mongodb what `mongod --version` prints, or the name of an image */
+export function refusesKernel(mongodb: string, kernel: string): boolean {
+  return /[v:]8(?:\.|$)/u.test(mongodb) && isAtLeast(kernel, '6.19') && !isAtLeast(kernel, '7.0.14');
+}
+
+/** Whether a mark was written with the root key of these secrets. */
+export function isOwnMark({ secrets }: Installation, mark: string): boolean {
+  return ['root-key', 'old-root-key'].some(
+    (name) => secrets.has(name) && digest(secrets.get(name)) === mark.split('\n')[0],
+  );
 }
 
 async function conflicts(site: Installation, host: string, mayMove: boolean): Promise<string[]> {
@@ -72,15 +132,18 @@ async function conflicts(site: Installation, host: string, mayMove: boolean): Pr
     `cat ${MARK} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
   );
   if (mark === '') return [];
-  const [key, layout] = mark.split('\n');
+  const [, layout] = mark.split('\n');
   if (layout === undefined)
     return [`${host} has a ${CONFIG_ROOT} that "colonnade deploy apply" did not write`];
   const { secrets } = site;
-  if (!['root-key', 'old-root-key'].some((name) => secrets.has(name) && digest(secrets.get(name)) === key)) {
+  if (!secrets.has('root-key'))
+    return [
+      `${host} is installed, and ${secrets.path('root-key')} is missing: bring the file, or run "colonnade deploy recover"`,
+    ];
+  if (!isOwnMark(site, mark))
     return [
       `${host} was installed with another root key: put the secrets of that installation into ${secrets.path('')}`,
     ];
-  }
   const isSameRuntime = layout.split(' ')[0] === layoutOf(site).split(' ')[0];
   if (layout === layoutOf(site) || (mayMove && isSameRuntime)) return [];
   return [`${host} belongs to an installation with ${layout}: to change that, restore a backup`];

@@ -1,17 +1,29 @@
 import { execFileSync } from 'node:child_process';
-import { createReadStream } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { createReadStream, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { bundleOf, PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
 import { hashFile } from '../hash-file.ts';
 import type { Installation } from '../installation.ts';
+import { STATE_ROOT } from '../parts.ts';
+import { packageFiles, packRelease } from '../release-files.ts';
+import { scratch } from '../scratch.ts';
 import { runOn } from './shell.ts';
 
-/** `folder` is where the code is on a host. With containers there is no archive. */
+export const CODE_ROOT = '/opt/colonnade';
+
+/** `folder` is where the code is on a host. Without an archive, it is this package, or in an image. */
 export type Release = { archive?: string; folder: string };
 
-/** The release that the description names. @throws ColonnadeError `misconfigured` if it is none, or of another version */
+/**
+ * The release that the description names, or else this package.
+ * @throws ColonnadeError `misconfigured` if it is no release, or of another version
+ */
 export async function readRelease({ description, dir, version }: Installation): Promise<Release> {
-  if (description.release === undefined) return { folder: '/opt/colonnade' };
+  if (description.image !== undefined) return { folder: CODE_ROOT };
+  const folderOf = (hash: string) => `${CODE_ROOT}/${version}-${hash.slice(0, 12)}`;
+  if (description.release === undefined) return { folder: folderOf(hashPackage()) };
   const archive = path.resolve(dir, description.release);
   const found = versionOf(archive);
   if (found !== version) {
@@ -20,34 +32,66 @@ export async function readRelease({ description, dir, version }: Installation): 
       `${archive} has version ${found}, and this command ${version}: use the command of version ${found}`,
     );
   }
-  return { archive, folder: `/opt/colonnade/${version}-${(await hashFile(archive)).slice(0, 12)}` };
-}
-
-function versionOf(archive: string): string {
-  try {
-    return JSON.parse(
-      execFileSync('tar', ['-xzOf', archive, 'colonnade/package.json'], { encoding: 'utf8', stdio: 'pipe' }),
-    ).version;
-  } catch {
+  if (readFrom(archive, bundleOf('colonnade')) === undefined)
     throw new ColonnadeError(
       'misconfigured',
-      `release: ${archive} is missing, damaged, or not from "npm run release"`,
+      `${archive} is from an earlier release: use the command of that release, or remove "release" to install this one`,
     );
+  return { archive, folder: folderOf(await hashFile(archive)) };
+}
+
+function hashPackage(): string {
+  requirePackage('a description without "release" or "image"');
+  const hash = createHash('sha256');
+  for (const file of packageFiles())
+    hash.update(`${file}\n`).update(readFileSync(path.join(PACKAGE_ROOT, file)));
+  return hash.digest('hex');
+}
+
+function readFrom(archive: string, file: string): string | undefined {
+  try {
+    return execFileSync('tar', ['-xzOf', archive, `colonnade/${file}`], { encoding: 'utf8', stdio: 'pipe' });
+  } catch {
+    return undefined;
   }
 }
 
-/** Unpacks the release on a host, beside earlier ones, and makes its `colonnade` the command there. */
-export async function uploadRelease(
-  site: Installation,
-  host: string,
-  { archive, folder }: Release,
-): Promise<void> {
-  if (archive === undefined || (await runOn(site, host, `[ ! -d ${folder} ] || echo there`))) return;
-  site.say(`${host}: unpacking ${path.basename(archive)}`);
-  const script = `rm -rf ${folder}.partial; mkdir -p ${folder}.partial /opt/colonnade/bin
+function versionOf(archive: string): string {
+  const manifest = readFrom(archive, 'package.json');
+  if (manifest !== undefined) return JSON.parse(manifest).version;
+  throw new ColonnadeError(
+    'misconfigured',
+    `release: ${archive} is missing, damaged, or not from "npm run release"`,
+  );
+}
+
+/** The hosts that do not have the release yet. */
+export async function hostsWithout(site: Installation, { folder }: Release): Promise<string[]> {
+  if (site.description.image !== undefined) return [];
+  const answers = await Promise.all(
+    site.hosts.map((host) => runOn(site, host, `[ -d ${folder} ] || echo ${host}`)),
+  );
+  return answers.filter((host) => host !== '');
+}
+
+/** Unpacks the release on each host, beside earlier ones, and makes its `colonnade` the command there. */
+export async function uploadRelease(site: Installation, release: Release): Promise<void> {
+  const hosts = await hostsWithout(site, release);
+  if (hosts.length === 0) return;
+  await using draft = await scratch();
+  const { folder, archive = path.join(draft.dir, `colonnade-${site.version}.tar.gz`) } = release;
+  if (release.archive === undefined) packRelease(archive, draft.dir);
+  const command = `#!/bin/sh
+export COLONNADE_AUDIT_LOG="\${COLONNADE_AUDIT_LOG:-${STATE_ROOT}/audit-sink/audit.log}"
+exec node ${folder}/${bundleOf('colonnade')} "$@"`;
+  const script = `rm -rf ${folder}.partial; mkdir -p ${folder}.partial ${CODE_ROOT}/bin
 tar -xzf - -C ${folder}.partial --strip-components=1 --no-same-owner
 sync -f ${folder}.partial; mv ${folder}.partial ${folder}
-printf '#!/bin/sh\\nexec node ${folder}/packages/cli/src/main.ts "$@"\\n' >/opt/colonnade/bin/colonnade
-chmod 755 /opt/colonnade/bin/colonnade`;
-  await runOn(site, host, script, createReadStream(archive));
+echo '${command}' >${CODE_ROOT}/bin/colonnade
+chmod 755 ${CODE_ROOT}/bin/colonnade`;
+  const upload = (host: string) => {
+    site.say(`${host}: unpacking ${path.basename(archive)}`);
+    return runOn(site, host, script, createReadStream(archive));
+  };
+  await Promise.all(hosts.map(upload));
 }

@@ -1,5 +1,6 @@
+import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
 import { accountOf, type Installation, imageOf, partsOn, stateDir, stopsByKill } from '../installation.ts';
-import { CONFIG_ROOT, configDir, isService, type Part, PORTS } from '../parts.ts';
+import { CONFIG_ROOT, configDir, DEFAULT_PORTS, isService, type Part } from '../parts.ts';
 import { toYaml } from '../text.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -11,7 +12,7 @@ export function compose(site: Installation, host: string): Runtime {
   const parts = partsOn(site, host);
   const owner = (part: Part) => {
     // Made from the port, so that it stays the same when parts are added.
-    const id = 30_000 + PORTS[accountOf(site, part)];
+    const id = 30_000 + DEFAULT_PORTS[accountOf(site, part)];
     return `${id}:${id}`;
   };
   const service = (part: Part) => ({
@@ -26,16 +27,25 @@ export function compose(site: Installation, host: string): Runtime {
     security_opt: ['no-new-privileges:true'],
     // Compose then stops the services before NATS.
     ...(isService(part) && parts.includes('nats') && { depends_on: ['nats'] }),
+    // The image's own signal closes the port, and then waits for every open console.
+    ...(part === 'proxy' && { stop_signal: 'SIGTERM' }),
     ...(stopsByKill(site, part) && { stop_signal: 'SIGKILL' }),
     stop_grace_period: '40s',
     ulimits: { core: 0, nofile: 65536 },
     logging: { driver: 'local' },
     tmpfs: ['/tmp'],
-    volumes: [`${configDir(part)}:${configDir(part)}:ro`, `${stateDir(site, part)}:${stateDir(site, part)}`],
+    volumes: [
+      `${configDir(part)}:${configDir(part)}:ro`,
+      `${stateDir(site, part)}:${stateDir(site, part)}`,
+      ...(HOSTS_FILE in hostNames(site, part, host)
+        ? [`${configDir(part)}/${HOSTS_FILE}:/etc/hosts:ro`]
+        : []),
+    ],
   });
   const services = Object.fromEntries(parts.map((part) => [part, service(part)]));
   return {
     files: () => ({ [FILE]: toYaml({ name: 'colonnade', services }) }),
+    definition: service,
     owner,
     load: () => `${COMPOSE} config --quiet`,
     restart: (part) => `${COMPOSE} up --detach --no-deps --force-recreate ${part}`,

@@ -1,8 +1,9 @@
 import { PAUSED } from '../backup/manifest.ts';
 import { authority } from '../certificates.ts';
 import { filesOf } from '../config/files.ts';
+import { natsSpaceMib } from '../config/nats.ts';
 import { hostsOf, type Installation, type Instance, isStateless } from '../installation.ts';
-import { isNats, isService, PARTS, type Part, PORTS, SERVICES } from '../parts.ts';
+import { DEFAULT_PORTS, isNats, isService, PARTS, type Part, SERVICES } from '../parts.ts';
 import { digest, type Files, toYaml } from '../text.ts';
 import { commandPod, NAME_LABEL, operatorSecrets, partPod, selectorOf } from './pods.ts';
 
@@ -14,7 +15,11 @@ const manifest = (apiVersion: string, kind: string, name: string, body: object):
   metadata: { name },
   ...body,
 });
-const secret = (name: string, stringData: Files) => manifest('v1', 'Secret', name, { stringData });
+/** `kubectl apply` removes a dropped key from `data`, but not from `stringData`. */
+function secret(name: string, files: Files): Manifest {
+  const data = Object.entries(files).map(([key, text]) => [key, Buffer.from(text).toString('base64')]);
+  return manifest('v1', 'Secret', name, { data: Object.fromEntries(data) });
+}
 
 /** Which pods connect to a server. */
 const CLIENTS: Partial<Record<Part, readonly string[]>> = {
@@ -30,8 +35,8 @@ export const workloadOf = (part: Part): string =>
   `${isStateless(part) ? 'deployments' : 'statefulsets'}/${part}`;
 
 /** The claim of a pod's volume, by the name under which its StatefulSet looks for it. */
-export const claimOf = ({ part, host }: Instance): Manifest =>
-  manifest('v1', 'PersistentVolumeClaim', `state-${host.split('.')[0]}`, { spec: claimSpec(part) });
+export const claimOf = (site: Installation, { part, host }: Instance): Manifest =>
+  manifest('v1', 'PersistentVolumeClaim', `state-${host.split('.')[0]}`, { spec: claimSpec(site, part) });
 
 /** All objects of an installation, in named groups. Creates missing secrets. */
 export function manifestsOf(site: Installation): [string, Manifest[]][] {
@@ -44,10 +49,16 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
   });
   return [
     ['namespace', [manifest('v1', 'Namespace', name, { metadata: { name, labels } })]],
-    ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
+    ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part).map(mayBePruned)]),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount()]],
     ['operator', [...jobs(site), rotator]],
   ];
+}
+
+/** `kubectl apply --prune` removes an object with this label when its part is turned off. */
+function mayBePruned(one: Manifest): Manifest {
+  const metadata = { ...one.metadata, labels: { 'colonnade/part': 'true' } };
+  return { ...one, metadata };
 }
 
 /** A kustomization. Only `secrets.yaml` holds secrets. */
@@ -74,7 +85,7 @@ function partManifests(site: Installation, part: Part): Manifest[] {
   const selector = selectorOf(part);
   const scrape = hasOpenMetrics(site, part) && {
     'prometheus.io/scrape': 'true',
-    'prometheus.io/port': String(PORTS[part]),
+    'prometheus.io/port': String(DEFAULT_PORTS[part]),
   };
   const metadata = {
     labels: selector.matchLabels,
@@ -85,14 +96,25 @@ function partManifests(site: Installation, part: Part): Manifest[] {
   return [
     secret(part, files),
     manifest('v1', 'Service', part, {
-      spec: { ...headless, selector: selector.matchLabels, ports: [{ port: PORTS[part] }] },
+      spec: { ...headless, selector: selector.matchLabels, ports: servicePorts(site, part) },
     }),
     ...(isStateless(part)
-      ? [manifest('apps/v1', 'Deployment', part, { spec: workload }), autoscaler(part)]
+      ? [manifest('apps/v1', 'Deployment', part, { spec: workload }), autoscaler(site, part)]
       : [statefulSet(site, part, workload)]),
     manifest('policy/v1', 'PodDisruptionBudget', part, { spec: { maxUnavailable: 1, selector } }),
-    networkPolicy(part),
+    networkPolicy(site, part),
   ];
+}
+
+function ingestPorts({ description: { settings } }: Installation, part: Part): number[] {
+  const port = part === 'audit-sink' ? { ...settings.all, ...settings[part] }.INGEST_PORT : undefined;
+  return port ? [Number(port)] : [];
+}
+
+/** Several ports of a Service need names. */
+function servicePorts(site: Installation, part: Part): object[] {
+  const ingest = ingestPorts(site, part).map((port) => ({ name: 'ingest', port }));
+  return [{ ...(ingest.length > 0 && { name: 'http' }), port: DEFAULT_PORTS[part] }, ...ingest];
 }
 
 /** A scrape by annotation sends no token, and pillar-api asks for one by default. */
@@ -101,8 +123,10 @@ function hasOpenMetrics({ description: { settings } }: Installation, part: Part)
   return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
 }
 
-function claimSpec(part: Part): object {
-  const storage = ['redis', 'sentinel', 'crypto-kms'].includes(part) ? '1Gi' : '20Gi';
+/** The size of a claim cannot change in its StatefulSet, so Kubernetes refuses streams that would outgrow the volume. */
+function claimSpec(site: Installation, part: Part): object {
+  const gib = part === 'nats' ? Math.max(20, Math.ceil(natsSpaceMib(site) / 1024)) : 20;
+  const storage = ['redis', 'sentinel', 'crypto-kms'].includes(part) ? '1Gi' : `${gib}Gi`;
   return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
 }
 
@@ -113,12 +137,12 @@ function statefulSet(site: Installation, part: Part, workload: object): Manifest
       replicas: hostsOf(site, part).length,
       podManagementPolicy: 'Parallel',
       ...workload,
-      volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: claimSpec(part) }],
+      volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: claimSpec(site, part) }],
     },
   });
 }
 
-function autoscaler(part: Part): Manifest {
+function autoscaler(site: Installation, part: Part): Manifest {
   const cpu = {
     type: 'Resource',
     resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 100 } },
@@ -131,26 +155,29 @@ function autoscaler(part: Part): Manifest {
     },
   };
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: part };
-  const metrics = part === 'pillar-merger' ? [cpu, lag] : [cpu];
+  // An autoscaler never scales down while one of its metrics is missing.
+  const metrics = part === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
   return manifest('autoscaling/v2', 'HorizontalPodAutoscaler', part, {
     spec: { scaleTargetRef, minReplicas: 2, maxReplicas: 12, metrics },
   });
 }
 
 /** Ingress controllers, Prometheus and Salt masters come from namespaces with the label `colonnade/client=true`. */
-function networkPolicy(part: Part): Manifest {
+function networkPolicy(site: Installation, part: Part): Manifest {
   const values = ['operator', ...(CLIENTS[part] ?? [])];
   const inside = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
   const outside = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
   const clients = {
     from: part === 'nats' || part === 'mongodb' ? [inside] : [inside, outside],
-    ports: [{ port: PORTS[part] }],
+    ports: [{ port: DEFAULT_PORTS[part] }],
   };
   const routes = isNats(part) && {
     from: [{ podSelector: selectorOf(part) }],
-    ports: [{ port: PORTS[`${part}Routes`] }],
+    ports: [{ port: DEFAULT_PORTS[`${part}Routes`] }],
   };
-  const ingress = routes ? [clients, routes] : [clients];
+  // A kube-apiserver is in no namespace. It shows its certificate or token to audit-sink.
+  const ingest = ingestPorts(site, part).map((port) => ({ ports: [{ port }] }));
+  const ingress = [clients, ...(routes ? [routes] : []), ...ingest];
   return manifest('networking.k8s.io/v1', 'NetworkPolicy', part, {
     spec: { podSelector: selectorOf(part), policyTypes: ['Ingress'], ingress },
   });

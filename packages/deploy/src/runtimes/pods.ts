@@ -1,12 +1,13 @@
 import { readdirSync } from 'node:fs';
+import { bundleOf } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP, LAST_PROVEN } from '../backup/manifest.ts';
 import { type Installation, imageOf, isStateless, stateDir } from '../installation.ts';
-import { configDir, isNats, isService, type Part, PORTS, STATE_ROOT } from '../parts.ts';
+import { configDir, DEFAULT_PORTS, isNats, isService, type Part, STATE_ROOT } from '../parts.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
 /** Paths in the pods of commands and backups. */
-export const IN_POD = 'packages/deploy/src/backup/in-pod.ts';
+export const IN_POD = bundleOf('in-pod');
 export const SITE_FILE = '/site/colonnade.yaml';
 export const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
 export const SCRATCH_DIR = '/tmp';
@@ -48,6 +49,10 @@ const securityContext = {
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
 };
+const QUICK_LOOKUPS = [
+  { name: 'timeout', value: '1' },
+  { name: 'attempts', value: '1' },
+];
 const MEMORY: Partial<Record<Part, string>> = {
   mongodb: '1Gi',
   nats: '512Mi',
@@ -62,7 +67,8 @@ export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name
 export function partPod(site: Installation, part: Part) {
   const dir = configDir(part);
   // A mounted Secret is readable by a group, and the services refuse such files.
-  const script = `umask 077
+  // A core dump would hold decrypted secrets, and a pod has no field for that limit.
+  const script = `umask 077; ulimit -c 0
 pod=${isStateless(part) ? '0' : `\${POD_NAME##*-}`}
 for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done
 mkdir -p ${stateDir(site, part)}
@@ -72,7 +78,7 @@ exec sh -e ${dir}/start`;
     image: imageOf(site, part),
     command: ['/bin/sh', '-ec', script],
     env: [{ name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
-    ports: [{ name: isService(part) ? 'http' : part, containerPort: PORTS[part] }],
+    ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
     ...probesOf(part),
     // Proxies learn late that a pod is going.
     ...(part === 'pillar-api' && { lifecycle: { preStop: { exec: { command: ['sleep', '5'] } } } }),
@@ -92,6 +98,8 @@ exec sh -e ${dir}/start`;
     terminationGracePeriodSeconds: 45,
     // The pause container then reaps what hooks leave behind.
     shareProcessNamespace: part === 'hook-runner',
+    // Sentinel looks names up in its only thread, and fails nothing over after a pause of two seconds.
+    ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
     topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(part) }],
     containers: [container],
     volumes: [
@@ -102,10 +110,10 @@ exec sh -e ${dir}/start`;
 }
 
 function probesOf(part: Part) {
-  const port = PORTS[part];
+  const port = DEFAULT_PORTS[part];
   const get = (path: string, at: number = port) => ({ httpGet: { path, port: at }, timeoutSeconds: 5 });
   const alive = isService(part) ? get('/healthz') : { tcpSocket: { port } };
-  const serverReady = isNats(part) ? get('/healthz', PORTS[`${part}Monitor`]) : alive;
+  const serverReady = isNats(part) ? get('/healthz', DEFAULT_PORTS[`${part}Monitor`]) : alive;
   return {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
     livenessProbe: { ...alive, failureThreshold: 6 },
@@ -115,7 +123,7 @@ function probesOf(part: Part) {
 
 /** A pod that runs `colonnade` with the description and its secrets. */
 export function commandPod(site: Installation, words: readonly string[]) {
-  return toolPod(site, ['packages/cli/src/main.ts', ...words, '--file', SITE_FILE], [siteVolume(site)]);
+  return toolPod(site, [bundleOf('colonnade'), ...words, '--file', SITE_FILE], [siteVolume(site)]);
 }
 
 /** The pod of a backup that reaches the servers. @param scales what it starts if the command dies, each as `KIND/NAME=REPLICAS` */
@@ -162,7 +170,7 @@ function toolPod(
   const container = {
     name: 'colonnade',
     image: site.description.image,
-    command: ['node', ...args],
+    command: ['/bin/sh', '-ec', 'ulimit -c 0; exec node "$@"', 'sh', ...args],
     env,
     resources: { requests: { cpu: '100m', memory: '256Mi' } },
     securityContext,

@@ -5,6 +5,8 @@ import type { Files } from '../text.ts';
 export type Runtime = {
   /** The files that describe a part, by absolute path. `code` is the folder of the release. */
   files(part: Part, code: string): Files;
+  /** What of these files concerns the part, if they describe others too. It restarts when this changes. */
+  definition?(part: Part): object;
   /** `USER:GROUP` of the part's files. */
   owner(part: Part): string;
   /** Makes the host read those files. */

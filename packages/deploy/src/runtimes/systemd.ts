@@ -1,4 +1,5 @@
-import { accountOf, type Installation, stateDir, stopsByKill } from '../installation.ts';
+import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
+import { accountOf, type Installation, type Instance, stateDir, stopsByKill } from '../installation.ts';
 import { configDir, isService, type Part, SERVERS } from '../parts.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -6,11 +7,11 @@ const unitOf = (part: Part) => `colonnade-${part}.service`;
 const fileOf = (part: Part) => `/etc/systemd/system/${unitOf(part)}`;
 
 /** One unit and one account for each part. */
-export function systemd(site: Installation): Runtime {
+export function systemd(site: Installation, host: string): Runtime {
   const user = (part: Part) => `colonnade-${accountOf(site, part)}`;
   return {
     files: (part, code) => ({
-      [fileOf(part)]: unit(site, part, user(part), isService(part) ? code : '/'),
+      [fileOf(part)]: unit(site, { part, host }, user(part), isService(part) ? code : '/'),
       [`/etc/sysusers.d/${user(part)}.conf`]: `u ${user(part)} - Colonnade ${stateDir(site, part)}\n`,
     }),
     owner: (part) => `${user(part)}:${user(part)}`,
@@ -23,9 +24,17 @@ export function systemd(site: Installation): Runtime {
   };
 }
 
-function unit(site: Installation, part: Part, user: string, workdir: string): string {
+function unit(site: Installation, { part, host }: Instance, user: string, workdir: string): string {
   const state = stateDir(site, part);
   const kill = stopsByKill(site, part) ? 'KillSignal=SIGKILL\nSuccessExitStatus=SIGKILL\n' : '';
+  const capabilities =
+    part === 'proxy' && site.ports.proxy < 1024
+      ? 'CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE'
+      : '';
+  const names =
+    HOSTS_FILE in hostNames(site, part, host)
+      ? `BindReadOnlyPaths=${configDir(part)}/${HOSTS_FILE}:/etc/hosts\n`
+      : '';
   return `[Unit]
 Description=Colonnade: ${part}
 Wants=network-online.target
@@ -50,7 +59,7 @@ LimitCORE=0
 MemorySwapMax=0
 ProtectSystem=strict
 ReadWritePaths=${state}
-CapabilityBoundingSet=
+${names}CapabilityBoundingSet=${capabilities}
 LockPersonality=yes
 NoNewPrivileges=yes
 PrivateDevices=yes

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { getCACertificates } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
-import { PORTS, type Service } from '../parts.ts';
+import type { Service } from '../parts.ts';
 import { messageOf } from '../text.ts';
 
 const LIMIT_MS = 15_000;
@@ -33,11 +33,11 @@ export async function probeService(site: Installation, service: Service, host: s
   const { secrets } = site;
   const { status, body } =
     service === 'pillar-api' && !site.description.kubernetes
-      ? await send(site, `https://${host}:${PORTS.proxyPeers}/readyz`, {
+      ? await send(site, `https://${host}:${site.ports.proxyPeers}/readyz`, {
           cert: secrets.get(`proxy-${host}.crt`),
           key: secrets.get(`proxy-${host}.key`),
         })
-      : await send(site, `http://${host}:${PORTS[service]}/readyz`);
+      : await send(site, `http://${host}:${site.ports[service]}/readyz`);
   if (status === 200) return 'ready';
   throw new Error(
     body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${body.trim().slice(0, 300)}`,
@@ -46,14 +46,14 @@ export async function probeService(site: Installation, service: Service, host: s
 
 /** @throws Error unless the proxy answers, whatever the state of pillar-api */
 export async function probeProxy(site: Installation, host: string): Promise<string> {
-  await send(site, `https://${host}:${PORTS.proxy}/healthz`);
+  await send(site, `https://${host}:${site.ports.proxy}/healthz`);
   return 'answers';
 }
 
 /** The address of the API at the first host that answers, so that nothing here needs a load balancer. */
 export async function findApi(site: Installation): Promise<string> {
   for (const host of site.hosts) {
-    if (await probeProxy(site, host).catch(() => false)) return `https://${host}:${PORTS.proxy}`;
+    if (await probeProxy(site, host).catch(() => false)) return `https://${host}:${site.ports.proxy}`;
   }
   return site.url;
 }

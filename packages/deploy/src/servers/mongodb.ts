@@ -2,9 +2,9 @@ import { apiRole, type EstatePlace, mergerRole, parsePlace } from '@colonnade/es
 import { type Db, MongoClient } from 'mongodb';
 import { DATABASE, mongodbUrl } from '../config/mongodb.ts';
 import { addressesOf, hostsOf, type Installation } from '../installation.ts';
-import { PORTS } from '../parts.ts';
 
-const directUrl = (host: string) => `mongodb://${host}:${PORTS.mongodb}/?directConnection=true`;
+const directUrl = (site: Installation, host: string) =>
+  `mongodb://${host}:${site.ports.mongodb}/?directConnection=true`;
 
 function connect({ secrets }: Installation, url: string, asMember = false): MongoClient {
   // Before the first user exists, only the members' key opens the replica set from another host.
@@ -23,7 +23,7 @@ function connect({ secrets }: Installation, url: string, asMember = false): Mong
 }
 
 async function hello(site: Installation, host: string) {
-  await using client = connect(site, directUrl(host));
+  await using client = connect(site, directUrl(site, host));
   return await client.db('admin').command({ hello: 1 }, { timeoutMS: 5000 });
 }
 
@@ -44,7 +44,7 @@ export async function initiateReplicaSet(site: Installation): Promise<void> {
   const hosts = hostsOf(site, 'mongodb');
   const answers = await Promise.all(hosts.map((host) => hello(site, host)));
   if (hosts[0] === undefined || answers.some(({ setName }) => setName)) return;
-  await using client = connect(site, directUrl(hosts[0]), true);
+  await using client = connect(site, directUrl(site, hosts[0]), true);
   const members = addressesOf(site, 'mongodb').map((host, _id) => ({ _id, host }));
   const settings = { electionTimeoutMillis: 4000, heartbeatIntervalMillis: 1000 };
   await client.db('admin').command({ replSetInitiate: { _id: DATABASE, members, settings } });

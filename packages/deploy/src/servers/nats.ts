@@ -4,7 +4,7 @@ import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { natsUrl } from '../config/nats.ts';
 import { addressesOf, hostsOf, type Installation } from '../installation.ts';
-import { type NatsPart, PORTS } from '../parts.ts';
+import type { NatsPart } from '../parts.ts';
 
 /** A logger for the bus of a command, which reports faults itself. */
 export const QUIET = { info() {}, warn() {}, error() {} };
@@ -22,7 +22,7 @@ export async function withNats<T>(
       ? exchangeUser(site.secrets.get('exchange-key'), 'EXCHANGE').getSeed()
       : Buffer.from(site.secrets.nkey(user).seed);
   const nats = await connect({
-    servers: host === undefined ? addressesOf(site, part) : `${host}:${PORTS[part]}`,
+    servers: host === undefined ? addressesOf(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
     tls: { ca: site.secrets.get('ca.crt') },

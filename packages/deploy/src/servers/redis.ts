@@ -1,16 +1,16 @@
 import { Redis } from 'ioredis';
 import { BRIDGE, redisUsers } from '../config/redis.ts';
 import { hostsOf, type Installation } from '../installation.ts';
-import { PORTS } from '../parts.ts';
 
 const LOGINS = {
   redis: ['colonnade-admin', 'redis-admin'],
   sentinel: ['colonnade-sentinel', 'sentinel'],
 } as const;
 
-async function connect({ secrets }: Installation, part: keyof typeof LOGINS, host: string) {
+async function connect(site: Installation, part: keyof typeof LOGINS, host: string) {
+  const { secrets } = site;
   const [username, secret] = LOGINS[part];
-  const redis = new Redis(PORTS[part], host, {
+  const redis = new Redis(site.ports[part], host, {
     username,
     password: secrets.get(secret),
     tls: { ca: secrets.get('ca.crt'), servername: BRIDGE },

@@ -13,6 +13,7 @@ import {
   kmsDeliverTask,
   kmsDestroyKey,
   kmsEnrol,
+  kmsHasBootstrap,
   kmsIssueMaster,
   kmsIssueTask,
   kmsJwks,
@@ -130,6 +131,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     },
     putReader: (by: Granter, reader: Ungranted<typeof kmsPutReader.request>, call: Call) =>
       askFor(by, kmsPutReader, reader, call),
+    hasBootstrap: async (tokenId: string, call: Call) =>
+      (await ask(kmsHasBootstrap, { token_id: tokenId }, call)).registered,
     deleteReader: (by: Granter, tokenId: string, call: Call) =>
       askFor(by, kmsDeleteReader, { token_id: tokenId }, call),
     issueMaster: (by: Granter, asked: Ungranted<typeof kmsIssueMaster.request>, call: Call) =>

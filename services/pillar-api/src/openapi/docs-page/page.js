@@ -128,7 +128,7 @@ function operation(method, path, it) {
   return Object.assign(made, { id: it.operationId });
 }
 
-const answer = await fetch('/openapi.json');
+const answer = await fetch('openapi.json');
 const api = await answer.json();
 document.querySelector('#about').append(...prose(api.info.description));
 const groups = Map.groupBy(

@@ -1,0 +1,69 @@
+// Compares the folder `secrets` with what the hosts hold.
+import { globSync } from 'node:fs';
+import { isOwnAuthority } from './certificates.ts';
+import { type Credential, credentialsIn, isAuthority } from './credentials.ts';
+import type { Installed } from './hosts/installed.ts';
+import { hostsOf, type Installation } from './installation.ts';
+
+/** Names of files in `secrets`. */
+export type Comparison = {
+  /** The hosts hold them, and the folder lacks them. A new one would lock somebody out. */
+  lost: string[];
+  /** The hosts hold another text. */
+  changed: string[];
+  /** Missing too, but the installation runs without them. With each, what follows. */
+  notes: string[];
+};
+
+const isLeafCertificate = (name: string) => name.endsWith('.crt') && !isAuthority(name);
+
+/** The credentials of the processes that the description keeps. */
+export function heldCredentials(site: Installation, installed: readonly Installed[]): Credential[] {
+  return installed
+    .filter(({ part, host }) => hostsOf(site, part).includes(host))
+    .flatMap((one) => credentialsIn(one, one.files))
+    .filter(({ name }) => site.description.exchange || name !== 'exchange-key');
+}
+
+export function compareSecrets(site: Installation, installed: readonly Installed[]): Comparison {
+  const { secrets } = site;
+  const held = heldCredentials(site, installed);
+  const namesOf = (found: readonly Credential[]) => [...new Set(found.map(({ name }) => name))].sort();
+  const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
+  // `checkMastersKept` knows which masters are deleted. The old root key is removed on purpose.
+  const mayGo = (name: string) =>
+    name.startsWith('masters/') || name === 'old-root-key' || isLeafCertificate(name);
+  const differs = ({ name, fits }: Credential) =>
+    secrets.has(name) && !isLeafCertificate(name) && !fits(secrets.get(name));
+  const lacks = (name: string, why: string) =>
+    secrets.has(name) ? [] : `${secrets.path(name)} is missing: ${why}`;
+  const masters = globSync('masters/*/users.acl', { cwd: secrets.path('') }).map((file) =>
+    String(file.split('/')[1]),
+  );
+  return {
+    lost: missing.filter((name) => !mayGo(name)),
+    changed: namesOf(held.filter(differs)),
+    notes: [
+      ...missing.filter(isLeafCertificate).flatMap((name) => lacks(name, 'it is issued again')),
+      ...lostAuthorityKeys(site, held).flatMap((name) =>
+        lacks(name, 'no certificate can be renewed. Bring the file, or run "colonnade deploy recover"'),
+      ),
+      ...masters.flatMap((id) =>
+        ['token', 'redis-password', 'ca.crt', 'colonnade.conf'].flatMap((file) =>
+          lacks(
+            `masters/${id}/${file}`,
+            `the master goes on with its own copy. "colonnade deploy master ${id}" writes a new one`,
+          ),
+        ),
+      ),
+    ],
+  };
+}
+
+/** The keys of the CAs that `deploy` made. An operator who brings a CA may keep its key elsewhere. */
+export function lostAuthorityKeys({ secrets }: Installation, held: readonly Credential[]): string[] {
+  const own = held.filter(({ name, text }) => isAuthority(name) && isOwnAuthority(text ?? ''));
+  return [...new Set(own.map(({ name }) => name.replace(/crt$/u, 'key')))].filter(
+    (name) => !secrets.has(name),
+  );
+}

@@ -1,0 +1,83 @@
+// Which files of the folder `secrets` the files of a process were made from.
+import { readUserNkey } from '@colonnade/bus';
+import type { Instance } from './installation.ts';
+import { isService } from './parts.ts';
+import { type Files, sha256 } from './text.ts';
+
+/** A file of `secrets`, as a process holds it. */
+export type Credential = {
+  name: string;
+  /** Undefined if the host has only a hash or a public key. */
+  text: string | undefined;
+  /** Whether the process holds what this text of the file gives. */
+  fits(text: string): boolean;
+};
+
+/** The files of a service, and their names among the secrets. */
+const OF_SERVICES = {
+  'nats-nkey-seed': 'SERVICE.nk',
+  'nats-ca': 'ca.crt',
+  'kms-root-key': 'root-key',
+  'kms-old-root-key': 'old-root-key',
+  'bootstrap-token': 'admin-token',
+  'redis-password': 'redis-merger',
+  'exchange-key': 'exchange-key',
+  'store-password': 'mongodb-SERVICE',
+};
+
+const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;
+
+/** The credentials in the configuration folder of a process. */
+export function credentialsIn({ part, host }: Instance, files: Files): Credential[] {
+  if (isService(part))
+    return Object.entries(OF_SERVICES).flatMap(([file, name]) =>
+      whole(name.replace('SERVICE', part), files[file]),
+    );
+  const find = (file: string, pattern: RegExp) => pattern.exec(files[file] ?? '')?.[1];
+  const routes = part === 'nats' ? '' : 'exchange-';
+  return [
+    ...whole('ca.crt', files['ca.crt']),
+    ...whole(`${part}-${host}.crt`, files['tls.crt']),
+    ...whole(`${part}-${host}.key`, files['tls.key'] ?? KEY_PEM.exec(files['tls.pem'] ?? '')?.[0]),
+    ...whole(`${routes}routes-ca.crt`, files['routes-ca.crt']),
+    ...whole(`${routes}route-${host}.crt`, files['route.crt']),
+    ...whole(`${routes}route-${host}.key`, files['route.key']),
+    ...whole(`${part}-routes`, find('nats.conf', /user: "route", password: "([^"]+)"/u)),
+    ...whole('mongodb-members', files['members.key']),
+    ...whole('redis-replica', find('redis.conf', /^masterauth (.+)/mu)),
+    ...whole('sentinel', find('sentinel.conf', /^sentinel sentinel-pass (.+)/mu)),
+    ...whole('redis-sentinel', find('sentinel.conf', /^sentinel auth-pass \S+ (.+)/mu)),
+    // Only MongoDB's own data knows this password.
+    ...(part === 'mongodb' ? [{ name: 'mongodb-admin', text: undefined, fits: () => true }] : []),
+    ...(part === 'nats' ? publicKeysIn(files['nats.conf'] ?? '') : []),
+    ...(part === 'redis' ? redisUsersIn(files['users.acl'] ?? '') : []),
+  ];
+}
+
+function whole(name: string, text: string | undefined): Credential[] {
+  return text === undefined ? [] : [{ name, text: text.trim(), fits: (other) => other === text.trim() }];
+}
+
+function publicKeysIn(config: string): Credential[] {
+  return [...config.matchAll(/# (\S+)\s+\{\s+nkey: "?(\w+)/gu)].map(([, user, publicKey]) => ({
+    name: `${user}.nk`,
+    text: undefined,
+    fits: (seed) => readUserNkey(seed).publicKey === publicKey,
+  }));
+}
+
+function redisUsersIn(acl: string): Credential[] {
+  const own = [...acl.matchAll(/^user (?:colonnade|pillar)-(\w+) .*?#(\w+)/gmu)].map(([, user, hash]) => ({
+    name: `redis-${user}`,
+    text: undefined,
+    fits: (password: string) => sha256(password) === hash,
+  }));
+  const masters = [...acl.matchAll(/^user master-([\w.-]+) .*/gmu)].flatMap(([line, id]) =>
+    whole(`masters/${id}/users.acl`, line),
+  );
+  return [...own, ...masters];
+}
+
+/** `ca.crt` and its like sign certificates. */
+export const isAuthority = (name: string): boolean =>
+  /^(?:exchange-)?(?:routes-)?ca\.(?:crt|key)$/u.test(name);

@@ -1,0 +1,46 @@
+// The files that `apply` writes beside the description.
+import path from 'node:path';
+import { natsUrl } from './config/nats.ts';
+import { addressesOf, type Installation } from './installation.ts';
+import { SERVICES } from './parts.ts';
+import { writePrivate } from './secrets.ts';
+import { quote, toYaml } from './text.ts';
+
+/** Writes `cli.env` for a shell, and `prometheus.yaml` for `scrape_config_files`. Neither holds a secret. */
+export function writeOperatorFiles(site: Installation): void {
+  writePrivate(path.join(site.dir, 'cli.env'), cliEnv(site));
+  writePrivate(path.join(site.dir, 'prometheus.yaml'), scrapeFile(site));
+}
+
+function cliEnv(site: Installation): string {
+  const others = addressesOf(site, 'proxy').map((address) => `https://${address}`);
+  const variables = {
+    URL: site.url,
+    URLS: [...new Set([site.url, ...others])].join(','),
+    TOKEN_FILE: site.secrets.path('admin-token'),
+    CA_FILE: site.secrets.path('ca.crt'),
+    NATS_URL: natsUrl(site),
+    NATS_NKEY_FILE: site.secrets.path('operator.nk'),
+    NATS_CA_FILE: site.secrets.path('ca.crt'),
+  };
+  return Object.entries(variables)
+    .map(([name, value]) => `export COLONNADE_${name}=${quote(value)}\n`)
+    .join('');
+}
+
+/** Prometheus looks for the two files that this names beside this one. */
+export function scrapeFile(site: Installation): string {
+  const jobs = SERVICES.map((service) => {
+    const isApi = service === 'pillar-api';
+    return {
+      job_name: `colonnade-${service}`,
+      ...(isApi && {
+        scheme: 'https',
+        tls_config: { ca_file: 'colonnade-ca.crt' },
+        authorization: { credentials_file: 'colonnade-token' },
+      }),
+      static_configs: [{ targets: addressesOf(site, isApi ? 'proxy' : service) }],
+    };
+  });
+  return `# Written by "colonnade deploy apply". docs/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
+}

@@ -1,0 +1,135 @@
+// What `apply` is about to do, from the description, the secrets and the hosts.
+import { cpSync, existsSync, readdirSync } from 'node:fs';
+import { ColonnadeError } from '@colonnade/contracts';
+import { renewAuthority } from './certificates.ts';
+import { compareSecrets, heldCredentials } from './compare-secrets.ts';
+import { isAuthority } from './credentials.ts';
+import { wantedOf } from './hosts/install.ts';
+import { droppedHosts, type Installed, readInstalled } from './hosts/installed.ts';
+import { checkHosts } from './hosts/prepare.ts';
+import { hostsWithout, type Release } from './hosts/release.ts';
+import { hostsOf, type Installation, instancesOf } from './installation.ts';
+import { checkMastersKept } from './masters.ts';
+import { scratch } from './scratch.ts';
+import { openSecrets, type Secrets } from './secrets.ts';
+
+export type Plan = {
+  release: Release;
+  installed: readonly Installed[];
+  /** Files of `secrets` that are made anew. */
+  renewed: readonly string[];
+  /** Files of `secrets` of which the hosts get another text, the renewed ones too. */
+  replaced: readonly string[];
+  /** Hosts that the description no longer names. */
+  dropped: readonly string[];
+};
+
+/** @throws ColonnadeError `misconfigured` for a description of Kubernetes */
+export function requireHosts(site: Installation): void {
+  if (!site.description.kubernetes) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    'this command needs "hosts". With Kubernetes, run "colonnade deploy files DIR", then "kubectl apply -k DIR"',
+  );
+}
+
+/**
+ * Looks at the hosts, and changes nothing.
+ * @param renewed files of `secrets` to make anew
+ * @throws ColonnadeError `misconfigured`, also if the hosts hold a credential that the folder lacks
+ */
+export async function makePlan(site: Installation, renewed: readonly string[] = []): Promise<Plan> {
+  requireHosts(site);
+  const release = await checkHosts(site);
+  const installed = await readInstalled(site);
+  const held = heldCredentials(site, installed).map(({ name }) => name);
+  for (const name of renewed) requireRenewable(name, held);
+  const { lost, changed, notes } = compareSecrets(site, installed);
+  const missing = lost.filter((name) => !renewed.includes(name));
+  if (missing.length > 0) {
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was changed: the hosts use files that are missing in ${site.secrets.path('')}: ${missing.join(', ')}. Bring them, or run "colonnade deploy recover"`,
+    );
+  }
+  for (const note of notes)
+    if (!renewed.some((name) => note.startsWith(`${site.secrets.path(name)} `))) site.say(note);
+  await checkMastersKept(site, installed);
+  const replaced = [...new Set([...changed, ...renewed])];
+  return { release, installed, renewed, replaced, dropped: droppedHosts(site, installed) };
+}
+
+function requireRenewable(name: string, held: readonly string[]): void {
+  const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
+  if (name.endsWith('root-key'))
+    throw refuse('a new root key opens no secret. docs/keys.md says how to change it');
+  if (name.startsWith('masters/')) throw refuse('"colonnade deploy master" writes the files of a master');
+  if (isAuthority(name) && name.endsWith('.crt'))
+    throw refuse(`renew ${name.replace(/crt$/u, 'key')} instead`);
+  if (!held.includes(isAuthority(name) ? name.replace(/key$/u, 'crt') : name))
+    throw refuse('no host uses such a file. Give its name in the folder "secrets", such as redis-merger');
+}
+
+/** Removes the files to renew. Whatever needs one next creates it. */
+export function renewSecrets(secrets: Secrets, names: readonly string[]): void {
+  for (const name of names) {
+    if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
+    else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
+  }
+}
+
+/** What a person must agree to. Undefined: the plan replaces no credential, and drops no host. */
+export function questionOf({ replaced, dropped }: Plan): string | undefined {
+  const steps = [
+    ...(replaced.length > 0
+      ? [`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`]
+      : []),
+    ...(dropped.length > 0 ? [`stop ${dropped.join(', ')} and delete Colonnade there`] : []),
+  ];
+  return steps.length > 0 ? steps.join(', and ') : undefined;
+}
+
+export type Change = { where: string; what: string; change: string };
+
+/** The changes of a plan, in the order of `apply`. New secrets are made in a copy of the folder. */
+export async function listChanges(real: Installation, plan: Plan): Promise<Change[]> {
+  await using copy = await scratch();
+  if (existsSync(real.secrets.path('')))
+    cpSync(real.secrets.path(''), copy.dir, { recursive: true, dereference: true });
+  const site = { ...real, secrets: openSecrets(copy.dir, true) };
+  renewSecrets(site.secrets, plan.renewed);
+  const processes = instancesOf(site).flatMap((instance) => {
+    const { part, host } = instance;
+    const found = plan.installed.find((one) => one.part === part && one.host === host);
+    const change = changeOf(wantedOf(site, instance, plan.release), found);
+    return change === undefined ? [] : { where: host, what: part, change };
+  });
+  const created = readdirSync(copy.dir).filter(
+    (name) => !name.startsWith('.') && !real.secrets.has(name) && !plan.replaced.includes(name),
+  );
+  const unwanted = plan.installed.filter(({ part, host }) => !hostsOf(site, part).includes(host));
+  return [
+    ...created.map((what) => ({ where: 'secrets', what, change: 'create' })),
+    ...plan.replaced.map((what) => ({ where: 'secrets', what, change: 'replace on the hosts (asks first)' })),
+    ...plan.dropped.map((where) => ({ where, what: 'all parts', change: 'stop and delete (asks first)' })),
+    ...(await hostsWithout(site, plan.release)).map((where) => ({
+      where,
+      what: plan.release.folder,
+      change: 'unpack',
+    })),
+    ...unwanted.map(({ part, host }) => ({ where: host, what: part, change: 'stop; its data stays' })),
+    ...processes,
+  ];
+}
+
+function changeOf(
+  { files, wanted }: ReturnType<typeof wantedOf>,
+  found: Installed | undefined,
+): string | undefined {
+  if (found === undefined) return 'install';
+  const changed = Object.keys({ ...files, ...found.files }).filter(
+    (name) => files[name] !== found.files[name],
+  );
+  if (found.started !== wanted) return `restart: ${changed.join(', ') || 'its release or unit'} changed`;
+  return changed.length > 0 ? `update ${changed.join(', ')}` : undefined;
+}

@@ -1,0 +1,39 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { compareSecrets, heldCredentials, lostAuthorityKeys } from './compare-secrets.ts';
+import { readInstalled } from './hosts/installed.ts';
+import type { Installation } from './installation.ts';
+import { requireHosts } from './plan.ts';
+
+/**
+ * Writes the files of `secrets` that are missing and that the hosts hold. It changes no host, and no file that is there.
+ * @returns their names, and those of the files that only new ones can replace
+ * @throws ColonnadeError `misconfigured` if the hosts are empty, or belong to another installation
+ */
+export async function recoverSecrets(site: Installation): Promise<{ recovered: string[]; lost: string[] }> {
+  requireHosts(site);
+  const { secrets } = site;
+  const installed = await readInstalled(site);
+  const held = heldCredentials(site, installed);
+  const rootKeys = held.filter(({ name }) => name === 'root-key');
+  if (rootKeys.length === 0)
+    throw new ColonnadeError(
+      'misconfigured',
+      `crypto-kms is not installed on ${site.hosts.join(', ')}: there is nothing to recover`,
+    );
+  const ownKeys = ['root-key', 'old-root-key'].flatMap((name) => secrets.find(name) ?? []);
+  if (ownKeys.length > 0 && !rootKeys.some(({ fits }) => ownKeys.some(fits)))
+    throw new ColonnadeError(
+      'misconfigured',
+      `${secrets.path('root-key')} is the key of another installation: use an empty folder`,
+    );
+  const recovered: string[] = [];
+  for (const { name, text } of held) {
+    if (text === undefined || secrets.has(name)) continue;
+    secrets.put(name, text);
+    recovered.push(name);
+  }
+  return {
+    recovered: recovered.sort(),
+    lost: [...compareSecrets(site, installed).lost, ...lostAuthorityKeys(site, held)],
+  };
+}

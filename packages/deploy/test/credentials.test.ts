@@ -1,0 +1,107 @@
+// The folder `secrets` beside what the hosts were given. test/deploy does the same with real hosts.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readdirSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { createUserNkey } from '@colonnade/bus';
+import { tempDir } from '../../../test/support/temp.ts';
+import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
+import { filesOf } from '../src/config/files.ts';
+import { droppedHosts, type Installed } from '../src/hosts/installed.ts';
+import { instancesOf, openInstallation } from '../src/installation.ts';
+import { renewSecrets } from '../src/plan.ts';
+
+const dir = await tempDir('credentials');
+after(() => dir[Symbol.asyncDispose]());
+
+function open(hosts: string) {
+  const file = path.join(dir.path, 'colonnade.yaml');
+  writeFileSync(file, `hosts: [${hosts}]\nexchange: true`);
+  return openInstallation(file, {
+    version: '1',
+    signal: new AbortController().signal,
+    say() {},
+    createSecrets: true,
+  });
+}
+
+const site = open('a.example, b.example, c.example, d.example');
+const { secrets } = site;
+secrets.get('mongodb-admin');
+const installed: Installed[] = instancesOf(site).map((one) => ({
+  ...one,
+  files: filesOf(site, one),
+  started: '',
+}));
+const names = readdirSync(secrets.path('')).filter((name) => name !== '.gitignore');
+const NOTHING = { lost: [], changed: [], notes: [] };
+
+/** Compares while one file is away, or has another text. */
+function compareWith(name: string, text?: string) {
+  const kept = path.join(dir.path, 'kept');
+  renameSync(secrets.path(name), kept);
+  try {
+    if (text !== undefined) secrets.put(name, text);
+    return compareSecrets(site, installed);
+  } finally {
+    renameSync(kept, secrets.path(name));
+  }
+}
+
+test('each missing file is named: a credential as lost, the others in a note', () => {
+  assert.deepEqual(compareSecrets(site, installed), NOTHING);
+  assert.ok(names.length > 60);
+  for (const name of names) {
+    const { lost, notes } = compareWith(name);
+    const canGoOn = /ca\.key$|\.example\.crt$/u.test(name);
+    assert.deepEqual(lost, canGoOn ? [] : [name]);
+    assert.deepEqual(
+      notes.map((note) => note.split(' ')[0]),
+      canGoOn ? [secrets.path(name)] : [],
+    );
+  }
+});
+
+test('each credential with another text is named, unless no host can tell', () => {
+  for (const name of names.filter((one) => !/ca\.key$|\.example\.crt$|^mongodb-admin$/u.test(one))) {
+    const other = name.endsWith('.nk') ? createUserNkey().seed : 'other';
+    assert.deepEqual(compareWith(name, other).changed, [name]);
+  }
+});
+
+test('the hosts give back every file as it was, except the keys of the operator and the CAs', () => {
+  const held = heldCredentials(site, installed).filter(({ text }) => text !== undefined);
+  for (const { name, text } of held) assert.equal(text, secrets.get(name), name);
+  assert.deepEqual(
+    names.filter((name) => !held.some((one) => one.name === name)),
+    [
+      'backup.nk',
+      'ca.key',
+      'exchange-routes-ca.key',
+      'mongodb-admin',
+      'operator.nk',
+      'provisioner.nk',
+      'redis-admin',
+      'routes-ca.key',
+      'tls-rotator.nk',
+    ],
+  );
+});
+
+test('the proxies tell which host the description has dropped', () => {
+  assert.deepEqual(droppedHosts(site, installed), []);
+  assert.deepEqual(droppedHosts(open('a.example, b.example, c.example'), installed), ['d.example']);
+});
+
+test('after a new key of the CA, its file vouches for the old certificates and the new ones', () => {
+  const old = secrets.get('ca.crt');
+  renewSecrets(secrets, ['ca.key', 'proxy-a.example.key']);
+  filesOf(site, { part: 'proxy', host: 'a.example' });
+  const verify = (ca: string, name: string) =>
+    execFileSync('openssl', ['verify', '-CAfile', secrets.path(ca), secrets.path(name)], { stdio: 'pipe' });
+  verify('ca.crt', 'proxy-a.example.crt');
+  verify('ca.crt', 'proxy-b.example.crt');
+  secrets.put('old.crt', old);
+  assert.throws(() => verify('old.crt', 'proxy-a.example.crt'));
+});

@@ -1,0 +1,108 @@
+import { execFile, execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { writeRelease } from '../../../packages/deploy/src/release-files.ts';
+import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
+import { startAsUser } from '../../newcomer/start-as-user.ts';
+import { tempDir } from '../../support/temp.ts';
+import { installRelease, LAST_RELEASE } from '../../upgrade/release.ts';
+import { against, type Figure } from '../figure.ts';
+import { interleave } from '../measure.ts';
+
+const IDLE_MS = 15_000;
+const COMMANDS = 10;
+const EARLIER = `\`npm start\` of commit ${LAST_RELEASE}`;
+
+/** The installed package: its start, its idle services, and one command. */
+export const start: Figure = {
+  name: 'start',
+  about: 'a warm start and idle memory beside the last release, and one command beside bare Node.js',
+  async measure({ repeats }) {
+    // Both sides compile as they do for a user.
+    delete process.env.NODE_COMPILE_CACHE;
+    await using ours = await tempDir('start');
+    await using earlier = await tempDir('start');
+    await ensureBundle();
+    writeRelease(path.join(ours.path, 'package'));
+    const program = path.join(ours.path, 'package', 'scripts', 'colonnade.mjs');
+    const earlierProgram = path.join(await installRelease(LAST_RELEASE), 'scripts', 'run.mjs');
+    const starts = await interleave(repeats, {
+      ours: () => measureStart(program, ours.path),
+      earlier: () => measureStart(earlierProgram, earlier.path),
+    });
+    await using started = await startAsUser(program, ours.path, []);
+    const env = {
+      COLONNADE_URL: started.url,
+      COLONNADE_TOKEN_FILE: path.join(ours.path, '.colonnade/data/secrets/admin-token'),
+    };
+    const commands = await interleave(repeats, {
+      ours: () => measureCommand([program, 'whoami'], env),
+      bare: () =>
+        measureCommand(['-e', `fetch('${started.url}/healthz').then((answer) => answer.text())`], env),
+    });
+    const row = (what: string, unit: string) => ({ what, unit, better: 'lower' }) as const;
+    return [
+      against(
+        {
+          ...row('a warm start, until ready', 'ms'),
+          ours: starts.ours.ms,
+          floor: starts.earlier.ms,
+          floorIs: EARLIER,
+        },
+        { atMost: 0.33 },
+      ),
+      against(
+        {
+          ...row('memory of the idle services', 'MiB'),
+          ours: starts.ours.mib,
+          floor: starts.earlier.mib,
+          floorIs: EARLIER,
+        },
+        { atMost: 0.5 },
+      ),
+      against(
+        {
+          ...row('`colonnade whoami`', 'ms'),
+          ours: commands.ours.ms,
+          floor: commands.bare.ms,
+          floorIs: 'Node.js with one `fetch`',
+        },
+        { atMost: 2 },
+      ),
+    ];
+  },
+};
+
+async function measureStart(program: string, dir: string) {
+  const began = performance.now();
+  const started = await startAsUser(program, dir, []);
+  const ms = performance.now() - began;
+  await sleep(IDLE_MS);
+  const mib = memoryOfServices(started.pid);
+  await started[Symbol.asyncDispose]();
+  return { ms, mib };
+}
+
+/** Each process counts with its share of the pages that several use, such as those of Node.js itself. */
+function memoryOfServices(root: number): number {
+  const lines = execFileSync('ps', ['-eo', 'pid=,ppid=,args='], { encoding: 'utf8' }).split('\n');
+  const processes = lines.map((line) => line.trim().split(/\s+/u));
+  const below = (pid: string): string[][] =>
+    processes.filter(([, parent]) => parent === pid).flatMap((one) => [one, ...below(String(one[0]))]);
+  const services = below(String(root)).filter((words) =>
+    /(?:audit-sink|crypto-kms|hook-runner|pillar-api|pillar-merger)(?:\.cjs|\/src\/main\.ts)$/u.test(
+      String(words[3]),
+    ),
+  );
+  const kibOf = ([pid]: string[]) =>
+    Number(/^Pss: +(\d+)/mu.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]);
+  return services.reduce((sum, one) => sum + kibOf(one), 0) / 1024;
+}
+
+async function measureCommand(args: readonly string[], env: NodeJS.ProcessEnv) {
+  const began = performance.now();
+  for (let run = 0; run < COMMANDS; run++) await promisify(execFile)(process.execPath, args, { env });
+  return { ms: (performance.now() - began) / COMMANDS };
+}

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+import { waitFor } from '../support/wait-for.ts';
+
+/** Runs `colonnade start` in a folder until it is ready. The disposal stops it, which must end well. */
+export async function startAsUser(
+  program: string,
+  cwd: string,
+  args: readonly string[],
+  settings: NodeJS.ProcessEnv = {},
+) {
+  const child = spawn(process.execPath, [program, 'start', ...args], {
+    cwd,
+    env: { ...process.env, ...settings },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  const ended = once(child, 'close');
+  let told = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding('utf8').on('data', (text) => {
+      told += text;
+    });
+  const stop = async () => {
+    child.kill('SIGINT');
+    return (await ended)[0];
+  };
+  const isReady = () => told.includes('Ctrl-C stops everything');
+  await waitFor('the start', () => isReady() || child.exitCode !== null, { limitMs: 180_000 }).catch(stop);
+  assert.ok(isReady(), told);
+  const prelude = `colonnade() { '${process.execPath}' '${program}' "$@"; }; . .colonnade/data/cli.env`;
+  return {
+    told,
+    pid: Number(child.pid),
+    url: String(/^ {2}pillar-api +(\S+)/mu.exec(told)?.[1]),
+    redisPort: Number(/^ {2}Redis .*:(\d+)/mu.exec(told)?.[1]),
+    /** Runs lines that must succeed, with `cli.env`. @returns what they print */
+    shell: async (lines: string) =>
+      (await promisify(execFile)('sh', ['-ec', `${prelude}\n${lines}`], { cwd })).stdout,
+    [Symbol.asyncDispose]: async () => assert.equal(await stop(), 0, told),
+  };
+}

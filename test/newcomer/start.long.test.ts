@@ -1,0 +1,106 @@
+// One installation of `colonnade start`, started three times. Each test goes on from the one before.
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { copyFile, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { connectBridge } from '@colonnade/embedded';
+import { cliProgram } from '../support/bundles.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { startAsUser } from './start-as-user.ts';
+
+const dir = await tempDir('start');
+after(() => dir[Symbol.asyncDispose]());
+const at = (name: string) => path.join(dir.path, name);
+const read = async (name: string) => (await readFile(at(name), 'utf8')).trim();
+const start = (args: string[] = [], env = {}) => startAsUser(cliProgram(), dir.path, args, env);
+const ADMIN_TOKEN = '.colonnade/data/secrets/admin-token';
+const PATIENTLY = { limitMs: 60_000, everyMs: 1000 };
+let redisPort: number;
+
+async function untilMasterIsAnswered(): Promise<void> {
+  const login = {
+    username: 'master-mine',
+    password: await read('mine/redis-password'),
+    token: await read('mine/token'),
+  };
+  const ask = async () => {
+    await using bridge = connectBridge({ host: '127.0.0.1', port: redisPort, master: 'mine', ...login });
+    return (await bridge.ask({ minionId: 'web-1', pillarenv: 'auto' })).ok;
+  };
+  await waitFor('an answer to the master', ask, PATIENTLY);
+}
+
+test('a wrong option is refused by name', () => {
+  for (const args of [
+    ['--mergers', '17'],
+    ['--port', '8o'],
+    ['--data='],
+    ['--audit-policy', 'no such file'],
+  ]) {
+    const { status, stderr } = spawnSync(process.execPath, [cliProgram(), 'start', ...args], {
+      cwd: dir.path,
+      encoding: 'utf8',
+    });
+    assert.equal(status, 2);
+    assert.ok(stderr.includes(String(args[0]).replace('=', '')), stderr);
+  }
+});
+
+test('settings reach the services, those of its own are named, and a new master can ask', async () => {
+  const settings = {
+    METRICS_ANONYMOUS: 'true',
+    LOG_LEVEL: 'warn',
+    REDIS_URL: 'redis://127.0.0.1:9',
+    STORE_PATH: at('other'),
+  };
+  await using started = await start(['--empty'], settings);
+  ({ redisPort } = started);
+  assert.match(started.told, /ignored, .*: REDIS_URL, STORE_PATH$/mu);
+  assert.equal((await fetch(`${started.url}/metrics`)).status, 200);
+  const refusal = await fetch(`${started.url}/whoami`, { headers: { authorization: 'Bearer a.b.c' } });
+  assert.match(await refusal.text(), /no OpenID Connect issuer/u);
+  await started.shell('colonnade master create mine --save mine');
+  await untilMasterIsAnswered();
+});
+
+test('after a restart the master asks as before, no sample comes, and a new bootstrap token is an admin on record', async () => {
+  await copyFile(at(ADMIN_TOKEN), at('first-token'));
+  const id = randomBytes(8).toString('hex');
+  await writeFile(at(ADMIN_TOKEN), `col_${id}_${randomBytes(32).toString('base64url')}\n`);
+  await using started = await start();
+  assert.equal(started.redisPort, redisPort);
+  await untilMasterIsAnswered();
+  const masters = await waitFor('the new token', () => started.shell('colonnade master list'), PATIENTLY);
+  assert.doesNotMatch(masters, /salt-east/u);
+  const record = new RegExp(`"name":"${id}".*"subresource":"bootstrap"`, 'u');
+  await waitFor(
+    'its record',
+    async () => record.test(await read('.colonnade/data/audit/audit.log')),
+    PATIENTLY,
+  );
+  await started.shell(`export COLONNADE_TOKEN_FILE=first-token; colonnade token delete ${id} --yes`);
+});
+
+test('a bootstrap token that an admin deleted stays deleted', async () => {
+  await using started = await start();
+  await started.shell('export COLONNADE_TOKEN_FILE=first-token; colonnade token create later --role viewer');
+  await assert.rejects(started.shell('colonnade whoami'), /unknown, deleted or expired/u);
+});
+
+test('the module for a master replaces an earlier one, and nothing else', async () => {
+  const write = (folder: string) =>
+    spawnSync(process.execPath, [cliProgram(), 'master', 'module', folder], {
+      cwd: dir.path,
+      encoding: 'utf8',
+    });
+  assert.equal(write('module').status, 0);
+  await writeFile(at('module/lib/earlier.py'), '');
+  assert.equal(write('module').status, 0);
+  await assert.rejects(read('module/lib/earlier.py'));
+  await writeFile(at('module/pillar/own.py'), '');
+  for (const folder of ['module', 'mine', 'first-token'])
+    assert.match(write(folder).stderr, /has other files/u);
+});

@@ -1,0 +1,30 @@
+import { execFile } from 'node:child_process';
+import { mkdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { stringify } from 'yaml';
+import { ensureVenv, readRequirements } from './python.ts';
+import { copyLibrary } from './salt.ts';
+
+/** The pillar of a minion, compiled by a real Salt with this configuration of a master. @param dir for Salt's files */
+export async function compilePillar(
+  dir: string,
+  config: object,
+  minion: string,
+): Promise<Record<string, unknown>> {
+  const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
+  const python = await ensureVenv('salt-3008', await readRequirements(requirements));
+  if (await mkdir(dir, { recursive: true })) await copyLibrary(path.join(dir, 'lib'));
+  await writeFile(
+    path.join(dir, 'master'),
+    stringify({ id: 'master', ...config, root_dir: dir, enable_fqdns_grains: false }),
+  );
+  const compile = `import json, salt.config, salt.pillar
+options = salt.config.master_config('master')
+print(json.dumps(salt.pillar.Pillar(options, {'id': '${minion}'}, '${minion}', 'base').compile_pillar()))`;
+  const { stdout } = await promisify(execFile)(python, ['-c', compile], {
+    cwd: dir,
+    env: { ...process.env, PYTHONPATH: path.join(dir, 'lib') },
+  });
+  return JSON.parse(stdout);
+}
