@@ -13,7 +13,7 @@ const { Script } = require('node:vm');
 module.exports = function warmStart(file) {
   const cache = `${file}.compiled`;
   const cachedData = attempt(() => readFileSync(cache));
-  const text = `(function (require, module, __filename, __dirname) {${readFileSync(file, 'utf8')}\n})`;
+  const text = `(function (exports, require, module, __filename, __dirname) {${readFileSync(file, 'utf8')}\n})`;
   const script = new Script(text, { filename: file, cachedData });
   const keep = () => {
     accessSync(dirname(file), constants.W_OK);
@@ -25,7 +25,7 @@ module.exports = function warmStart(file) {
   if (cachedData === undefined || script.cachedDataRejected)
     process.once('exit', (code) => code === 0 && attempt(keep));
   const bundle = { exports: {} };
-  script.runInThisContext()(createRequire(file), bundle, file, dirname(file));
+  script.runInThisContext()(bundle.exports, createRequire(file), bundle, file, dirname(file));
   return bundle.exports;
 };
 
