@@ -31,6 +31,10 @@ const LOAD_ON_DEMAND: Plugin = {
 
 type File = readonly [name: string, content: string | Uint8Array];
 
+/** One other character would double the memory of the text. esbuild escapes them, except in regular expressions. */
+const toAscii = (text: string) =>
+  text.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
 /** @returns for each entry point its code, and a starter whose name stays */
 async function bundle(entryPoints: Record<string, string>, more: BuildOptions = {}) {
   const { outputFiles = [], metafile } = await build({
@@ -38,13 +42,18 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
     plugins: [BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND],
     // Logs name the class of an error.
     keepNames: true,
+    // A process keeps the whole text in its memory. Names stay, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 200,
+    legalComments: 'none',
     ...more,
     entryPoints,
     outdir: LIB,
     write: false,
     metafile: true,
   });
-  const files = outputFiles.flatMap(({ path: file, contents }): File[] => {
+  const files = outputFiles.flatMap(({ path: file, text }): File[] => {
+    const contents = `(function (exports, require, module, __filename, __dirname) {${toAscii(text)}\n})`;
     const name = path.basename(file, '.js');
     const code = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
     const starter = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${code}\`);\n`;

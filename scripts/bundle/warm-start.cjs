@@ -7,14 +7,13 @@ const { dirname } = require('node:path');
 const { Script } = require('node:vm');
 
 /**
- * @param {string} file a bundle without `import()`, whose name changes with its text
+ * @param {string} file a function in ASCII, without `import()`. The name of the file changes with its text
  * @returns what the bundle exports
  */
 module.exports = function warmStart(file) {
   const cache = `${file}.compiled`;
   const cachedData = attempt(() => readFileSync(cache));
-  const text = `(function (exports, require, module, __filename, __dirname) {${readFileSync(file, 'utf8')}\n})`;
-  const script = new Script(text, { filename: file, cachedData });
+  const script = new Script(readFileSync(file, 'latin1'), { filename: file, cachedData });
   const keep = () => {
     accessSync(dirname(file), constants.W_OK);
     const draft = `${file}.${process.pid}.compiled`;

@@ -22,7 +22,7 @@ export type Host = {
 };
 
 export type Hosts = AsyncDisposable & {
-  all: readonly [Host, Host, Host];
+  all: readonly [Host, Host, Host, ...Host[]];
   /** The options with which ssh reaches them. */
   ssh: readonly string[];
   /** The address of this machine on their network. */
@@ -36,11 +36,11 @@ async function onAll(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<
   await Promise.all(steps);
 }
 
-/** Three empty hosts as Linux namespaces, each with systemd, sshd, and the programs that docs/install.md asks for. */
-export async function startHosts(): Promise<Hosts> {
+/** Three or more empty hosts as Linux namespaces, each with systemd, sshd, and the programs that docs/install.md asks for. */
+export async function startHosts(count = 3): Promise<Hosts> {
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('hosts')).path;
-  const network = started.use(await startNetwork(3));
+  const network = started.use(await startNetwork(count));
   const [key, programs] = [path.join(dir, 'key'), path.join(dir, 'programs')];
   const mounts = Object.entries(await lendPrograms(programs)).flatMap(([place, folder]) => [folder, place]);
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
@@ -90,7 +90,12 @@ export async function startHosts(): Promise<Hosts> {
     };
     return { address, sh, boot, destroy };
   };
-  const all = [create(1), create(2), create(3)] as const;
+  const all = [
+    create(1),
+    create(2),
+    create(3),
+    ...Array.from({ length: count - 3 }, (_, index) => create(4 + index)),
+  ] as const;
   started.defer(() => onAll(all, 'destroy'));
   await onAll(all, 'boot');
   const kept = started.move();

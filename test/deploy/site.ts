@@ -28,10 +28,10 @@ export async function skipWithoutSite(): Promise<false | string> {
 export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT}/*.log`);
 
 /** Boots the hosts. Nothing is installed yet. */
-export async function startSite() {
+export async function startSite(hostCount = 3) {
   await using started = new AsyncDisposableStack();
   const operator = started.use(await createOperator());
-  const hosts = started.use(await startHosts());
+  const hosts = started.use(await startHosts(hostCount));
   const collector = started.use(await startSpanCollector(hosts.gateway));
   await operator.run(`mkdir -p hooks.d/pillar-changed; cd hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
@@ -90,7 +90,7 @@ colonnade audit verify --log log/audit.log`);
     untilSaltGets,
     assertRestored,
     assertGoesOn,
-    /** Writes `colonnade.yaml`, by default for all three hosts. */
+    /** Writes `colonnade.yaml`, by default for all hosts. */
     describeAs: (changes: object = {}) =>
       operator.describe({
         hosts: hosts.all.map(({ address }) => address),

@@ -96,7 +96,7 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
   const parts = partsOf(stack, mongo);
   const targets = {
     parts: [...parts.keys()],
-    links: [...links.keys(), ...['m1', 'm2'].map((id) => `${id}-redis`)],
+    links: [...[...links.keys()].sort(), ...['m1', 'm2'].map((id) => `${id}-redis`)],
     lockable: store === 'sqlite' ? [path.relative(stack.dir, stack.storePath)] : [],
   };
   const directApi = createApiClient(stack.api.url, adminToken);

@@ -107,7 +107,7 @@ printf s3cret | colonnade pillar create password --root --secret`);
     assert.equal((await fetch(`${started.url}/docs`)).status, 200);
   });
 
-  test('hands over to Node.js 24 when an older one runs it', async () => {
+  test('finds Node.js 24 on the PATH when it is told to be an older one', async () => {
     const command = path.join(dir, 'tarball', 'node_modules', '.bin', 'colonnade');
     const old = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});Object.defineProperty(process,'version',{value:'v20.0.0'})`;
     assert.match(await run(dir, [process.execPath, old, command, '--version']), VERSION);

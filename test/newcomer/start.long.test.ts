@@ -1,12 +1,14 @@
 // One installation of `colonnade start`, started three times. Each test goes on from the one before.
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { copyFile, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectBridge } from '@colonnade/embedded';
 import { cliProgram } from '../support/bundles.ts';
+import { freePort } from '../support/free-port.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startAsUser } from './start-as-user.ts';
@@ -56,8 +58,11 @@ test('settings reach the services, those of its own are named, and a new master 
     REDIS_URL: 'redis://127.0.0.1:9',
     STORE_PATH: at('other'),
   };
+  // This process reserves the ports between the starts, so that no other test takes them.
+  redisPort = await freePort();
+  await mkdir(at('.colonnade/data'), { recursive: true });
+  await writeFile(at('.colonnade/data/redis-port'), String(redisPort));
   await using started = await start(['--empty'], settings);
-  ({ redisPort } = started);
   assert.match(started.told, /ignored, .*: REDIS_URL, STORE_PATH$/mu);
   assert.equal((await fetch(`${started.url}/metrics`)).status, 200);
   const refusal = await fetch(`${started.url}/whoami`, { headers: { authorization: 'Bearer a.b.c' } });
@@ -103,4 +108,12 @@ test('the module for a master replaces an earlier one, and nothing else', async 
   await writeFile(at('module/pillar/own.py'), '');
   for (const folder of ['module', 'mine', 'first-token'])
     assert.match(write(folder).stderr, /has other files/u);
+});
+
+test('the command as one file works, and says what needs the package', () => {
+  const bundler = path.join(import.meta.dirname, '..', '..', 'scripts', 'bundle-cli.ts');
+  const run = (...args: string[]) => spawnSync(process.execPath, args, { cwd: dir.path, encoding: 'utf8' });
+  assert.equal(run(bundler, 'alone/colonnade.cjs').stderr, '');
+  assert.equal(run('alone/colonnade.cjs', 'bus', 'creds', '--dir', 'nats').status, 0);
+  assert.match(run('alone/colonnade.cjs', 'start').stderr, /needs the whole npm package/u);
 });

@@ -1,6 +1,6 @@
 import { dropHost } from './hosts/drop.ts';
 import { install, runtimeOf, STARTED, uninstall } from './hosts/install.ts';
-import { prepareFiles, prepareHosts } from './hosts/prepare.ts';
+import { prepareHosts, prepareImages, prepareSecrets } from './hosts/prepare.ts';
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
 import { type Installation, type Instance, instancesOf } from './installation.ts';
@@ -32,12 +32,17 @@ const SHARED_BY: Readonly<Record<string, Part>> = {
  */
 export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   const { release, installed, replaced } = plan;
+  await prepareImages(site);
   renewSecrets(site.secrets, plan.renewed);
-  await prepareFiles(site);
+  prepareSecrets(site);
+  const notWiped: string[] = [];
   // Before the proxies forget them, because only the proxies' files name these hosts.
   for (const host of plan.dropped) {
     const left = await dropHost(site, host, installed);
-    if (left !== undefined) site.say(left);
+    if (left === undefined) continue;
+    // Now too, because a later step may fail.
+    site.say(left);
+    notWiped.push(left);
   }
   await prepareHosts(site, release);
   if (!site.description.exchange)
@@ -55,6 +60,7 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   await startServers(site, release);
   await startServices(site, release);
   return [
+    ...notWiped,
     ...(replaced.includes('admin-token')
       ? ['The old admin token stays valid. Find it with "colonnade token list", and delete it.']
       : []),

@@ -1,7 +1,7 @@
 // Which files of the folder `secrets` the files of a process were made from.
 import { readUserNkey } from '@colonnade/bus';
 import type { Instance } from './installation.ts';
-import { isService } from './parts.ts';
+import { isService, type Service } from './parts.ts';
 import { type Files, sha256 } from './text.ts';
 
 /** A file of `secrets`, as a process holds it. */
@@ -13,26 +13,25 @@ export type Credential = {
   fits(text: string): boolean;
 };
 
-/** The files of a service, and their names among the secrets. */
-const OF_SERVICES = {
-  'nats-nkey-seed': 'SERVICE.nk',
-  'nats-ca': 'ca.crt',
-  'kms-root-key': 'root-key',
-  'kms-old-root-key': 'old-root-key',
-  'bootstrap-token': 'admin-token',
-  'redis-password': 'redis-merger',
-  'exchange-key': 'exchange-key',
-  'store-password': 'mongodb-SERVICE',
+const ADMIN_TOKEN = { 'bootstrap-token': 'admin-token' };
+
+/** The files of each service, and their names among the secrets. */
+const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> = {
+  'audit-sink': {},
+  'hook-runner': {},
+  'crypto-kms': { ...ADMIN_TOKEN, 'kms-root-key': 'root-key', 'kms-old-root-key': 'old-root-key' },
+  'pillar-api': { ...ADMIN_TOKEN, 'exchange-key': 'exchange-key', 'store-password': 'mongodb-pillar-api' },
+  'pillar-merger': { 'redis-password': 'redis-merger', 'store-password': 'mongodb-pillar-merger' },
 };
 
 const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;
 
 /** The credentials in the configuration folder of a process. */
 export function credentialsIn({ part, host }: Instance, files: Files): Credential[] {
-  if (isService(part))
-    return Object.entries(OF_SERVICES).flatMap(([file, name]) =>
-      whole(name.replace('SERVICE', part), files[file]),
-    );
+  if (isService(part)) {
+    const names = { 'nats-nkey-seed': `${part}.nk`, 'nats-ca': 'ca.crt', ...OF_SERVICES[part] };
+    return Object.entries(names).flatMap(([file, name]) => whole(name, files[file]));
+  }
   const find = (file: string, pattern: RegExp) => pattern.exec(files[file] ?? '')?.[1];
   const routes = part === 'nats' ? '' : 'exchange-';
   return [

@@ -50,6 +50,7 @@ const zFields = z.strictObject({
       events_mib: zMib.default(1024),
       hook_history_mib: zMib.default(512),
       shared_files_mib: zMib.optional(),
+      volume_gib: z.coerce.number().int().min(1).optional(),
     })
     .prefault({}),
   exchange: z.stringbool('must be true or false').default(false),

@@ -75,6 +75,9 @@ export function hostsOf({ description, hosts, isCluster }: Installation, part: P
   return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
 }
 
+/** The name or IP address in `url`, as a certificate has it. */
+export const publicNameOf = ({ url }: Installation): string => new URL(url).hostname.replace(/^\[|\]$/gu, '');
+
 /** `host:port` of each process of a part. */
 export const addressesOf = (site: Installation, part: Part): string[] =>
   hostsOf(site, part).map((host) => `${host}:${site.ports[part]}`);

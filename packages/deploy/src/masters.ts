@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { ColonnadeError, masterAclRules, masterRedisUser, type zMasterCreated } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { heldCredentials } from './compare-secrets.ts';
+import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { BRIDGE, redisUsers } from './config/redis.ts';
 import { replaceFiles } from './hosts/install.ts';
 import { type Installed, readInstalled } from './hosts/installed.ts';
-import { addressesOf, type Installation, instancesOf } from './installation.ts';
+import { addressesOf, hostsOf, type Installation, instancesOf } from './installation.ts';
 import { retry } from './retry.ts';
 import { callApi, findApi, listApi } from './servers/http.ts';
 import { provisionRedis } from './servers/redis.ts';
@@ -23,7 +23,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   if (!/^\w[\w.-]*$/u.test(id))
     throw new ColonnadeError('misconfigured', 'the id of a master has only A-Z a-z 0-9 . _ -');
   const { secrets } = site;
-  if (!site.description.kubernetes) await checkMastersKept(site, await readInstalled(site));
+  if (!site.description.kubernetes) await checkUsersKept(site, id);
   if (!CREDENTIALS.every((file) => secrets.has(`masters/${id}/${file}`))) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id));
@@ -35,6 +35,20 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     await retry(site, 'Redis', () => provisionRedis(site));
   }
   return secrets.path(`masters/${id}`);
+}
+
+/** Every Redis is about to get all users of this folder. @throws ColonnadeError `misconfigured` if that changes another user */
+async function checkUsersKept(site: Installation, id: string): Promise<void> {
+  const installed = await readInstalled(site, hostsOf(site, 'redis'));
+  await checkMastersKept(site, installed);
+  const others = compareSecrets(site, installed).changed.filter(
+    (name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name) && !name.startsWith(`masters/${id}/`),
+  );
+  if (others.length === 0) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: Redis has other passwords than ${others.join(', ')} in ${site.secrets.path('')}. Bring the present files, or run "colonnade deploy apply" first`,
+  );
 }
 
 /** Registers a master, or gives a registered one more credentials. Those that it has stay valid. */

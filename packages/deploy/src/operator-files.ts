@@ -1,15 +1,22 @@
 // The files that `apply` writes beside the description.
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { natsUrl } from './config/nats.ts';
 import { addressesOf, type Installation } from './installation.ts';
 import { SERVICES } from './parts.ts';
 import { writePrivate } from './secrets.ts';
 import { quote, toYaml } from './text.ts';
 
+const HEAD = '# Written by "colonnade deploy apply".';
+
 /** Writes `cli.env` for a shell, and `prometheus.yaml` for `scrape_config_files`. Neither holds a secret. */
 export function writeOperatorFiles(site: Installation): void {
   writePrivate(path.join(site.dir, 'cli.env'), cliEnv(site));
-  writePrivate(path.join(site.dir, 'prometheus.yaml'), scrapeFile(site));
+  const file = path.join(site.dir, 'prometheus.yaml');
+  if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(HEAD))
+    site.say(`${file} is your own, so no scrape file is written`);
+  else replaceFileSync(file, scrapeFile(site), { mode: 0o644 });
 }
 
 function cliEnv(site: Installation): string {
@@ -42,5 +49,5 @@ export function scrapeFile(site: Installation): string {
       static_configs: [{ targets: addressesOf(site, isApi ? 'proxy' : service) }],
     };
   });
-  return `# Written by "colonnade deploy apply". docs/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
+  return `${HEAD} docs/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
 }

@@ -1,12 +1,14 @@
 // What `apply` is about to do, from the description, the secrets and the hosts.
+
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
 import { renewAuthority } from './certificates.ts';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
+import { keepKnownAddresses } from './config/host-names.ts';
 import { isAuthority } from './credentials.ts';
 import { wantedOf } from './hosts/install.ts';
 import { droppedHosts, type Installed, readInstalled } from './hosts/installed.ts';
-import { checkHosts } from './hosts/prepare.ts';
+import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
 import { checkMastersKept } from './masters.ts';
@@ -42,8 +44,9 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   requireHosts(site);
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
+  keepKnownAddresses(site, installed);
   const held = heldCredentials(site, installed).map(({ name }) => name);
-  for (const name of renewed) requireRenewable(name, held);
+  for (const name of renewed) requireRenewable(site, name, held, renewed);
   const { lost, changed, notes } = compareSecrets(site, installed);
   const missing = lost.filter((name) => !renewed.includes(name));
   if (missing.length > 0) {
@@ -59,13 +62,21 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   return { release, installed, renewed, replaced, dropped: droppedHosts(site, installed) };
 }
 
-function requireRenewable(name: string, held: readonly string[]): void {
+function requireRenewable(
+  { secrets }: Installation,
+  name: string,
+  held: readonly string[],
+  renewed: readonly string[],
+): void {
   const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
   if (name.endsWith('root-key'))
     throw refuse('a new root key opens no secret. docs/keys.md says how to change it');
   if (name.startsWith('masters/')) throw refuse('"colonnade deploy master" writes the files of a master');
   if (isAuthority(name) && name.endsWith('.crt'))
     throw refuse(`renew ${name.replace(/crt$/u, 'key')} instead`);
+  const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
+  if (/\.(?:key|crt)$/u.test(name) && !isAuthority(name) && !secrets.has(signer) && !renewed.includes(signer))
+    throw refuse(`${signer} is not there, so no certificate can be issued`);
   if (!held.includes(isAuthority(name) ? name.replace(/key$/u, 'crt') : name))
     throw refuse('no host uses such a file. Give its name in the folder "secrets", such as redis-merger');
 }
@@ -98,6 +109,7 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
     cpSync(real.secrets.path(''), copy.dir, { recursive: true, dereference: true });
   const site = { ...real, secrets: openSecrets(copy.dir, true) };
   renewSecrets(site.secrets, plan.renewed);
+  prepareSecrets(site);
   const processes = instancesOf(site).flatMap((instance) => {
     const { part, host } = instance;
     const found = plan.installed.find((one) => one.part === part && one.host === host);

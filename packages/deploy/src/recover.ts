@@ -6,10 +6,12 @@ import { requireHosts } from './plan.ts';
 
 /**
  * Writes the files of `secrets` that are missing and that the hosts hold. It changes no host, and no file that is there.
- * @returns their names, and those of the files that only new ones can replace
+ * @returns their names, those of the files that only new ones can replace, and those of which the hosts hold another text
  * @throws ColonnadeError `misconfigured` if the hosts are empty, or belong to another installation
  */
-export async function recoverSecrets(site: Installation): Promise<{ recovered: string[]; lost: string[] }> {
+export async function recoverSecrets(
+  site: Installation,
+): Promise<{ recovered: string[]; lost: string[]; changed: string[] }> {
   requireHosts(site);
   const { secrets } = site;
   const installed = await readInstalled(site);
@@ -32,8 +34,6 @@ export async function recoverSecrets(site: Installation): Promise<{ recovered: s
     secrets.put(name, text);
     recovered.push(name);
   }
-  return {
-    recovered: recovered.sort(),
-    lost: [...compareSecrets(site, installed).lost, ...lostAuthorityKeys(site, held)],
-  };
+  const { lost, changed } = compareSecrets(site, installed);
+  return { recovered: recovered.sort(), lost: [...lost, ...lostAuthorityKeys(site, held)], changed };
 }

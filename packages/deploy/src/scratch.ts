@@ -1,9 +1,17 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/** A private temporary folder, which the disposal removes. */
+/** A private temporary folder. It can hold secrets, so the disposal removes it, and so does a forced exit. */
 export async function scratch(): Promise<AsyncDisposable & { dir: string }> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-deploy-'));
-  return { dir, [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) };
+  const dir = mkdtempSync(path.join(tmpdir(), 'colonnade-deploy-'));
+  const remove = () => rmSync(dir, { recursive: true, force: true });
+  process.once('exit', remove);
+  return {
+    dir,
+    async [Symbol.asyncDispose]() {
+      process.off('exit', remove);
+      remove();
+    },
+  };
 }

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { filesOf } from './config/files.ts';
@@ -23,11 +23,19 @@ export function writeFiles(site: Installation, dir: string): number {
     throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
   }
   const { kubernetes } = site.description;
+  const listSecrets = () => globSync('*', { cwd: site.secrets.path('') });
+  const before = listSecrets();
   const files = Object.entries(
     kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes),
   );
   // No file needs it, but `deploy provision` does.
   if (site.isCluster) site.secrets.get('mongodb-admin');
+  const created = listSecrets().filter((name) => !before.includes(name));
+  // This command cannot ask the installation what it holds.
+  if (before.includes('root-key') && created.length > 0)
+    site.say(
+      `warning: these secrets were missing, and are new: ${created.join(', ')}. If the installation has earlier ones, do not use these files: bring its folder "secrets"`,
+    );
   writePrivate(mark, IGNORE);
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   return files.length;

@@ -12,7 +12,9 @@ const OWN = [
 /** Node.js itself reads these. */
 const OF_NODE = ['NODE_EXTRA_CA_CERTS', 'TZ'];
 
-const isOwn = (name: string) => OWN.some((pattern) => pattern.test(name));
+const ALL = new Set<string>([...Object.values(SETTING_NAMES).flat(), 'STORE_PATH']);
+
+const isOwn = (name: string) => ALL.has(name) && OWN.some((pattern) => pattern.test(name));
 
 /** The settings of one service that the environment has. */
 export function givenSettings(
@@ -29,6 +31,5 @@ export function givenSettings(
 
 /** The settings in the environment that no service gets, because `colonnade start` decides them. */
 export function ignoredSettings(env: NodeJS.ProcessEnv): string[] {
-  const names = new Set<string>([...Object.values(SETTING_NAMES).flat(), 'STORE_PATH']);
-  return [...names].filter((name) => isOwn(name) && env[name]).sort();
+  return [...ALL].filter((name) => isOwn(name) && env[name]).sort();
 }

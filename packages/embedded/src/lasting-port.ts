@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { freePort } from './servers/free-port.ts';
+import { freePort, reserve } from './servers/free-port.ts';
 import { type HeldPort, holdPort } from './servers/hold-port.ts';
 
 /**
@@ -21,6 +21,7 @@ export async function holdLastingPort(dir: string, part: 'api' | 'redis', wanted
           const why = `pillar-api cannot listen on port ${wanted}: ${cause.message}. Choose another one, or 0`;
           throw new ColonnadeError('unavailable', why, { cause });
         });
+  await reserve(held.port);
   await writeFile(file, `${held.port}\n`);
   return held;
 }

@@ -1,5 +1,5 @@
 import { watch } from 'node:fs';
-import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { Redis } from 'ioredis';
@@ -28,7 +28,6 @@ export async function followRedisUsers(
   redis: RedisServer,
   report: Report,
 ): Promise<AsyncDisposable> {
-  await mkdir(dir, { recursive: true, mode: 0o700 });
   let loaded = new Map<string, string>();
   const load = async () => {
     const users = await readUsers(dir);

@@ -121,7 +121,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     return await launch('pillar-api', { ...apiEnv(storePath, secrets, apiPort.port), ...exchange?.apiEnv });
   });
   // pillar-api creates the store, and migrates an older one.
-  const startMerger = (index: number) => {
+  const launchMergerSoon = (index: number) => {
     const afterApi = () => startingApi.then(() => launchMerger(index));
     return isFirstStart ? afterApi() : startingKms.then(() => launchMerger(index).catch(afterApi));
   };
@@ -130,7 +130,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     launch('audit-sink', sinkEnv(auditLog, options.auditWebhookFile)),
     launch('hook-runner', hooksEnv(dir, hooksDir)),
     startingApi,
-    ...Array.from({ length: options.mergers ?? 1 }, (_, index) => startMerger(index + 1)),
+    ...Array.from({ length: options.mergers ?? 1 }, (_, index) => launchMergerSoon(index + 1)),
   ]);
   for (const service of [kms, api, ...mergers]) await untilReady(service, report);
   const owned = started.move();

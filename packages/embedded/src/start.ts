@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { mkdtemp } from 'node:fs/promises';
+import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
@@ -54,6 +54,7 @@ export async function start(options: StartOptions): Promise<void> {
     report(`ignored, because this command sets up these parts itself: ${ignored.join(', ')}`);
   const signals = watchSignals();
   const redisUsers = path.join(dir, 'redis-users');
+  await mkdir(redisUsers, { recursive: true, mode: 0o700 });
   const stack = cleanup.use(
     await startStack({
       dir,
@@ -75,12 +76,13 @@ export async function start(options: StartOptions): Promise<void> {
       },
     }),
   );
-  cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
   const hasSample = await show(stack, options, report).catch((thrown: unknown) => {
     // The owner of an installation may have changed or removed the sample, which is no reason to stop.
     if (options.once) throw thrown;
     report(`the sample cannot be shown: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
   });
+  // After the sample, whose first passwords a master of the same name may have replaced.
+  cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
   const asked = signals.untilStop();
   if (options.once) return;
   const link = await createConsoleLink(

@@ -25,7 +25,7 @@ export function readPrivateFile(path: string, setting: string): Buffer {
   }
   throw new ColonnadeError(
     'misconfigured',
-    `${setting}: ${path} has mode 0${mode.toString(8)}; others may read it: chmod 600 (or 400)`,
+    `${setting}: ${path} has mode 0${mode.toString(8)}; others may read it: chmod 600 (or 400)${mode === 0o777 ? '. On a Windows drive of WSL that changes nothing: use a folder of Linux' : ''}`,
   );
 }
 

@@ -45,7 +45,8 @@ export type JobParts = {
   events: Events;
   /** Wakes the job `deliverEvents`. */
   wakeDelivery(): void;
-  registerNewAdmin(): Promise<void>;
+  /** Whether there is nothing left to do. */
+  registerNewAdmin(): Promise<boolean>;
 };
 
 export function pillarApiJobs(parts: JobParts) {
@@ -107,9 +108,9 @@ export function pillarApiJobs(parts: JobParts) {
       run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
       ...reportDelivery(events.delivery),
     },
-    // Runs until it has succeeded once.
+    // Runs until the estate has the token.
     registerNewAdmin: {
-      run: () => parts.registerNewAdmin(),
+      run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
       logFailure: (error) => events.jobFailed('registerNewAdmin', error),
     },
     // The report logs its own failure, with the number of denials.

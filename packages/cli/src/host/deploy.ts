@@ -52,10 +52,12 @@ export const DEPLOY = [
     examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
     async run(session, { options }) {
       const opened = await open(session, options.file, { createSecrets: true });
-      const { recovered, lost } = await opened.deploy.recoverSecrets(opened.site);
+      const { recovered, lost, changed } = await opened.deploy.recoverSecrets(opened.site);
       session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
-      if (lost.length === 0) return await report(session, { secrets: opened.site.secrets.path('') });
-      session.out.note(`no host holds ${lost.join(', ')}`);
+      // After an interruption, the new files are here and not yet on the hosts.
+      if (lost.length + changed.length === 0)
+        return await report(session, { secrets: opened.site.secrets.path('') });
+      if (lost.length > 0) session.out.note(`no host holds ${lost.join(', ')}`);
       await apply(session, opened, lost, options.yes);
     },
   }),

@@ -2,12 +2,13 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServers, startServices } from '../apply.ts';
-import { runtimeOf, STARTED } from '../hosts/install.ts';
-import { checkHosts, prepareFiles, prepareHosts } from '../hosts/prepare.ts';
+import { STARTED, stopForGood } from '../hosts/install.ts';
+import { droppedHosts, readInstalled } from '../hosts/installed.ts';
+import { checkHosts, prepareHosts, prepareImages, prepareSecrets } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
 import { listMastersToRenew } from '../masters.ts';
-import { PARTS, STATE_ROOT } from '../parts.ts';
+import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
 import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate, mastersIn } from './estate.ts';
 import { restoreInCluster } from './kubernetes.ts';
@@ -55,8 +56,16 @@ async function restoreOnHosts(
   { replace, verify }: Options,
 ) {
   const release = await checkHosts(site, true);
-  await prepareFiles(site);
-  await Promise.all(site.hosts.map((host) => (replace ? moveAside(site, host) : requireEmpty(site, host))));
+  if (!replace) await Promise.all(site.hosts.map((host) => requireEmpty(site, host)));
+  await prepareImages(site);
+  prepareSecrets(site);
+  if (replace) {
+    for (const host of droppedHosts(site, await readInstalled(site)))
+      site.say(
+        `warning: ${host} belonged to this installation, and the restore leaves it as it is. Stop its units, and delete ${CONFIG_ROOT} there`,
+      );
+    await Promise.all(site.hosts.map((host) => moveAside(site, host)));
+  }
   await prepareHosts(site, release);
   await startServers(site, release);
   site.say(`restoring the backup of ${manifest.created_at}`);
@@ -78,10 +87,11 @@ async function requireEmpty(site: Installation, host: string): Promise<void> {
 
 async function moveAside(site: Installation, host: string): Promise<void> {
   const aside = `${STATE_ROOT}/replaced-${new Date().toISOString().replaceAll(':', '')}`;
-  const stops = PARTS.toReversed().map(
-    (part) => `[ ! -e ${STARTED}/${part} ] || ${runtimeOf(site, host).remove(part)}`,
-  );
   const moves = PARTS.map((part) => `[ ! -e ${STATE_ROOT}/${part} ] || mv ${STATE_ROOT}/${part} ${aside}`);
   site.say(`${host}: stopping everything, and moving its data to ${aside}`);
-  await runOn(site, host, [...stops, `mkdir -p ${aside}`, ...moves, `rm -rf ${STARTED}`].join('\n'));
+  await runOn(
+    site,
+    host,
+    [stopForGood(site, host, PARTS), `mkdir -p ${aside}`, ...moves, `rm -rf ${STARTED}`].join('\n'),
+  );
 }

@@ -43,7 +43,8 @@ export async function proveSignIn(
       ...common,
       KMS_STATE: 'stream',
       KMS_STATE_DIR: kmsState,
-      KMS_ROOT_KEY_FILE: fileOf('root-key', site.secrets.rootKey()),
+      // The root key must not lie on a disk beside the estate.
+      KMS_ROOT_KEY_B64: site.secrets.rootKey(),
       ...(oldKey !== undefined && { KMS_OLD_ROOT_KEY_FILE: fileOf('old-root-key', oldKey) }),
     },
   });

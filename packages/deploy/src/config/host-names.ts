@@ -1,4 +1,4 @@
-import type { Installation } from '../installation.ts';
+import type { Installation, Instance } from '../installation.ts';
 import type { Part } from '../parts.ts';
 import type { Files } from '../text.ts';
 
@@ -10,10 +10,24 @@ export const HOSTS_FILE = 'hosts';
  * looks them up once. These parts get the addresses that their host saw at `apply`, and restart when one changes.
  */
 export function hostNames(site: Installation, part: Part, host: string): Files {
-  const addresses = [...(site.facts.get(host)?.addresses ?? [])];
+  const addresses = site.facts.get(host)?.addresses;
   const looksUp = part === 'sentinel' || part === 'redis' || part === 'proxy';
-  if (!looksUp || !site.isCluster || addresses.length === 0) return {};
+  if (!looksUp || !site.isCluster) return {};
   const needed = part === 'proxy' ? site.hosts : site.hosts.slice(0, 3);
-  const lines = addresses.flatMap(([name, address]) => (needed.includes(name) ? `${address} ${name}\n` : []));
-  return { [HOSTS_FILE]: `127.0.0.1 localhost\n${lines.join('')}` };
+  const lines = needed.flatMap((name) => (addresses?.has(name) ? `${addresses.get(name)} ${name}\n` : []));
+  return lines.length === 0 ? {} : { [HOSTS_FILE]: `127.0.0.1 localhost\n${lines.join('')}` };
+}
+
+/** A lookup that fails today must not restart a part, or take away an address that works. */
+export function keepKnownAddresses(
+  site: Installation,
+  installed: readonly (Instance & { files: Files })[],
+): void {
+  for (const { host, part, files } of installed) {
+    const facts = site.facts.get(host);
+    if (facts === undefined || part !== 'proxy') continue;
+    const lines = (files[HOSTS_FILE] ?? '').trim().split('\n');
+    const known = lines.map((line) => line.split(' ').reverse() as [name: string, address: string]);
+    site.facts.set(host, { ...facts, addresses: new Map([...known, ...facts.addresses]) });
+  }
 }

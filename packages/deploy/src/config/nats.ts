@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { renderExchangeAccounts, renderNatsConfig } from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { certificate } from '../certificates.ts';
-import { addressesOf, hostsOf, type Installation, stateDir } from '../installation.ts';
+import { addressesOf, hostsOf, type Installation, publicNameOf, stateDir } from '../installation.ts';
 import { configDir, type NatsPart } from '../parts.ts';
 import type { Files } from '../text.ts';
 
@@ -68,7 +68,7 @@ function serverFiles(site: Installation, part: NatsPart, host: string, config: s
     host,
     ...(isIP(host) ? ['localhost'] : []),
     ...(description.kubernetes ? [`${part}.${description.kubernetes}.svc`] : []),
-    ...(part === 'exchange' ? [new URL(site.url).hostname] : []),
+    ...(part === 'exchange' ? [publicNameOf(site)] : []),
   ];
   const files = {
     ...certificate(secrets, `${part}-${host}`, names),

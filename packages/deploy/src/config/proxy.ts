@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { certificate } from '../certificates.ts';
-import type { Installation } from '../installation.ts';
+import { type Installation, publicNameOf } from '../installation.ts';
 import { configDir } from '../parts.ts';
 import type { Files } from '../text.ts';
 
@@ -12,7 +12,7 @@ const PEER = 'colonnade-proxy';
 export function proxyFiles(site: Installation, host: string): Files {
   const { 'tls.key': key, ...certificates } = certificate(site.secrets, `proxy-${host}`, [
     host,
-    new URL(site.url).hostname,
+    publicNameOf(site),
     PEER,
   ]);
   const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;

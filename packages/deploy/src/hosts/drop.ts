@@ -2,7 +2,7 @@ import { credentialsIn } from '../credentials.ts';
 import { type Installation, isStateless } from '../installation.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
 import { messageOf } from '../text.ts';
-import { runtimeOf, STARTED } from './install.ts';
+import { stopForGood } from './install.ts';
 import type { Installed } from './installed.ts';
 import { isOwnMark, MARK } from './prepare.ts';
 import { CODE_ROOT } from './release.ts';
@@ -25,7 +25,7 @@ export async function dropHost(
     return undefined;
   } catch (thrown) {
     const renewals = sharedSecrets(installed).map((name) => `--renew ${name}`);
-    return `${host} was not wiped, and may still run (${messageOf(thrown)}). Unless its disk is destroyed, run "colonnade deploy apply ${renewals.join(' ')}". Then delete the old admin token with "colonnade token delete".`;
+    return `${host} was not wiped, and may still run (${messageOf(thrown)}). Unless its disk is destroyed, run "colonnade deploy apply ${renewals.join(' ')}". Then delete the old admin token with "colonnade token delete". The certificate of its proxy stays valid until it ends.`;
   } finally {
     for (const ending of ['crt', 'key']) site.secrets.remove(`proxy-${host}.${ending}`);
   }
@@ -40,12 +40,13 @@ async function wipe(site: Installation, host: string): Promise<void> {
   const [its, ...others] = await Promise.all([host, ...site.hosts].map(identify));
   if (others.includes(its as string))
     return site.say(`${host}: stays, since the description has it under another name`);
-  const stops = ITS_PARTS.toReversed().map(
-    (part) => `[ ! -e ${STARTED}/${part} ] || ${runtimeOf(site, host).remove(part)}`,
-  );
   const folders = ITS_PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
   const units = '/etc/systemd/system/colonnade-*.service';
-  await runOn(site, host, [...stops, `rm -rf ${units} ${folders} ${CODE_ROOT} ${CONFIG_ROOT}`].join('\n'));
+  await runOn(
+    site,
+    host,
+    [stopForGood(site, host, ITS_PARTS), `rm -rf ${units} ${folders} ${CODE_ROOT} ${CONFIG_ROOT}`].join('\n'),
+  );
   site.say(`${host}: stopped, and its secrets are deleted`);
 }
 

@@ -57,6 +57,13 @@ export async function uninstall(site: Installation, { part, host }: Instance): P
   await runOn(site, host, `if [ -e ${STARTED}/${part} ]; then ${remove}; fi`);
 }
 
+/** A script that stops those of some parts that are installed, from the last to the first. */
+export const stopForGood = (site: Installation, host: string, parts: readonly Part[]): string =>
+  parts
+    .toReversed()
+    .map((part) => `[ ! -e ${STARTED}/${part} ] || ${runtimeOf(site, host).remove(part)}`)
+    .join('\n');
+
 /** Replaces some files of a process, and restarts nothing. */
 export async function replaceFiles(
   site: Installation,

@@ -8,8 +8,8 @@ import { runOn } from './shell.ts';
 export type Installed = Instance & { files: Files; started: string };
 
 /** Every process that is installed on the hosts of the description. @throws ColonnadeError `unavailable` */
-export async function readInstalled(site: Installation): Promise<Installed[]> {
-  return (await Promise.all(site.hosts.map((host) => readHost(site, host)))).flat();
+export async function readInstalled(site: Installation, hosts = site.hosts): Promise<Installed[]> {
+  return (await Promise.all(hosts.map((host) => readHost(site, host)))).flat();
 }
 
 async function readHost(site: Installation, host: string): Promise<Installed[]> {

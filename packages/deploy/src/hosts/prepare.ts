@@ -11,7 +11,7 @@ import { runOn } from './shell.ts';
 export const MARK = `${CONFIG_ROOT}/installation`;
 
 /** The members of a cluster remember these ports of each other. */
-const CLUSTER_PORTS = ['natsRoutes', 'mongodb', 'redis', 'sentinel'] as const;
+const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
 function layoutOf(site: Installation): string {
   const moved = CLUSTER_PORTS.filter((name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name]);
@@ -36,9 +36,15 @@ export async function checkHosts(site: Installation, mayMove = false): Promise<R
   return release;
 }
 
-/** Creates the missing secrets and fetches the images, before any part changes. @throws ColonnadeError `misconfigured` */
-export async function prepareFiles(site: Installation): Promise<void> {
+/** Creates the missing secrets, before any part changes. @throws ColonnadeError `misconfigured` */
+export function prepareSecrets(site: Installation): void {
   for (const instance of instancesOf(site)) filesOf(site, instance);
+  // No file needs it, but provisioning does.
+  if (site.isCluster) site.secrets.get('mongodb-admin');
+}
+
+/** Fetches the images that the hosts lack. @throws ColonnadeError `misconfigured` */
+export async function prepareImages(site: Installation): Promise<void> {
   if (site.description.image) await Promise.all(site.hosts.map((host) => pullImages(site, host)));
 }
 
@@ -83,7 +89,7 @@ async function missingPrograms(site: Installation, host: string): Promise<string
   const questions = [
     ...needed.map(({ program }) => [program, `${program} ${flags[program] ?? '--version'}`]),
     ['kernel', 'uname -r'],
-    ...names.map((name) => [`address of ${name}`, `getent ahostsv4 ${name}`]),
+    ...names.map((name) => [`address of ${name}`, `getent ahostsv4 ${name} | sort`]),
   ] as [topic: string, command: string][];
   const script = questions.map(([, command]) => `echo ":$(${command} 2>/dev/null | head -n 1)"`).join('\n');
   const lines = (await runOn(site, host, script)).split('\n');

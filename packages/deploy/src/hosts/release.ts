@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { bundleOf, PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
+import { bundleOf, IS_BUNDLED, PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
 import { hashFile } from '../hash-file.ts';
 import type { Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
@@ -42,6 +42,11 @@ export async function readRelease({ description, dir, version }: Installation): 
 
 function hashPackage(): string {
   requirePackage('a description without "release" or "image"');
+  if (!IS_BUNDLED)
+    throw new ColonnadeError(
+      'misconfigured',
+      'the sources cannot install themselves: use "npx . deploy" in a checkout with all its packages',
+    );
   const hash = createHash('sha256');
   for (const file of packageFiles())
     hash.update(`${file}\n`).update(readFileSync(path.join(PACKAGE_ROOT, file)));

@@ -125,7 +125,10 @@ function hasOpenMetrics({ description: { settings } }: Installation, part: Part)
 
 /** The size of a claim cannot change in its StatefulSet, so Kubernetes refuses streams that would outgrow the volume. */
 function claimSpec(site: Installation, part: Part): object {
-  const gib = part === 'nats' ? Math.max(20, Math.ceil(natsSpaceMib(site) / 1024)) : 20;
+  const gib =
+    part === 'nats'
+      ? (site.description.streams.volume_gib ?? Math.max(20, Math.ceil(natsSpaceMib(site) / 1024)))
+      : 20;
   const storage = ['redis', 'sentinel', 'crypto-kms'].includes(part) ? '1Gi' : `${gib}Gi`;
   return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
 }

@@ -22,7 +22,8 @@ export async function freePort(): Promise<number> {
   throw new ColonnadeError('unavailable', `no port from ${FIRST_PORT} to ${LAST_PORT} is free`);
 }
 
-async function reserve(port: number): Promise<boolean> {
+/** Keeps `freePort` of every process from taking a port. @returns false if it is reserved already */
+export async function reserve(port: number): Promise<boolean> {
   const socket = createSocket('udp4').unref().bind(port, HOST);
   try {
     await once(socket, 'listening');

@@ -30,14 +30,15 @@ export async function registerFirstAdmin(parts: Parts): Promise<void> {
 /**
  * Registers a new token beside the other admins, as after a restore without the old one. crypto-kms must have read it
  * from its own file too. crypto-kms remembers a deletion, so a token that an admin deleted stays deleted.
+ * @returns false while crypto-kms does not know the token: it may restart later than this process
  * @throws ColonnadeError if crypto-kms, the store or the audit stream does not answer
  */
 export async function registerNewAdmin(
   parts: Parts & { kms: Pick<Kms, 'hasBootstrap'>; auditor: Auditor },
-): Promise<void> {
+): Promise<boolean> {
   const read = parts.file === undefined ? undefined : findToken(parts.file);
-  if (read === undefined || (await parts.store.getToken(read.id)) !== undefined) return;
-  if (!(await parts.kms.hasBootstrap(read.id, startCall(ASK_MS)))) return;
+  if (read === undefined || (await parts.store.getToken(read.id)) !== undefined) return true;
+  if (!(await parts.kms.hasBootstrap(read.id, startCall(ASK_MS)))) return false;
   const span = parts.auditor.begin({
     verb: 'create',
     requestURI: '/tokens',
@@ -47,6 +48,7 @@ export async function registerNewAdmin(
   // The record comes first, so that no admin is made without one.
   await span.complete({ code: 201 });
   await register(parts, read);
+  return true;
 }
 
 function readToken(file: string): { id: string; token: string } {

@@ -1,0 +1,107 @@
+// An installation of the last release, in the hands of this one. Each test goes on from the one before.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import https from 'node:https';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import type { Host } from './hosts.ts';
+import type { Operator } from './operator.ts';
+import { type Site, skipWithoutSite, startSite } from './site.ts';
+
+describe('four hosts that the last release installed', {
+  skip: await skipWithoutSite(),
+  timeout: 3_600_000,
+}, () => {
+  let site: Site;
+  let operator: Operator;
+  let [a, b, c, d] = [] as unknown as [Host, Host, Host, Host];
+  const describeAs = (changes: object = {}) => site.describeAs({ settings: {}, ...changes });
+
+  before(async () => {
+    site = await startSite(4);
+    ({ operator } = site);
+    [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
+    const release = await installRelease(LAST_RELEASE);
+    await describeAs({ release: 'last.tar.gz' });
+    await operator.run(`last() { '${process.execPath}' '${release}/.colonnade/cli/colonnade.cjs' "$@"; }
+export COLONNADE_CACHE='${release}/..' HOME='${process.env.HOME}'
+'${process.execPath}' '${release}/scripts/release.ts' --archive last.tar.gz
+last deploy apply; . ./cli.env; last deploy master salt-east
+printf first | last pillar create password --root --secret`);
+    await site.untilSaltGets('first');
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  test('the package upgrades them, and the API answers meanwhile', async (t) => {
+    await describeAs();
+    const [ca, token] = await Promise.all(
+      ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
+    );
+    const upgrade = operator.run('colonnade deploy apply 2>&1');
+    const statuses: number[] = [];
+    while (!(await Promise.race([upgrade, sleep(200)]))) {
+      const request = https.get(`https://${b.address}:8443/masters`, {
+        ca,
+        headers: { authorization: `Bearer ${token?.trim()}` },
+      });
+      statuses.push((await once(request, 'response'))[0].resume().statusCode);
+    }
+    const failed = statuses.filter((status) => status !== 200);
+    t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
+    assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel|proxy)/u);
+    await site.untilSaltGets('first');
+    // A request that meets a stopping process, or a change of the leader of AUDIT, is told to try again.
+    assert.match(`${statuses.join(' ')} `, /^((503 )?200 )+$/u);
+  });
+
+  test('a host that leaves the description is stopped and wiped, after a question', async () => {
+    await describeAs({ hosts: [a, b, c].map(({ address }) => address) });
+    await operator.refused('colonnade deploy apply', new RegExp(`stop ${d.address} .*add --yes`, 'u'));
+    assert.notEqual(await d.sh("pgrep -f '[l]ib/pillar-api'"), '');
+    assert.match(
+      await operator.run('colonnade deploy apply --yes 2>&1'),
+      /stopped, and its secrets are deleted/u,
+    );
+    assert.equal(
+      await d.sh("pgrep -f '[l]ib/pillar-|[h]aproxy'; ls -d /etc/colonnade /opt/colonnade 2>/dev/null; true"),
+      '',
+    );
+  });
+
+  test('the credentials that such a host had can be renewed', async () => {
+    const names = [
+      'pillar-api.nk',
+      'admin-token',
+      'mongodb-pillar-api',
+      'pillar-merger.nk',
+      'redis-merger',
+      'mongodb-pillar-merger',
+    ];
+    await operator.run(
+      `cp secrets/admin-token old-token; colonnade deploy apply --yes ${names.map((name) => `--renew ${name}`).join(' ')}`,
+    );
+    await operator.run('! cmp -s old-token secrets/admin-token');
+    await site.untilRuns('colonnade pillar reveal password --root');
+    await site.untilSaltGets('first');
+  });
+
+  test('a lost folder of secrets is rebuilt', async () => {
+    await operator.run('mv secrets lost; colonnade deploy recover --yes; cp -r lost/masters secrets');
+    await site.untilSaltGets('first');
+    await site.untilRuns('colonnade doctor');
+  });
+
+  test('without any one file of secrets, apply names it, and the installation goes on', async () => {
+    const names = await operator.run('cd secrets; find . -type f ! -name .gitignore | cut -c 3- | sort');
+    for (const name of names.trim().split('\n')) {
+      await operator.run(`mv secrets/${name} kept`);
+      const { stdout, stderr } = await operator.attempt('colonnade deploy apply');
+      await operator.run(`[ -e secrets/${name} ] || mv kept secrets/${name}`);
+      assert.ok((stdout + stderr).includes(name), `${name}: ${stdout}${stderr}`);
+      await site.untilRuns('colonnade pillar reveal password --root');
+    }
+    await site.untilSaltGets('first');
+  });
+});
