@@ -7,4 +7,6 @@ export { examine } from './doctor.ts';
 export { type Installation, openInstallation } from './installation.ts';
 export type { Finding } from './look.ts';
 export { addMaster } from './masters.ts';
+export { listChanges, makePlan, questionOf } from './plan.ts';
+export { recoverSecrets } from './recover.ts';
 export { writeFiles } from './write-files.ts';

@@ -47,6 +47,8 @@ export type JobParts = {
   events: Events;
   /** Wakes the job `deliverEvents`. */
   wakeDelivery(): void;
+  /** Whether there is nothing left to do. */
+  registerNewAdmin(): Promise<boolean>;
 };
 
 export function pillarApiJobs(parts: JobParts) {
@@ -107,6 +109,11 @@ export function pillarApiJobs(parts: JobParts) {
       lease: leases.delivery,
       run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
       ...reportDelivery(events.delivery),
+    },
+    // Runs until the estate has the token.
+    registerNewAdmin: {
+      run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
+      logFailure: (error) => events.jobFailed('registerNewAdmin', error),
     },
     // The report logs its own failure, with the number of denials.
     recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },

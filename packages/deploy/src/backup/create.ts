@@ -31,6 +31,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
   await source
     .noteBackup(manifest.created_at)
     .catch((failed) => site.say(`"colonnade health" was not told of this backup: ${messageOf(failed)}`));
+  site.say('resuming audit-sink, hook-runner and pillar-api');
   await source.untilReady(PAUSED);
   return manifest;
 }
@@ -65,7 +66,11 @@ function reachHosts(site: Installation): Source {
     remember: async (moment) => site.secrets.put(LAST_BACKUP, moment),
     noteBackup: (moment) => noteBackup(site, moment),
     async untilReady(parts) {
-      for (const instance of instancesOf(site, parts)) await untilReady(site, instance);
+      for (const instance of instancesOf(site, parts))
+        await untilReady(
+          { ...site, say: () => site.say(`${instance.host}: ${instance.part} is still starting`) },
+          instance,
+        );
     },
     [Symbol.asyncDispose]: async () => {},
   };

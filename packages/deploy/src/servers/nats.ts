@@ -5,10 +5,8 @@ import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transp
 import { LAST_BACKUP } from '../backup/manifest.ts';
 import { natsUrl } from '../config/nats.ts';
 import { addressesOf, hostsOf, type Installation } from '../installation.ts';
-import { type NatsPart, PORTS } from '../parts.ts';
+import { LEAST_CLUSTER_NATS, type NatsPart } from '../parts.ts';
 import { listUnseenCertificates } from '../unseen-certificates.ts';
-
-const LEAST_IN_CLUSTER = '2.15.3';
 
 /** A logger for the bus of a command, which reports faults itself. */
 export const QUIET = { info() {}, warn() {}, error() {} };
@@ -26,7 +24,7 @@ export async function withNats<T>(
       ? exchangeUser(site.secrets.get('exchange-key'), 'EXCHANGE').getSeed()
       : Buffer.from(site.secrets.nkey(user).seed);
   const nats = await connect({
-    servers: host === undefined ? addressesOf(site, part) : `${host}:${PORTS[part]}`,
+    servers: host === undefined ? addressesOf(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
     tls: { ca: site.secrets.get('ca.crt') },
@@ -82,10 +80,10 @@ export async function checkNatsVersion(site: Installation, part: NatsPart, host:
 /** @returns the version @throws Error if it is too old for a cluster */
 export function judgeNatsVersion(version: string, isCluster: boolean): string {
   const [release = '', candidate] = version.split('-');
-  const order = release.localeCompare(LEAST_IN_CLUSTER, 'en', { numeric: true });
+  const order = release.localeCompare(LEAST_CLUSTER_NATS, 'en', { numeric: true });
   if (!isCluster || order > 0 || (order === 0 && candidate === undefined)) return version;
   throw new Error(
-    `with ${version}, a change of leader can empty a copy of a stream: install ${LEAST_IN_CLUSTER} or later, and restart one server at a time`,
+    `with ${version}, a change of leader can empty a copy of a stream: install ${LEAST_CLUSTER_NATS} or later, and restart one server at a time`,
   );
 }
 

@@ -44,6 +44,7 @@ export type Parts = {
     | 'exchangeUrl'
     | 'inboxEvents'
     | 'requestBudgetMs'
+    | 'redisUsersDir'
     | 'store'
     | 'mongodbImportMaxMib'
   >;
