@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { canonicalText, jsonOfParts, keepJson, orderedText, partsOfJson } from './index.ts';
+
+test('the parts of JSON keep their numbers, their order and their texts', () => {
+  const json = String.raw` { "2": 1.10, "\u0061:,": [ 1E5, {"b": "\"]} \\"}, [] ], "1": -0, "": {} } `;
+  assert.equal(
+    jsonOfParts(partsOfJson(json)),
+    String.raw`{"2":1.10,"a:,":[1E5,{"b":"\"]} \\"},[]],"1":-0,"":{}}`,
+  );
+  assert.deepEqual(Object.fromEntries(partsOfJson('[0.10, [1, 2], ""]')), { 0: '0.10', 1: '[1,2]', 2: '""' });
+  for (const empty of ['{}', '[]', '1.10', '"a"']) assert.equal(partsOfJson(empty).size, 0);
+});
+
+test('kept JSON is written in place of its object, but neither for a copy nor canonically', () => {
+  const kept = keepJson({ a: 1.1 }, '{"a":1.10}');
+  assert.equal(orderedText([kept, { ...kept }]), '[{"a":1.10},{"a":1.1}]');
+  assert.equal(canonicalText(kept), '{"a":1.1}');
+});
