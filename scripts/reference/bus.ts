@@ -40,7 +40,11 @@ import { code, page, table } from './markdown.ts';
 const STREAMS: readonly (readonly [string, string, string])[] = [
   [EVENTS_STREAM, EVENTS_SUBJECTS, 'what changes in the estate, as CloudEvents; kept for seven days'],
   [AUDIT_STREAM, AUDIT_SUBJECTS, 'audit records, until audit-sink has written them'],
-  [SERVICE_EVENTS_STREAM, SERVICE_EVENTS_SUBJECTS, 'events of services outside; kept for seven days'],
+  [
+    SERVICE_EVENTS_STREAM,
+    SERVICE_EVENTS_SUBJECTS,
+    'events of services outside; kept for seven days, or until handled ones make room',
+  ],
   [EVENTS_DEAD_STREAM, EVENTS_DEAD_SUBJECTS, 'refused events of services, with the reason'],
   [AUDIT_DEAD_STREAM, AUDIT_DEAD_SUBJECTS, 'audit records that no backend takes, with the reason'],
   [KMS_STATE_STREAM, KMS_SNAPSHOT_SUBJECT, 'with `KMS_STATE=stream`: the state of crypto-kms, encrypted'],

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
 import { BUS_USERS, ENDPOINTS, eventSubject, serviceEventSubject } from '@colonnade/contracts';
+import { jetstream } from '@nats-io/jetstream';
 import {
   type ConnectionOptions,
   connect,
@@ -11,6 +12,7 @@ import {
 import { type OwnAccount, userOf } from '../../packages/bus/src/exchange/keys.ts';
 import { isRefused } from '../support/bus-refusal.ts';
 import { natsForTests } from '../support/servers.ts';
+import { waitFor } from '../support/wait-for.ts';
 
 const key = crypto.randomUUID();
 const owned = new AsyncDisposableStack();
@@ -21,7 +23,7 @@ const exchange = owned.use(
     servers,
     key,
     replicas: 1,
-    attemptsS: [60],
+    attemptsS: [60, 60],
     logger: { info() {}, warn() {}, error() {} },
     admit: async (service, password) => (password === 'right' ? { service, enrolment: 'host' } : undefined),
     take() {},
@@ -122,4 +124,20 @@ test('a page that is copied again after a crash adds only its new events, in ord
     (await inbox.take(100, 0)).map(({ payload }) => Buffer.from(payload).toString()),
     ids,
   );
+});
+
+test('a plain nak waits for the pause of its attempt, and one with a delay for that delay', async () => {
+  const inbox = exchange.inboxOf('naks');
+  await inbox.prepare('first');
+  await inbox.put(['plain', 'delayed'].map((id) => ({ id, payload: id })));
+  const nats = await open({ ...outside('naks').login, inboxPrefix: '_INBOX.naks' });
+  const consumer = await jetstream(nats).consumers.get('INBOX_naks', 'naks');
+  const [plain, delayed] = [await consumer.next(), await consumer.next()];
+  plain?.nak();
+  delayed?.nak(1);
+  const again = await consumer.next();
+  assert.deepEqual([again?.string(), again?.info.deliveryCount], ['delayed', 2]);
+  assert.deepEqual(await inbox.take(10, 0), []);
+  await again?.ackAck();
+  await waitFor('one event to be left', async () => (await inbox.readFill()).events === 1);
 });

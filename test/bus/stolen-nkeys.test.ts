@@ -65,6 +65,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'read a message of SHARED_FILES',
       ...POSSIBLE_STREAMS.map((stream) => `see ${stream}`),
       'read events directly',
+      `empty ${SERVICE_EVENTS_STREAM}`,
     ],
   },
   'pillar-merger': {
@@ -114,7 +115,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
   },
 };
 
-/** What can be done to streams. Nobody empties or deletes one, takes out a message, or reads all of one. */
+/** What can be done to streams. Only that of services' events can be emptied. Nobody deletes one, takes out a message, or reads all of one. */
 const ACTS: Readonly<Record<string, string>> = {
   'say that a task lives': taskStateSubject('t1'),
   'read which tasks live': `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}`,

@@ -53,20 +53,23 @@ test('the commands of docs/events.md do what their comments say', async () => {
     CLI,
   };
   const { stdout } = await run('bash', ['-eu', '-o', 'pipefail', '-c', script], { cwd: stack.dir, env });
-  assert.match(stdout, /^false\n42\n.*order\.placed +order-7.*unacknowledged +0/msu);
+  assert.match(stdout, /"data":\{"total":42\}.*^false\n42\n.*order\.placed +order-7.*unacknowledged +0/msu);
 });
 
 test('each program of docs/events.md receives what it has published', { skip }, async () => {
   const imports =
-    '"context"; "fmt"; "os"; "github.com/nats-io/nats.go"; "github.com/nats-io/nats.go/jetstream"';
+    '"context"; "fmt"; "os"; "time"; "github.com/nats-io/nats.go"; "github.com/nats-io/nats.go/jetstream"';
   const go = `package main; import (${imports}); func main() { ctx := context.Background(); ${codeIn('go')} }`;
-  const env = { EXCHANGE: exchange.url, KEY: (await readFile(`${stack.dir}/shop.key`, 'utf8')).trim() };
+  const env = { EXCHANGE: exchange.url, KEY: (await readFile(`${stack.dir}/shop/key`, 'utf8')).trim() };
   for (const [id, command, ...args] of [
     ['js', process.execPath, '--input-type=module', '-e', codeIn('js')],
     ['python', python, '-c', codeIn('python')],
     ['go', await buildExample('page', go)],
   ] as const)
-    assert.equal(JSON.parse((await run(command, args, { env, cwd: here('.') })).stdout).id, id);
+    assert.match(
+      JSON.parse((await run(command, args, { env, cwd: here('.') })).stdout).id,
+      new RegExp(`^${id}-`, 'u'),
+    );
 });
 
 test('the official SDKs for Python and Go publish in each of their modes', { skip }, async () => {

@@ -2,20 +2,20 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { after, describe, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { connectExchange } from '@colonnade/bus';
-import { jetstream } from '@nats-io/jetstream';
-import { headers } from '@nats-io/transport-node';
+import { jetstream, jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
+import { connect, headers, nkeyAuthenticator } from '@nats-io/transport-node';
 import { CloudEvent, HTTP } from 'cloudevents';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Webhook } from 'standardwebhooks';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { eventually } from './patience.ts';
-import { outsideOf } from './world.ts';
+import { type Host, outsideOf } from './world.ts';
 
 const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 const ANY = { 'if-match': '*' };
@@ -25,6 +25,8 @@ const jwks = JSON.stringify({ keys: [await exportJWK(platformKeys.publicKey)] })
 /** A webhook and a platform's issuer in one. */
 const hook = {
   status: 204,
+  /** Requests to `/held`, which the test answers, by the id of their event. */
+  held: new Map<string, ServerResponse>(),
   requests: [] as { url?: string; headers: Record<string, string>; body: string }[],
 };
 const server = createServer(async (request, response) => {
@@ -33,6 +35,7 @@ const server = createServer(async (request, response) => {
     return void response.end(
       url === '/jwks' ? jwks : JSON.stringify({ issuer: origin, jwks_uri: `${origin}/jwks` }),
     );
+  if (url === '/held') return void hook.held.set(JSON.parse(await text(request)).id, response);
   hook.requests.push({ url, headers: request.headers as Record<string, string>, body: await text(request) });
   response.writeHead(hook.status, { location: '/elsewhere' }).end();
 }).listen(0, '127.0.0.1');
@@ -43,6 +46,7 @@ const world = await stackForTests({
   env: {
     DELIVERY_ATTEMPTS_S: '1,2',
     INBOX_EVENTS: '20',
+    EVENTS_PER_MINUTE: '100000',
     HOOKS_RETRY_MS: '0',
     WEBHOOK_ORIGINS: origin,
     REQUESTS_PER_MINUTE: '1',
@@ -77,7 +81,10 @@ describe('the exchange', { concurrency: 3 }, () => {
     );
     assert.match((await admin('GET /health')).text, /The subscriber pushed has dead letters/u);
     const { items } = await admin('GET /services/pushed/dead-letters');
-    const { number } = items.find(({ event }: { event: { id: string } }) => event.id === 'dropped');
+    const { number, attempts, reason } = items.find(
+      ({ event }: { event: { id: string } }) => event.id === 'dropped',
+    );
+    assert.deepEqual([attempts, reason], [2, 'HTTP 307']);
     assert.equal((await admin('POST /services/pushed/dead-letters/discard', { number })).count, 1);
     assert.equal((await admin('POST /services/pushed/dead-letters/replay', { number })).status, 404);
     hook.status = 204;
@@ -91,6 +98,117 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.deepEqual([event.id, event.validate()], ['kept', true]);
     await eventually('an empty inbox', async () =>
       (await stateOf('pushed')).text.includes('"waiting":0,"unacknowledged":0,"dead_letters":0'),
+    );
+  });
+
+  test('a request that hangs holds up no other; Retry-After and 410 pause a webhook until it is set again', async () => {
+    const subscription = { events: ['paused:*'], webhook: `${origin}/held` };
+    const host = await echo('paused', subscription);
+    const send = async (id: string) => {
+      await host.call('POST /events', note(id));
+      return await eventually(`the request for ${id}`, () => hook.held.get(id));
+    };
+    const hanging = await send('hangs');
+    (await send('passes')).end();
+    assert.equal(hanging.destroyed, false);
+    hanging.end();
+    for (const [status, head] of [
+      [429, { 'retry-after': '3000' }],
+      [410, {}],
+    ] as const) {
+      const id = `gets-${status}`;
+      (await send(id)).writeHead(status, head).end();
+      hook.held.delete(id);
+      const state = await eventually('the pause', async () => {
+        const now = await stateOf('paused');
+        return now.paused_until && now;
+      });
+      assert.equal(state.last_error, `HTTP ${status}`);
+      assert.ok(state.last_success_at <= state.last_error_at);
+      assert.equal(
+        Math.round((Date.parse(state.paused_until) - Date.parse(state.last_error_at)) / 60_000),
+        status === 410 ? 60 : 50,
+      );
+      await host.call('POST /events', note(`after-${status}`));
+      await eventually('an event that waits', async () => (await stateOf('paused')).waiting === 1);
+      assert.ok(!hook.held.has(id) && !hook.held.has(`after-${status}`));
+      assert.equal(
+        (await admin('PUT /services/paused/subscription', subscription, ANY)).paused_until,
+        undefined,
+      );
+      for (const one of [id, `after-${status}`]) (await eventually(one, () => hook.held.get(one))).end();
+      await eventually('an empty inbox', async () =>
+        (await stateOf('paused')).text.includes('"waiting":0,"unacknowledged":0'),
+      );
+    }
+  });
+
+  test('numbers arrive as they were sent, in every mode and on every way out', async () => {
+    const host = await echo('digits');
+    const data = '{"sum":12345678901234567.89,"2":[0.1234567890123456789012,1.10,1E5]}';
+    const event = (id: string) =>
+      `{"specversion":"1.0","source":"/","id":"${id}","type":"Note",\n"data": ${data}}`;
+    const binary = (id: string) => ({
+      'ce-specversion': '1.0',
+      'ce-source': '/',
+      'ce-type': 'Note',
+      'ce-id': id,
+    });
+    await host.call('POST /events', event('structured'));
+    await host.call('POST /events', `[${event('batched')}]`);
+    await host.call('POST /events', data, { ...binary('"quoted"'), traceparent: TRACE, tracestate: 'a=b' });
+    const nats = await host.login();
+    const publish = (body: string, given: Record<string, string> = {}) => {
+      const head = headers();
+      for (const [name, value] of Object.entries(given)) head.set(name, value);
+      return jetstream(nats).publish('colonnade.publish.v1.digits', body, { headers: head });
+    };
+    await publish(event('nats'));
+    await publish(data, {
+      ...binary('nats-binary'),
+      'ce-datacontenttype': 'application/json',
+      'CE-Region': 'süd',
+    });
+    await assert.rejects(publish(`[${event('never')}]`), /holds one event/u);
+    await eventually('five events', async () => (await stateOf('digits')).waiting === 5);
+    const first = await (await jetstream(nats).consumers.get('INBOX_digits', 'digits')).next();
+    await first?.ackAck();
+    await nats.close();
+    assert.equal(first?.headers?.get('Content-Type'), 'application/cloudevents+json');
+    const [pulled, listed] = [
+      await host.call('POST /events/next'),
+      await admin('GET /events?match=digits:*'),
+    ];
+    for (const all of [first?.string() + pulled.text, listed.text])
+      assert.equal(all.split(`"data":${data}`).length, 6, all);
+    const [, , quoted, , last] = listed.items.map((one: { event: object }) => one.event);
+    assert.deepEqual(
+      [quoted.id, quoted.tracestate, last.id, last.region],
+      ['quoted', 'a=b', 'nats-binary', 'süd'],
+    );
+  });
+
+  test('a CloudEvent gets no data and no content type that it lacks; doubtful input gets a warning', async () => {
+    const host = await echo('bare');
+    const sent = [{}, { data_base64: 'AP8=' }, { data: null, wide: 2 ** 31 }];
+    const { items } = await host.call(
+      'POST /events',
+      sent.map((more, at) => ({ ...note(`b${at}`), specversion: '1.0', source: '/', ...more })),
+    );
+    assert.match(items[2].warnings[0], /^wide: .*32 bits/u);
+    assert.deepEqual(
+      (await host.receive(3)).map((one) =>
+        Object.keys(one)
+          .filter((name) => /^data|^colonnade/u.test(name))
+          .sort(),
+      ),
+      [[], ['data_base64'], ['data', 'datacontenttype']],
+    );
+    const events = ['bare:*', 'baer:*', 'bare:ordr.*'];
+    const { warnings } = await admin('PUT /services/bare/subscription', { events }, ANY);
+    assert.match(
+      warnings.join('\n'),
+      /^[^\n]*baer:\*; the services are: .*bare.*\n.*ordr\.\*; the types are: bare:Note, bare:order$/u,
     );
   });
 
@@ -116,7 +234,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     const got = await host.receive(7);
     assert.deepEqual(
       got.map(({ data, data_base64 }) => data_base64 ?? data),
-      [{ n: 1 }, { n: 1 }, '007', 'AP8=', null, { n: 1 }, { n: 1 }],
+      [{ n: 1 }, { n: 1 }, '007', 'AP8=', undefined, { n: 1 }, { n: 1 }],
     );
     for (const one of got) assert.equal(new CloudEvent(one).traceparent, TRACE);
     assert.equal(got[0]?.source, 'urn:colonnade:service:modes#/eu');
@@ -211,6 +329,8 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.deepEqual(idsOf(await quick.receive(50)), idsOf(notes));
     await eventually('a full inbox', async () => (await stateOf('slow')).is_full);
     assert.equal((await stateOf('slow')).waiting, 20);
+    await eventually('the others counted', async () => (await stateOf('slow')).waiting_in_streams === 30);
+    assert.ok(Date.parse((await stateOf('slow')).first_expires_at) > Date.now() + 6 * 86_400_000);
     assert.match((await admin('GET /health')).text, /The inbox of slow is full/u);
     assert.equal((await admin('PUT /services/slow', { types: [] }, ANY)).status, 200);
     assert.deepEqual(idsOf(await slow.receive(50)), idsOf(notes));
@@ -336,7 +456,7 @@ test("an admin has the hooks of a service's event run again", async () => {
   const host = await echo('hooked');
   await using failing = await addHook(
     'external-event',
-    '[ "$COLONNADE_EVENT_ID" != h ] || mv "$FLAG" "$FLAG.done"',
+    '[ "$COLONNADE_EVENT_SERVICE" != hooked ] || { echo "$COLONNADE_EVENT_JSON" > "$FLAG.json"; mv "$FLAG" "$FLAG.done"; }',
   );
   await host.call('POST /events', { ...note('h'), specversion: '1.0', source: '/eu', region: 'west' });
   await eventually('the dead letter', async () =>
@@ -346,6 +466,12 @@ test("an admin has the hooks of a service's event run again", async () => {
   const [{ number }] = (await admin('GET /events?match=hooked:*')).items;
   assert.equal((await admin(`POST /events/${number}/retry-hooks`)).status, 202);
   await eventually('the hook', () => existsSync(`${failing.flag}.done`));
+  assert.equal(JSON.parse(await readFile(`${failing.flag}.json`, 'utf8')).region, 'west');
+  const { items } = await admin('GET /hooks/runs?event=external-event');
+  assert.equal(
+    items.find((run: { event_id: string }) => run.event_id === 'h').subject,
+    'urn:colonnade:service:hooked#/eu/',
+  );
 });
 
 test('a scope includes a deleted collection, but not one with the same id elsewhere', async () => {
@@ -428,4 +554,79 @@ test('a subscriber of pillars hears of imports, and of collections that enter or
     (await everything.receive(4)).map(({ type }) => type.split('.')[1]),
     ['estate', 'estate', 'pillar', 'pillar'],
   );
+});
+
+describe('a small stream', () => {
+  const CAPACITY = 512 * 1024;
+  const data = 'x'.repeat(CAPACITY / 32);
+  const large = (id: string) => ({ ...note(id), data });
+  const withStreams = async <T>(
+    user: 'provisioner' | 'pillar-api',
+    work: (streams: StreamAPI) => Promise<T>,
+  ) => {
+    const authenticator = nkeyAuthenticator(Buffer.from(world.stack.secrets.busNkeys[user].seed));
+    await using nats = await connect({
+      servers: world.stack.nats.url,
+      authenticator,
+      inboxPrefix: `_INBOX.${user}`,
+    });
+    return await work((await jetstreamManager(nats, { checkAPI: false })).streams);
+  };
+  /** Publishes so many times the capacity, while the service receives it. */
+  const passThrough = async (host: Host, times: number) => {
+    const ids = Array.from({ length: 32 * times }, (_, i) => `${times}-${i}`);
+    const publish = async () => {
+      for (let at = 0; at < ids.length; at += 4) {
+        const answer = await host.call('POST /events', ids.slice(at, at + 4).map(large));
+        assert.equal(answer.status, 201, answer.text);
+      }
+    };
+    const [got] = await Promise.all([host.receive(ids.length), publish()]);
+    assert.deepEqual(idsOf(got).sort(), ids.toSorted());
+  };
+  /** Fills the inbox of a new subscriber, which receives nothing until the test says so. */
+  const fillInbox = async (id: string) => {
+    const host = await echo(id);
+    await host.call(
+      'POST /events',
+      Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
+    );
+    await eventually('a full inbox', async () => (await stateOf(id)).is_full);
+    return host;
+  };
+  before(() =>
+    withStreams('provisioner', (streams) => streams.update('EVENTS_EXTERNAL', { max_bytes: CAPACITY })),
+  );
+
+  test('ten times its capacity passes: no publisher is refused, and the subscriber misses nothing', async () => {
+    await passThrough(await echo('flow'), 10);
+  });
+
+  test('a service whose subscriber is away is refused alone, and that subscriber gets all that was accepted', async () => {
+    const [away, other] = [await fillInbox('away'), await echo('steady')];
+    const accepted: string[] = [];
+    for (;;) {
+      const id = `a${accepted.length}`;
+      const { status, detail } = await away.call('POST /events', large(id));
+      if (status !== 201) {
+        assert.match(detail, /EVENTS_EXTERNAL is full for away: the subscriber away .*EVENTS_MAX_MIB/u);
+        break;
+      }
+      assert.ok(accepted.push(id) < 32);
+    }
+    await passThrough(other, 1);
+    assert.equal((await stateOf('away')).waiting_in_streams, accepted.length);
+    const got = await away.receive(20 + accepted.length);
+    assert.equal((await away.call('POST /events', large('last'))).status, 201);
+    assert.deepEqual(idsOf([...got, ...(await away.receive(1))]).slice(20), [...accepted, 'last']);
+  });
+
+  test('a purge by hand is a gap for the inbox that was behind', async () => {
+    const host = await fillInbox('purged');
+    await host.call('POST /events', [note('gone'), note('gone-too')]);
+    await eventually('both counted', async () => (await stateOf('purged')).waiting_in_streams === 2);
+    await withStreams('pillar-api', (streams) => streams.purge('EVENTS_EXTERNAL'));
+    const gap = (await host.receive(21)).at(-1);
+    assert.deepEqual([gap?.type, gap?.data.missed_at_most], ['colonnade.subscription.gap.v1', 2]);
+  });
 });

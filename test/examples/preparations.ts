@@ -32,6 +32,11 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^audit import/u, 'cp "$INGEST" webhook.yaml'],
   [/^events .*billing|^subscription (?:delete|get)/u, subscribe('billing')],
   [/^subscription secret/u, subscribe('cmdb')],
+  [
+    /^events (?:publish|receive)/u,
+    'c service delete shop -y; c service create shop --type order.placed --save shop',
+  ],
+  [/^events receive/u, "c subscription set shop 'shop:*'; c events publish order.placed --key-file shop/key"],
   [/^events discard/u, 'c pillar set motd --root --value two'],
   [/^events discard/u, until(`ID=$(c events dead --subscriber billing | jq -er '.items[0].number')`)],
   [/minion compliance/u, `c minion set salt-east web-1; ${until('c minion diff salt-east web-1')}`],

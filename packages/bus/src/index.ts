@@ -6,6 +6,7 @@ export type { BucketEntry } from './entries.ts';
 export type { ExchangeClient, Publication } from './exchange/clients.ts';
 export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { connectExchange, type Exchange, type Inbox } from './exchange/exchange.ts';
+export type { InboxEvent } from './exchange/inbox.ts';
 export { deriveExchangeSecret, userOf as exchangeUser } from './exchange/keys.ts';
 export {
   type ConsumerLag,
@@ -28,5 +29,6 @@ export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
 export { FIRST_CREATED, type StoredMessage, type StreamEnds } from './read-stream.ts';
 export { type Route, route, type ServedService, type ServiceDescription } from './serve.ts';
+export { isStreamFull, type StreamSpace } from './stream-space.ts';
 export type { StreamSettings } from './streams.ts';
 export { isNoResponders } from './wire-error.ts';

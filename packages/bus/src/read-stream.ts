@@ -1,15 +1,28 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { jetstreamManager } from '@nats-io/jetstream';
-import type { NatsConnection } from '@nats-io/transport-node';
+import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
+import { type MsgHdrs, millis, type NatsConnection } from '@nats-io/transport-node';
 import { fromNatsError } from './wire-error.ts';
 
-export type StoredMessage = { subject: string; seq: number; storedAtMs: number; payload: Uint8Array };
+export type StoredMessage = {
+  subject: string;
+  seq: number;
+  storedAtMs: number;
+  payload: Uint8Array;
+  headers?: Pick<MsgHdrs, 'get'>;
+};
 
 /** Where to begin: after a sequence number, or at a time (RFC 3339). */
 export type StreamRange = { from: { afterSeq: number } | { time: string }; limit: number; subject?: string };
 
 /** `firstSeq` is above `lastSeq` when all messages have expired. */
-export type StreamEnds = { firstSeq: number; lastSeq: number; messages: number; createdMs: number };
+export type StreamEnds = {
+  firstSeq: number;
+  lastSeq: number;
+  messages: number;
+  createdMs: number;
+  /** How long the stream keeps a message; 0 is for ever. */
+  maxAgeMs: number;
+};
 
 /** In the metadata of a restored stream: when its original was created. Positions in the original stay valid. */
 export const FIRST_CREATED = 'colonnade.created';
@@ -41,6 +54,7 @@ export async function readStream(
         seq: Number(headers.last('Nats-Sequence')),
         storedAtMs: Date.parse(headers.last('Nats-Time-Stamp')),
         payload,
+        headers,
       });
     }
   } catch (thrown) {
@@ -57,10 +71,18 @@ export async function readStream(
 export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamEnds> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    const { state, config, created } = await manager.streams.info(stream);
-    const createdMs = Date.parse(config.metadata?.[FIRST_CREATED] ?? created);
-    return { firstSeq: state.first_seq, lastSeq: state.last_seq, messages: state.messages, createdMs };
+    return endsOf(await manager.streams.info(stream));
   } catch (thrown) {
     throw fromNatsError(thrown, stream);
   }
+}
+
+export function endsOf({ state, config, created }: StreamInfo): StreamEnds {
+  return {
+    firstSeq: state.first_seq,
+    lastSeq: state.last_seq,
+    messages: state.messages,
+    createdMs: Date.parse(config.metadata?.[FIRST_CREATED] ?? created),
+    maxAgeMs: millis(config.max_age),
+  };
 }

@@ -18,6 +18,7 @@ import { RULES } from './policies/rules.ts';
 import { TECHNIQUES } from './policies/techniques.ts';
 import { changes } from './resources/changes.ts';
 import { COLLECTIONS } from './resources/collections.ts';
+import { EVENTS_AS_SERVICE } from './resources/events-as-service.ts';
 import { EVENTS } from './resources/events.ts';
 import { explain } from './resources/explain.ts';
 import { exportCommand } from './resources/export.ts';
@@ -61,6 +62,7 @@ export const FOUND_COMMANDS = [
   TECHNIQUES,
   changes,
   COLLECTIONS,
+  EVENTS_AS_SERVICE,
   EVENTS,
   explain,
   exportCommand,

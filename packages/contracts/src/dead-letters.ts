@@ -34,3 +34,6 @@ export const zDeadLetter = z.strictObject({
   audit_id: z.string().optional(),
 });
 export type DeadLetter = z.infer<typeof zDeadLetter>;
+
+/** The `detail` of a letter which says that the hooks of an earlier `hook_failed` with the same `seq` have succeeded. */
+export const HOOKS_SUCCEEDED = 'the hooks succeeded when they were run again';

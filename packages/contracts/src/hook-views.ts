@@ -115,7 +115,19 @@ export const zHookRunView = z.strictObject({
   /** Hooks that were not run, because one before them stopped the run. */
   not_run: z.array(z.string()),
 });
-export const zHookRunPage = pageOf(zHookRunView);
+/** `event_id` is the id that a service gave its event. */
+export const zHookRunPage = pageOf(zHookRunView.extend({ event_id: z.string().optional() }));
+
+/** In the subject of a run, hook-runner puts the id of a service's event after this. No subject of an event holds it. */
+export const BEFORE_EVENT_ID = '\t';
+
+/** A run as hook-runner reports it, with the id of a service's event taken out of its subject. */
+export function withEventId<Run extends { event: string; subject: string }>(
+  run: Run,
+): Run & { event_id?: string } {
+  const [subject = '', id] = run.subject.split(BEFORE_EVENT_ID);
+  return run.event === 'external-event' && id !== undefined ? { ...run, subject, event_id: id } : run;
+}
 
 /** During an upgrade, a hook-runner of the last release answers without these fields. */
 const zReportedRun = zHookRunView.extend({

@@ -136,7 +136,7 @@ export const LIMITS = {
   kmsStateBytes: 2 * 1024 * 1024,
   /** What a dead letter of the audit keeps of its message. */
   auditDeadPayloadBytes: 2 * 1024 * 1024,
-  /** The data of one event of a service, as canonical JSON. */
+  /** The data of one event of a service, as JSON without white space. */
   serviceEventBytes: 64 * 1024,
   /** What the dead letter of such an event keeps of it. */
   serviceEventDeadBytes: 4 * 1024,
@@ -156,6 +156,8 @@ export const LIMITS = {
   webhookRequests: 16,
   /** Time for a webhook to answer. */
   webhookAnswerMs: 10_000,
+  /** The pause of a webhook after 410, and the longest one after `Retry-After`. */
+  webhookPauseMs: 3_600_000,
   /** Event types of one service. */
   typesPerService: 64,
   /** Enrolments of one service. */

@@ -18,14 +18,15 @@ test('a subject with a caller in it belongs to that caller alone', () => {
   }
 });
 
-test('a user reads no inbox but its own, and only provisioner touches streams', () => {
+test('a user reads no inbox but its own, and only provisioner touches streams, except to make room', () => {
   for (const [user, rights] of allBusRights()) {
     const inboxes = rights.subscribe.filter((s) => s.startsWith('_INBOX'));
     assert.deepEqual(inboxes, [`${inboxPrefix(user)}.>`]);
     const api = rights.publish.filter(
       (s) => s.startsWith('$JS.API.STREAM') && !/\.(INFO|NAMES|LIST|MSG\.GET\.SHARED_FILES)(\.|$)/u.test(s),
     );
-    assert.equal(api.length > 0, user === 'provisioner', user);
+    if (user === 'pillar-api') assert.deepEqual(api, ['$JS.API.STREAM.PURGE.EVENTS_EXTERNAL']);
+    else assert.equal(api.length > 0, user === 'provisioner', user);
   }
 });
 

@@ -1,6 +1,6 @@
-import type { Value } from '@colonnade/value';
+import { jsonOfParts, keepJson, partsOfJson, type Value, type ValueObject } from '@colonnade/value';
 import { z } from 'zod';
-import { zValue } from './codec.ts';
+import { parseMessage, zValue } from './codec.ts';
 import { subjectOf } from './endpoints.ts';
 import { zCloudEvent } from './events.ts';
 
@@ -70,4 +70,32 @@ export function buildServiceEvent(
     clock: '0',
     incarnation: from.enrolment,
   };
+}
+
+/**
+ * A stored event always has `data` and `datacontenttype`, because hook-runner's schema demands them. This attribute names
+ * those that its sender did not set, separated by blanks.
+ */
+export const UNSET_ATTRIBUTE = 'colonnadeunset';
+
+/**
+ * A stored event as its readers get it: a valid CloudEvent, which has no empty subject and only one kind of data.
+ * `orderedText` writes its numbers as they were sent. Undefined if it is no event.
+ */
+export function readStoredEvent(payload: Uint8Array): ValueObject | undefined {
+  try {
+    const stored = parseMessage(payload) as ValueObject;
+    if (typeof stored.id !== 'string') return undefined;
+    const unset = [UNSET_ATTRIBUTE, ...String(stored[UNSET_ATTRIBUTE] ?? '').split(' ')];
+    if (!stored.subject) unset.push('subject');
+    if ('data_base64' in stored) unset.push('data');
+    const parts = partsOfJson(new TextDecoder().decode(payload));
+    for (const name of unset) {
+      parts.delete(name);
+      delete stored[name];
+    }
+    return keepJson(stored, jsonOfParts(parts));
+  } catch {
+    return undefined;
+  }
 }

@@ -1,11 +1,14 @@
 import {
+  BEFORE_EVENT_ID,
   type CloudEvent,
   ColonnadeError,
   EVENT_DATA,
   eventMsgId,
+  readStoredEvent,
+  serviceOfSource,
   subjectOfEvent,
 } from '@colonnade/contracts';
-import { canonicalText, type Value } from '@colonnade/value';
+import { canonicalText, jsonOfParts, orderedText, partsOfJson, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { HookEventName } from './run/hook-events.ts';
 
@@ -14,6 +17,8 @@ export type PlannedRun = {
   id: string;
   event: HookEventName;
   subject: string;
+  /** The subject in the history, where it says more. */
+  shownSubject?: string;
   /** The minion it is about: some parameters are for the runner to fill. */
   minion?: { master: string; id: string };
   parameters: Readonly<Record<string, string>>;
@@ -59,19 +64,37 @@ export function checkSubject(event: CloudEvent, subject: string): void {
   throw new ColonnadeError('bad_request', `an event on ${subject} says that it is of another type`);
 }
 
-/** The hooks an event of a service outside asks for: whatever its type says, they are those of all such events. */
-export function planExternalRun(event: CloudEvent & { data_base64?: Value }): PlannedRun {
-  const { COLONNADE_EVENT_CLOCK: _, ...parameters } = ownParameters({
-    ...event,
-    data: event.data_base64 ?? event.data,
-  });
+/**
+ * The hooks an event of a service outside asks for: whatever its type says, they are those of all such events.
+ * @param payload the event as it is stored, with the numbers that its service sent
+ */
+export function planExternalRun(event: CloudEvent, payload: Uint8Array): PlannedRun {
+  const { COLONNADE_EVENT_CLOCK: _, ...parameters } = ownParameters(event);
+  const whole = orderedText(readStoredEvent(payload) ?? {});
+  const parts = partsOfJson(whole);
+  // A service's events with the same subject keep their order. So do all its events without a subject.
+  const subject = `${event.source}/${event.subject}`;
   return {
     id: `event:${eventMsgId(event)}`,
     event: 'external-event',
-    // A service's events with the same subject keep their order. So do all its events without a subject.
-    subject: `${event.source}/${event.subject}`,
-    parameters: { ...parameters, COLONNADE_EVENT_SOURCE: event.source },
+    subject,
+    shownSubject: `${subject}${BEFORE_EVENT_ID}${event.id}`,
+    parameters: {
+      ...parameters,
+      COLONNADE_EVENT_SOURCE: event.source,
+      COLONNADE_EVENT_SERVICE: serviceOfSource(event.source) ?? '',
+      COLONNADE_EVENT_DATA: sortKeys(parts.get('data_base64') ?? parts.get('data') ?? 'null'),
+      COLONNADE_EVENT_JSON: whole,
+    },
   };
+}
+
+/** Sorts as `canonicalText` does, but keeps every digit. */
+function sortKeys(json: string): string {
+  if (!/^[[{]/u.test(json)) return json;
+  const parts = Array.from(partsOfJson(json), ([name, part]) => [name, sortKeys(part)] as const);
+  if (json.startsWith('[')) return `[${parts.map(([, part]) => part).join(',')}]`;
+  return jsonOfParts(parts.sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b))));
 }
 
 /** Colonnade's own events, by the first word of their type. */

@@ -9,7 +9,9 @@ import {
   buildServiceEvent,
   decode,
   encode,
+  encodeText,
   eventMsgId,
+  HOOKS_SUCCEEDED,
   zCloudEvent,
   zDeadLetter,
 } from '@colonnade/contracts';
@@ -20,6 +22,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { readHookRunnerConfig } from './config.ts';
 import { type LeaderParts, leaderJobs } from './jobs.ts';
 import { planExternalRun } from './plan-run.ts';
+import { retryAsAsked } from './retry-events.ts';
 import { createRunner } from './runner.ts';
 import { openRunStore } from './store/run-store.ts';
 import { createTelemetry } from './telemetry.ts';
@@ -50,7 +53,7 @@ async function startWorld() {
   const hook = (name: string, script: string) =>
     writeFile(path.join(folder, name), `#!/bin/sh\necho ${name} >> ${dir}/out\n${script}\n`, { mode: 0o755 });
   await hook('10', 'exit 0');
-  await hook('20', `[ -e ${dir}/up ] || exit 1`);
+  await hook('20', `[ -e ${dir}/up ] || { echo no database; exit 1; }`);
   await hook('30', 'exit 32');
   let nowMs = Date.now();
   const store = owned.use(openRunStore(path.join(dir, 'hooks.sqlite'), { nowMs: () => nowMs }));
@@ -60,10 +63,10 @@ async function startWorld() {
   const telemetry = createTelemetry(logger, createMetrics('hook-runner'));
   const auditor = { begin: () => ({ completeBatched: async () => {} }) } as unknown as Auditor;
   const runner = createRunner(config, { store, auditor, telemetry, env: process.env });
-  const planned = planExternalRun(event);
+  const payload = encode(zCloudEvent, event);
+  const planned = planExternalRun(event, payload);
   const first = await runner.run(planned, false, new AbortController().signal);
   assert.equal(first.status, 'error');
-  const payload = encode(zCloudEvent, event);
   store.retries.add({ run: planned.id, subject: 'x', seq: 7, payload }, 5000);
   const letters: Parameters<Bus['publishDurable']>[0][] = [];
   const bus = { publishDurable: async (letter: (typeof letters)[number]) => void letters.push(letter) };
@@ -88,6 +91,7 @@ async function startWorld() {
             BEGIN SELECT RAISE(FAIL, 'database or disk is full'); END`);
       }
     },
+    askAgain: () => retryAsAsked(store.retries, { subject: 'x', seq: 7, payload }),
     repair: () => writeFile(path.join(dir, 'up'), ''),
     out: async () => (await readFile(path.join(dir, 'out'), 'utf8')).trim().split('\n').join(' '),
     status: () => store.history(1)[0]?.status,
@@ -122,7 +126,7 @@ test('an event whose hook fails for a day is a dead letter, without its data', a
     ['colonnade.events-dead.v1.shop', `dead:event:${eventMsgId(event)}`],
   );
   const { reason, detail, seq, payload_b64 } = decode(zDeadLetter, sent.payload);
-  assert.deepEqual([reason, detail, seq], ['hook_failed', '20: exit code 1', 7]);
+  assert.deepEqual([reason, detail, seq], ['hook_failed', '20: exit code 1: no database', 7]);
   const { id, type, subject, time } = event;
   assert.deepEqual(JSON.parse(Buffer.from(payload_b64, 'base64').toString()), { id, type, subject, time });
   assert.equal(world.isWaiting(), false);
@@ -135,4 +139,26 @@ test('on a full disk a due retry cannot be postponed, and the job pauses all the
   await world.pass(5000);
   assert.equal(world.isWaiting(), true);
   assert.deepEqual(world.errors, ['an event whose hooks failed cannot be tried again now']);
+});
+
+test('when the hooks succeed at the request of an admin, a letter says so', async () => {
+  await using world = await startWorld();
+  await world.pass(DAY_MS);
+  await world.repair();
+  world.askAgain();
+  await world.pass(1);
+  const { detail, seq, subject } = decode(zDeadLetter, world.letters[1]?.payload ?? '');
+  assert.deepEqual([detail, seq, subject], [HOOKS_SUCCEEDED, 7, 'x']);
+});
+
+test('a hook gets its service, and the data with sorted keys and every digit', () => {
+  const stored = { ...event, source: `${event.source}#/eu`, data: 0n };
+  const payload = encodeText(zCloudEvent, stored).replace(
+    '"data":0',
+    '"data":{"b":[1.10],"a":{"2":0,"10":1E5}}',
+  );
+  const { parameters } = planExternalRun(stored, Buffer.from(payload));
+  assert.equal(parameters.COLONNADE_EVENT_SERVICE, 'shop');
+  assert.equal(parameters.COLONNADE_EVENT_DATA, '{"a":{"10":1E5,"2":0},"b":[1.10]}');
+  assert.equal(parameters.COLONNADE_EVENT_JSON, payload);
 });

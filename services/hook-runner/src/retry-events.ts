@@ -5,6 +5,7 @@ import {
   decode,
   encode,
   eventsDeadSubject,
+  HOOKS_SUCCEEDED,
   hooksRetry,
   serviceOfSource,
   startCall,
@@ -16,13 +17,15 @@ import type { HookRunnerConfig } from './config.ts';
 import { forEachAtOnce } from './generation/for-each.ts';
 import { retryInMs } from './generation/retry-delays.ts';
 import { planExternalRun } from './plan-run.ts';
-import { failureOf, type RunResult } from './run/run-hooks.ts';
+import { explainFailure } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
-import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
+import type { EventRetries, FailedEvent, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 5000;
 const DETAIL_CHARACTERS = 512;
+/** Ends the stored subject of an event that an admin has asked for. No subject of NATS has a blank. */
+const BY_ADMIN = ' again';
 
 type Deps = {
   bus: Pick<Bus, 'publishDurable'>;
@@ -51,26 +54,37 @@ export async function retryEvents(
   return due.length > 0 ? 'more' : undefined;
 }
 
-/** Takes an event back among those that are retried, when an admin asks for it. */
+/** Answers `colonnade events retry-hooks`. */
 export function retryRoute(retries: EventRetries): Route {
   return route(hooksRetry, async ({ subject, seq, event }) => {
-    const { id: run } = planExternalRun(decode(zServiceEvent, event));
-    retries.add({ run, subject, seq, payload: Buffer.from(event) }, 0);
-    retries.postpone(run, 1, 0);
+    retryAsAsked(retries, { subject, seq, payload: Buffer.from(event) });
     return {};
   });
+}
+
+/** Takes an event back among those that are retried, when an admin asks for it. */
+export function retryAsAsked(
+  retries: EventRetries,
+  { subject, seq, payload }: Omit<FailedEvent, 'run'>,
+): void {
+  const { id: run } = planExternalRun(decode(zServiceEvent, payload), payload);
+  retries.add({ run, subject: `${subject}${BY_ADMIN}`, seq, payload }, 0);
+  retries.postpone(run, 1, 0);
 }
 
 async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: AbortSignal): Promise<void> {
   const { retries, runner, telemetry } = deps;
   const event = decode(zServiceEvent, one.payload);
   try {
-    const result = await runner.run({ ...planExternalRun(event), isRetry: true }, false, signal);
-    if (result.status !== 'error') return retries.drop(one.run);
+    const result = await runner.run({ ...planExternalRun(event, one.payload), isRetry: true }, false, signal);
+    if (result.status !== 'error') {
+      if (one.subject.endsWith(BY_ADMIN)) await publishLetter(one, event, HOOKS_SUCCEEDED, deps.bus);
+      return retries.drop(one.run);
+    }
     if (one.ageMs < forMs) {
       return retries.postpone(one.run, one.tries + 1, eventRetryInMs(one.tries + 1));
     }
-    await publishDeadLetter(one, event, result, deps.bus);
+    await publishLetter(one, event, explainFailure(result, 'last line'), deps.bus);
     retries.drop(one.run);
     telemetry.eventDeadLettered(one.run, one.tries + 1);
   } catch (error) {
@@ -81,25 +95,25 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
 }
 
 /** The letter says which event it was. Its data may hold secrets, and stays in the stream. @throws ColonnadeError `bus_unavailable` */
-async function publishDeadLetter(
+async function publishLetter(
   { run, subject, seq }: WaitingEvent,
   event: CloudEvent,
-  result: RunResult,
+  detail: string,
   bus: Deps['bus'],
 ): Promise<void> {
   const { id, type, subject: about, time } = event;
   const letter = {
     reason: 'hook_failed' as const,
-    detail: clipText(failureOf(result), DETAIL_CHARACTERS),
+    detail: clipText(detail, DETAIL_CHARACTERS),
     seq,
-    subject,
+    subject: subject.replace(BY_ADMIN, ''),
     payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
   };
   const service = serviceOfSource(event.source) ?? '-';
   await bus.publishDurable(
     {
       subject: eventsDeadSubject(service),
-      msgId: `dead:${run}`,
+      msgId: `${detail === HOOKS_SUCCEEDED ? 'succeeded' : 'dead'}:${run}`,
       allowDuplicate: true,
       payload: encode(zDeadLetter, letter),
     },

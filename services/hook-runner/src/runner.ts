@@ -46,7 +46,8 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
         () => true,
       ),
     async run(planned, unknownStops, signal) {
-      const { id, event, subject } = planned;
+      const { id, event, subject, shownSubject = subject } = planned;
+      const recorded = { id, event, subject: shownSubject };
       const inventory = await placeInventory(config, planned);
       const result = await runHooks(
         {
@@ -62,7 +63,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
           isRetry: planned.isRetry === true,
         },
         telemetry.watchOf(event, id),
-        store.ledger({ id, event, subject }),
+        store.ledger(recorded),
         signal,
       );
       if (signal.aborted && result.status === 'error') {
@@ -72,7 +73,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
       await recordRun(auditor, planned, result);
       const { status, notRun, fault } = result;
       const isEmpty = result.results.length === 0 && fault === undefined;
-      if (!isEmpty) store.end({ id, event, subject }, { status, notRun, fault: fault?.message });
+      if (!isEmpty) store.end(recorded, { status, notRun, fault: fault?.message });
       telemetry.ran(event, id, subject, result);
       return result;
     },

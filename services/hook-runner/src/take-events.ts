@@ -18,7 +18,7 @@ import type { Telemetry } from './telemetry.ts';
 export type EventSource = {
   consumer: ConsumerDefinition;
   /** As `planRun`. */
-  plan: (event: CloudEvent) => PlannedRun | undefined;
+  plan: (event: CloudEvent, payload: Uint8Array) => PlannedRun | undefined;
   /** @throws ColonnadeError when a publisher on this subject may not publish such an event */
   check?: (event: CloudEvent, subject: string) => void;
   /** While this is false, events are acknowledged unread, in large batches. */
@@ -150,7 +150,7 @@ function plan(
 ): PlannedRun | undefined {
   try {
     if (event === undefined || fault !== undefined) throw fault;
-    return from.plan(event);
+    return from.plan(event, delivery.payload);
   } catch (error) {
     answer({ kind: 'poison', publishDeadLetter: async () => telemetry.unreadable(delivery.seq, error) });
     return undefined;

@@ -19,8 +19,8 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
       warn('gap', { subscriber, stream, missed }, 'events were gone before they reached an inbox'),
     deadLettered: (subscriber: string, count: number) =>
       warn('dead_letter', { subscriber, count }, 'events became dead letters', count),
-    webhookFailed: (subscriber: string, attempt: number, why: string) =>
-      warn('webhook', { subscriber, attempt, why }, 'a webhook did not take an event'),
+    webhookFailed: (subscriber: string, eventId: string, attempt: number, why: string) =>
+      warn('webhook', { subscriber, eventId, attempt, why }, 'a webhook did not take an event'),
     loginRefused: (user: string, why: string) => logger.info({ user, why }, 'login to the exchange refused'),
   };
 }

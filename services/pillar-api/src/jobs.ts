@@ -11,6 +11,7 @@ import type { HistoryRetention } from './estate/retention.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
+import type { Room } from './service-events/room.ts';
 import {
   createWorkers,
   type Delivery,
@@ -41,6 +42,7 @@ export type JobParts = {
   retention: HistoryRetention;
   rewrap: Rewrap;
   subscriptions: Subscriptions;
+  room: Room;
   denials: DenialLimit;
   events: Events;
   /** Wakes the job `deliverEvents`. */
@@ -105,6 +107,13 @@ export function pillarApiJobs(parts: JobParts) {
       lease: leases.delivery,
       run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
       ...reportDelivery(events.delivery),
+    },
+    // Woken by publishers. Every process looks for itself, and removing the same events twice does no harm.
+    makeRoom: {
+      everyMs: 10_000,
+      run: () => parts.room.make(),
+      backoff: { firstMs: 100, maxMs: 2000 },
+      logFailure: (error) => events.jobFailed('makeRoom', error),
     },
     // The report logs its own failure, with the number of denials.
     recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },

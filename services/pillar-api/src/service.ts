@@ -39,6 +39,7 @@ import { openApiRoutes } from './openapi/serve.ts';
 import { allRoutes } from './resources/index.generated.ts';
 import { createSchemas } from './schemas/schemas.ts';
 import { createRewrap } from './secrets/rewrap/worker.ts';
+import { createRoom, type Room } from './service-events/room.ts';
 import { createSubscriptions } from './subscriptions/exchange.ts';
 import { createTaskIdentities } from './tasks/task-identities.ts';
 import { createTaskStates } from './tasks/task-states.ts';
@@ -91,8 +92,24 @@ export async function createPillarApi(
     { perSecond: config.rewrapPerSecond, runMs: config.rewrapRunMs },
     { store, kms, auditor, events, wake: (): void => jobs.rewrapValues.wake() },
   );
+  const room: Room = createRoom({
+    bus,
+    readInboxes: (ends) => subscriptions.readReaders(ends),
+    wake: () => jobs.makeRoom.wake(),
+  });
   const subscriptions = stack.use(
-    createSubscriptions(config, { store, bus, kms, schemas, rates, eventRates, events, health, logger }),
+    createSubscriptions(config, {
+      store,
+      bus,
+      room,
+      kms,
+      schemas,
+      rates,
+      eventRates,
+      events,
+      health,
+      logger,
+    }),
   );
   const denials = stack.use(
     createDenialLimit({
@@ -115,6 +132,7 @@ export async function createPillarApi(
         retention,
         rewrap,
         subscriptions,
+        room,
         denials,
         events,
         wakeDelivery,
@@ -155,6 +173,7 @@ export async function createPillarApi(
     lifecycle,
     identities,
     subscriptions,
+    room,
   });
   const app = createApp({
     authenticator: { store, oidc, workloads: createWorkloads(store, keys), noteUse: createTokenUse(store) },

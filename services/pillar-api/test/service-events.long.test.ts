@@ -9,7 +9,9 @@ import {
   LIMITS,
   OPERATIONS,
   SERVICE_EVENTS_STREAM,
+  serviceEventSubject,
   serviceHooksConsumer,
+  startCall,
   WORKLOAD_LIFETIME_S,
   zCloudEvent,
 } from '@colonnade/contracts';
@@ -17,13 +19,13 @@ import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { createRoom } from '../src/service-events/room.ts';
 import {
   type ApiWorld,
   assertProblem,
   auditRecords,
   etagOfAnswer,
   plain,
-  readStream,
   sendPlain,
   startWorld,
 } from './support.ts';
@@ -72,11 +74,11 @@ describe('services outside', () => {
   };
   const publish = (token: string, event: object, url = world.api.url) =>
     sendPlain(as(token, url), 'POST', '/events', event);
-  const published = async () =>
-    (await readStream(world.bus, SERVICE_EVENTS_STREAM)).map(({ subject, data }) => ({
-      subject,
-      event: decode(zCloudEvent, data),
-    }));
+  const published = async () => {
+    const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows };
+    const stored = await (await world.bus.as('pillar-api')).readStream(SERVICE_EVENTS_STREAM, range);
+    return stored.map(({ subject, payload }) => ({ subject, event: decode(zCloudEvent, payload) }));
+  };
   const letters = async (service: string) => {
     await using inspector = await connectInspector({
       servers: world.bus.nats.url,
@@ -392,6 +394,39 @@ describe('services outside', () => {
     for (const secret of [CANARY, token]) assert.ok(!all.includes(secret));
   });
 
+  test('without the right to make room, it is tried once, and the rest of the stream is used', async () => {
+    const [own, rightless] = [await world.bus.as('pillar-api'), await world.bus.as('operator')];
+    const { token } = await identity();
+    await publish(token, { id: 'room', type: 'order.paid' });
+    let tries = 0;
+    const room = createRoom({
+      bus: {
+        ...own,
+        readStreamSpace: async (stream) => ({
+          ...(await own.readStreamSpace(stream)),
+          bytes: 99,
+          maxBytes: 100,
+        }),
+        consumerState: async (consumer) => ({ ...(await own.consumerState(consumer)), ackedSeq: 1e9 }),
+        trimStream(...asked) {
+          tries += 1;
+          return rightless.trimStream(...asked);
+        },
+      },
+      readInboxes: async () => [],
+      wake() {},
+    });
+    await assert.rejects(room.make(), { code: 'forbidden', message: /load the configuration/u });
+    assert.equal(await room.make(), undefined);
+    assert.equal(tries, 1);
+    const message = {
+      subject: serviceEventSubject('shop', 'order.paid'),
+      msgId: 'm',
+      payload: Buffer.from('{}'),
+    };
+    assert.equal(await room.store(message, startCall(30_000), async () => 'stored'), 'stored');
+  });
+
   test('a stream that takes no more is 503; sent again later, the event is there once', async () => {
     const { token } = await identity();
     const provision = async (maxServiceEventsBytes: number) => {
@@ -399,19 +434,20 @@ describe('services outside', () => {
       await (await world.bus.as('provisioner')).provisionStreams({ ...sizes, maxServiceEventsBytes });
     };
     const event = { id: 'full', type: 'order.paid' };
+    const copies = async () => (await published()).filter((one) => one.event.id === event.id).length;
     await provision(1);
-    const before = (await published()).length;
     const refused = await publish(token, event);
     assertProblem(refused, 503, 'bus_unavailable');
     assert.ok(refused.headers.get('retry-after'));
-    assert.equal((await published()).length, before);
+    assert.match(String(plain(refused).detail), /is full for shop: .*provision\.ts streams/u);
+    assert.equal(await copies(), 0);
     // The estate's own events and everything else go on.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };
     assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
     await provision(4 * MIB);
     assert.equal((await publish(token, event)).status, 201);
     assert.equal((await publish(token, event)).status, 200);
-    assert.equal((await published()).length, before + 1);
+    assert.equal(await copies(), 1);
   });
 
   test('without NATS nothing is taken; sent again later, it is stored once', async () => {

@@ -9,8 +9,10 @@ export type ExchangeClient = { service: string; enrolment: string };
 /** An event that a client has sent. The client waits for one of the two answers. */
 export type Publication = {
   from: ExchangeClient;
+  /** By their names in lower case. */
+  headers: Record<string, string>;
   payload: Uint8Array;
-  accept(stored: { seq: number; duplicate: boolean }): void;
+  accept(stored: { seq: number; duplicate: boolean; warnings?: string[] }): void;
   /** @param status as in HTTP */
   refuse(status: number, why: string): void;
 };
@@ -94,6 +96,9 @@ export function servePublications(
       const answer = (body: object) => void (connection.isClosed() || message.respond(JSON.stringify(body)));
       take({
         from,
+        headers: Object.fromEntries(
+          Array.from(message.headers ?? [], ([name, values]) => [name.toLowerCase(), values.at(-1) ?? '']),
+        ),
         payload: message.data,
         accept: (stored) => answer({ stream: SERVICE_EVENTS_STREAM, ...stored }),
         refuse: (code, description) => answer({ error: { code, err_code: code, description } }),

@@ -6,6 +6,13 @@ export const INBOX_PREFIX = 'INBOX_';
 export const LOGIN_SUBJECT = '$SYS.REQ.USER.AUTH';
 export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE}.CONNZ`;
 
+/**
+ * The server answers a plain `nak` with the next attempt at once, but ignores a `nak` whose delivery number is 0. It takes
+ * all other answers by the number of the event. So the exchange writes 0 there, and moves the number to the next place.
+ */
+export const MAPPED_ANSWERS = '$JS.ACK.*.*.*.*.0.*.*';
+const ANSWER_MAPPING = `"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.${[1, 2, 3, 4, 0, 5, 7].map((at) => at && `{{wildcard(${at})}}`).join('.')}"`;
+
 /** All subjects to which a service may publish. With `*`, those of all services. */
 export function subjectsOfService(service: string) {
   const consumer = service === '*' ? '*.*' : `${INBOX_PREFIX}${service}.${service}`;
@@ -36,8 +43,12 @@ accounts {
     ]
   }
   ${OUTSIDE} {
-    # Without this detour the server answers too, and says that the account has no JetStream.
-    mappings { "${info}": "${mappedInfo.replace('*.*', '{{wildcard(1)}}.{{wildcard(2)}}')}" }
+    mappings {
+      # Without this detour the server answers too, and says that the account has no JetStream.
+      "${info}": "${mappedInfo.replace('*.*', '{{wildcard(1)}}.{{wildcard(2)}}')}"
+      # With this one, an event that gets a nak waits for the pause of its attempt.
+      ${ANSWER_MAPPING}
+    }
     imports: [
       { service: { account: EXCHANGE, subject: "${publish}" }, share: true }
       { service: { account: EXCHANGE, subject: "${next}" } }

@@ -12,6 +12,7 @@ import { INBOX_PREFIX } from './config.ts';
 import { type InboxSettings, inboxReader, inboxWriter, placeOfInbox, prepareInbox } from './inbox.ts';
 import { inboxLetters } from './inbox-letters.ts';
 import { type OwnAccount, userOf } from './keys.ts';
+import { passOnDelayedNaks } from './naks.ts';
 
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'logger'> &
   InboxSettings & { key: string; admit: Admit; take: (publication: Publication) => void };
@@ -37,6 +38,7 @@ export async function connectExchange(options: ExchangeOptions) {
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
   servePublications(connection, options.take);
+  passOnDelayedNaks(connection);
   serveLogins(auth, options.key, options.admit);
   await Promise.all([connection.flush(), auth.flush()]);
   const opened = opening.move();
@@ -49,7 +51,7 @@ export async function connectExchange(options: ExchangeOptions) {
       return {
         ...inboxWriter(place),
         ...inboxReader(place),
-        ...inboxLetters(place),
+        ...inboxLetters(place, options),
         prepare: (subscription: string) => prepareInbox(place, subscription, options),
         delete: () => manager.streams.delete(place.stream),
       };

@@ -21,13 +21,14 @@ const ANSWER_MS = 3000;
 /** The server's code when somebody else has just created the stream. */
 const NAME_IN_USE = 10058;
 
-/** An inbox is one stream: it holds the events, the dead letters, and how far the inbox was filled. */
+/** An inbox is one stream: it holds the events, the dead letters, how far it was filled, and how its webhook answers. */
 export function placeOfInbox(connection: NatsConnection, manager: JetStreamManager, service: string) {
   const stream = `${INBOX_PREFIX}${service}`;
   const subjects = {
     event: `colonnade.inbox.v1.${service}.event`,
     dead: `colonnade.inbox.v1.${service}.dead`,
     position: `colonnade.inbox.v1.${service}.position`,
+    webhook: `colonnade.inbox.v1.${service}.webhook`,
     /** The server's own notice that the last attempt is over. */
     exhausted: `$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.${stream}.${service}`,
   };
@@ -42,6 +43,7 @@ export async function prepareInbox(
 ): Promise<void> {
   const found = await manager.streams.info(stream).catch(undefinedIfNotFound);
   const growing = {
+    subjects: Object.values(subjects),
     num_replicas: Math.max(replicas, found?.config.num_replicas ?? 1),
     ...(takesBatches(connection) ? { allow_atomic: true } : {}),
   };
@@ -51,7 +53,6 @@ export async function prepareInbox(
       .add({
         name: stream,
         description: subscription,
-        subjects: Object.values(subjects),
         retention: RetentionPolicy.Workqueue,
         allow_direct: true,
         allow_rollup_hdrs: true,
@@ -61,7 +62,11 @@ export async function prepareInbox(
       .catch((thrown) => {
         if (thrown.code !== NAME_IN_USE) throw thrown;
       });
-  } else if (found.config.num_replicas < replicas || (growing.allow_atomic && !found.config.allow_atomic))
+  } else if (
+    found.config.num_replicas < replicas ||
+    (growing.allow_atomic && !found.config.allow_atomic) ||
+    !found.config.subjects.includes(subjects.webhook)
+  )
     await manager.streams.update(stream, growing);
   const backoff = attemptsS.map((seconds) => nanos(seconds * 1000));
   const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: LIMITS.unacknowledgedEvents };
@@ -79,6 +84,13 @@ export async function prepareInbox(
 
 /** The side of an inbox that pillar-api fills. */
 export function inboxWriter({ connection, manager, client, stream, service, subjects }: InboxPlace) {
+  const readNote = async (subject: string) =>
+    (await manager.streams.getMessage(stream, { last_by_subj: subject }))?.string();
+  const writeNote = async (subject: string, text: string) => {
+    const replacing = headers();
+    replacing.set('Nats-Rollup', 'sub');
+    await client.publish(subject, text, { headers: replacing });
+  };
   return {
     /** Events and dead letters in the inbox, and the subscription that it was made for. An inbox that is created anew has another `incarnation`. */
     async readFill() {
@@ -95,13 +107,10 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
     countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
     /** Stores events in their order. An id that came within two minutes is stored once. */
     put: (events: readonly Identified[]) => publishAll({ connection, client }, subjects.event, events),
-    readPosition: async () =>
-      (await manager.streams.getMessage(stream, { last_by_subj: subjects.position }))?.string(),
-    async writePosition(position: string) {
-      const replacing = headers();
-      replacing.set('Nats-Rollup', 'sub');
-      await client.publish(subjects.position, position, { headers: replacing });
-    },
+    readPosition: () => readNote(subjects.position),
+    writePosition: (text: string) => writeNote(subjects.position, text),
+    readWebhookState: () => readNote(subjects.webhook),
+    writeWebhookState: (text: string) => writeNote(subjects.webhook, text),
   };
 }
 
@@ -132,6 +141,8 @@ export function inboxReader({ connection, manager, stream, service }: InboxPlace
       const due = await fetch(limit, 0);
       return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs);
     },
+    /** Begins the pause of the event's attempt again, because the subscriber still works on it. */
+    prolong: ({ receipt }: InboxEvent) => connection.publish(ack.replace('>', receipt), '+WPI'),
     /** Ignores receipts of events that this inbox has not delivered, such as after a restore: the server would not answer. */
     async acknowledge(receipts: readonly string[]) {
       const { delivered } = await manager.consumers.info(stream, service);

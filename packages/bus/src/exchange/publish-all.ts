@@ -1,5 +1,5 @@
 import type { JetStreamClient } from '@nats-io/jetstream';
-import { headers, type NatsConnection } from '@nats-io/transport-node';
+import { headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node';
 
 export type Identified = { id: string; payload: string | Uint8Array };
 
@@ -7,12 +7,19 @@ export type Identified = { id: string; payload: string | Uint8Array };
 const SMALLEST_BATCH = 16;
 const ANSWER_MS = 5000;
 
+/** By the NATS binding of CloudEvents, a receiver takes a message without this content type for binary mode. */
+export function eventHeaders(): MsgHdrs {
+  const head = headers();
+  head.set('Content-Type', 'application/cloudevents+json');
+  return head;
+}
+
 /** Whether the server takes atomic batches, as nats-server 2.12 and later do. */
 export function takesBatches({ info }: NatsConnection): boolean {
   return (info?.api_lvl ?? 0) >= 2;
 }
 
-/** Stores messages in their order, and each id once. Many go as one batch, which the server syncs once. @throws Error of NATS */
+/** Stores CloudEvents in their order, and each id once. Many go as one batch, which the server syncs once. @throws Error of NATS */
 export async function publishAll(
   { connection, client }: { connection: NatsConnection; client: JetStreamClient },
   subject: string,
@@ -20,7 +27,11 @@ export async function publishAll(
 ): Promise<void> {
   const isBatch = messages.length >= SMALLEST_BATCH && takesBatches(connection);
   if (isBatch && (await publishBatch(connection, subject, messages))) return;
-  await Promise.all(messages.map(({ id, payload }) => client.publish(subject, payload, { msgID: id })));
+  await Promise.all(
+    messages.map(({ id, payload }) =>
+      client.publish(subject, payload, { msgID: id, headers: eventHeaders() }),
+    ),
+  );
 }
 
 /** @returns false if the server refused the whole batch, for example because it knows one of the ids */
@@ -31,7 +42,7 @@ async function publishBatch(
 ): Promise<boolean> {
   const batch = crypto.randomUUID();
   for (const [at, { id, payload }] of messages.entries()) {
-    const head = headers();
+    const head = eventHeaders();
     head.append('Nats-Msg-Id', id);
     head.append('Nats-Batch-Id', batch);
     head.append('Nats-Batch-Sequence', String(at + 1));

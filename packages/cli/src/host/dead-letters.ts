@@ -1,12 +1,13 @@
 import { readEvent } from '@colonnade/audit-log';
 import type { StoredDeadLetter } from '@colonnade/bus';
+import { HOOKS_SUCCEEDED } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { EVENT_COLUMNS } from '../resources/events.ts';
+import { EVENT_COLUMNS, showEvents } from '../resources/event-lists.ts';
 import type { Session } from '../session.ts';
-import { showList } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
+import { createTable } from '../terminal/table.ts';
 
 export const DEAD_LETTERS = [
   defineCommand({
@@ -25,18 +26,20 @@ export const DEAD_LETTERS = [
       ['audit dead', 'all of them'],
       ['audit dead --backend webhook --json', 'what the webhook has refused, with the records'],
     ],
-    run: (session, { options }) =>
-      showDeadLetters(session, 'AUDIT_DEAD', {
-        of: 'backend',
-        only: options.backend,
-        endOf: ({ seq, payload_b64 }) => `seq ${seq}  ${auditIdIn(payload_b64)}`,
-      }),
+    async run(session, { options }) {
+      for await (const { letter, of, storedAt } of readDeadLetters(session, 'AUDIT_DEAD', options.backend)) {
+        const { reason, detail, seq, payload_b64 } = letter;
+        const words = [storedAt, of, reason, detail || '-', `seq ${seq}`, auditIdIn(payload_b64)];
+        if (session.json) await session.out.json(fromPlain({ time: storedAt, backend: of, ...letter }));
+        else await session.out.line(escapeLine(words.join('  ')));
+      }
+    },
   }),
   defineCommand({
     path: 'events dead',
     summary: 'show events that were refused, or that hooks or a subscriber did not take',
     details:
-      'Without --subscriber, it reads the newest 50 dead letters of each publishing service as the NATS user "operator". A line has the time, service, reason, Audit-ID or number, type and id. --json adds the beginning of the event in base64, without its data if a schema marks a field as writeOnly.',
+      'Without --subscriber, it reads the newest 50 dead letters of each publishing service as the NATS user "operator". RETRIED is when the hooks succeeded after "events retry-hooks". --json adds the beginning of the event in base64, without its data if a schema marks a field as writeOnly.',
     options: {
       service: { value: 'NAME', orArgument: true, help: 'only events that this service has published' },
       subscriber: { value: 'NAME', help: 'the events that this service did not acknowledge' },
@@ -48,31 +51,57 @@ export const DEAD_LETTERS = [
     async run(session, { options: { service, subscriber } }) {
       if (subscriber !== undefined) {
         if (service !== undefined) throw usageError('give --service or --subscriber, not both');
-        return await showList(
+        return await showEvents(
           session,
           'GET /services/:id/dead-letters',
           { params: { id: subscriber } },
-          EVENT_COLUMNS,
+          { ...EVENT_COLUMNS, ATTEMPTS: { right: 'attempts' }, REASON: 'reason' },
         );
       }
-      await showDeadLetters(session, 'EVENTS_DEAD', {
-        of: 'service',
-        only: service,
-        endOf: ({ audit_id, seq, payload_b64 }) =>
-          `${audit_id ?? (seq > 0 ? `number ${seq}` : '-')}  ${typeAndIdIn(payload_b64)}`,
-      });
+      await showServiceLetters(
+        session,
+        await Array.fromAsync(readDeadLetters(session, 'EVENTS_DEAD', service)),
+      );
       session.out.note('for the dead letters of a subscriber, add --subscriber NAME');
     },
   }),
 ];
 
+/** A letter which says that hooks have succeeded is no row. It marks the earlier letters of its event. */
+async function showServiceLetters(session: Session, letters: readonly StoredDeadLetter[]): Promise<void> {
+  const isMark = ({ letter }: StoredDeadLetter) => letter.detail === HOOKS_SUCCEEDED;
+  const rows = letters.flatMap((one, at) => {
+    if (isMark(one)) return [];
+    const mark = letters.slice(at).find((later) => isMark(later) && later.letter.seq === one.letter.seq);
+    return [
+      { time: one.storedAt, service: one.of, ...one.letter, ...(mark && { retried_at: mark.storedAt }) },
+    ];
+  });
+  if (session.json) {
+    for (const row of rows) await session.out.json(fromPlain(row));
+    return;
+  }
+  const columns = Object.entries<(row: (typeof rows)[number]) => string>({
+    TIME: ({ time }) => time,
+    SERVICE: ({ service }) => service,
+    REASON: ({ reason }) => reason,
+    DETAIL: ({ detail }) => detail || '-',
+    REFERENCE: ({ audit_id, seq }) => audit_id ?? (seq > 0 ? `number ${seq}` : '-'),
+    TYPE: ({ payload_b64 }) => attributeIn(payload_b64, 'type'),
+    ID: ({ payload_b64 }) => attributeIn(payload_b64, 'id'),
+    RETRIED: ({ retried_at }) => retried_at ?? '-',
+  }).map(([title, of]) => ({ title, of }));
+  // A terminal would cut the detail, which is what people look for.
+  const table = createTable(columns, { width: undefined, bold: (text) => text });
+  if (rows.length > 0) for (const line of table.render(rows)) await session.out.line(line);
+}
+
 /** A refused event may be no event at all, or cut off. */
-function typeAndIdIn(payload: string): string {
+function attributeIn(payload: string, name: 'type' | 'id'): string {
   try {
-    const { type = '-', id = '-' } = JSON.parse(Buffer.from(payload, 'base64').toString());
-    return `${type}  ${id}`;
+    return String(JSON.parse(Buffer.from(payload, 'base64').toString())[name] ?? '-');
   } catch {
-    return '-  -';
+    return '-';
   }
 }
 
@@ -82,25 +111,18 @@ function auditIdIn(payload: string): string {
   return read.ok ? read.event.auditID : '-';
 }
 
-/**
- * Shows dead letters, oldest first: a line each, or with --json all fields and the message in base64.
- * @param what the JSON name of a letter's owner, the only owner to show, and the end of each line
- */
-async function showDeadLetters(
+/** Dead letters, oldest first. @param only the backend or service whose letters are wanted */
+async function* readDeadLetters(
   session: Session,
   stream: 'AUDIT_DEAD' | 'EVENTS_DEAD',
-  what: { of: string; only: string | undefined; endOf: (one: StoredDeadLetter['letter']) => string },
-): Promise<void> {
+  only: string | undefined,
+): AsyncGenerator<StoredDeadLetter> {
   await using inspector = await session.inspector();
   let found = 0;
-  for await (const { letter, of, storedAt } of inspector.deadLetters(stream)) {
-    if (what.only !== undefined && of !== what.only) continue;
+  for await (const one of inspector.deadLetters(stream)) {
+    if (only !== undefined && one.of !== only) continue;
     found += 1;
-    if (session.json) await session.out.json(fromPlain({ time: storedAt, [what.of]: of, ...letter }));
-    else {
-      const words = [storedAt, of, letter.reason, letter.detail || '-', what.endOf(letter)];
-      await session.out.line(escapeLine(words.join('  ')));
-    }
+    yield one;
   }
   if (found === 0) session.out.note('there are no dead letters');
 }

@@ -1,24 +1,12 @@
-import type { Item } from '@colonnade/api-client';
-import { canonicalText, isMapping } from '@colonnade/value';
+import { canonicalText } from '@colonnade/value';
 import { apiCommand } from '../api-command.ts';
-import { type Columns, textOf } from '../terminal/answers.ts';
+import { defineCommand } from '../command.ts';
+import { allFields, LIMIT_OPTION, show, showWarned } from '../terminal/answers.ts';
 import { listChange } from '../terminal/losses.ts';
 import { countOf, given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { EVENT_COLUMNS, showEvents } from './event-lists.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
-const attribute =
-  (name: string) =>
-  ({ event }: Item<'GET /events'>) =>
-    textOf(isMapping(event) ? event[name] : undefined);
-
-/** The table of stored events and of dead letters. */
-export const EVENT_COLUMNS: Columns<Item<'GET /events'>> = {
-  NUMBER: { right: 'number' },
-  STORED: 'stored_at',
-  SOURCE: attribute('source'),
-  TYPE: attribute('type'),
-  ID: attribute('id'),
-};
 
 const ONE_LETTER = {
   number: { value: 'N', help: 'only this dead letter, as "events dead --subscriber" shows it' },
@@ -29,9 +17,10 @@ const letterBody = ({ options: { number } }: { options: { number: string | undef
 
 /** Events, and the services that receive them. */
 export const EVENTS = [
-  apiCommand('events list', {
-    group: 'stored events and dead letters',
-    summary: 'list the events of the last seven days, oldest first',
+  defineCommand({
+    path: 'events list',
+    group: 'events and dead letters',
+    summary: 'list the stored events of up to seven days, oldest first',
     details:
       'With --json, each event has its data, unless a schema of its service marks a field as writeOnly.',
     args: {
@@ -40,17 +29,16 @@ export const EVENTS = [
         optional: true,
       },
     },
-    options: { since: TIME_OPTIONS.since },
+    options: { since: TIME_OPTIONS.since, ...LIMIT_OPTION },
     examples: [
       ['events list "shop:*"', 'what one service has published'],
       ['events list "pillar.*" --since 1h', 'recent changes of pillars'],
     ],
     calls: 'GET /events',
-    query: ({ args: { pattern }, options: { since } }) => ({
-      match: pattern,
-      since: timeOf('--since', since, Date.now()),
-    }),
-    columns: EVENT_COLUMNS,
+    run(session, { args: { pattern }, options: { since, limit } }) {
+      const query = { match: pattern, since: timeOf('--since', since, Date.now()) };
+      return showEvents(session, 'GET /events', { query, limit }, EVENT_COLUMNS);
+    },
   }),
   apiCommand('events replay', {
     summary: "deliver a subscriber's dead letters again",
@@ -79,7 +67,8 @@ export const EVENTS = [
   apiCommand('subscription set', {
     group: 'which events an outside service receives',
     summary: 'set which events a service receives',
-    details: 'It replaces the patterns, the scope and the webhook. Events that are in the inbox stay there.',
+    details:
+      'It replaces the patterns, the scope and the webhook. Events that are in the inbox stay there. A pause of the webhook ends.',
     args: {
       ...args,
       pattern: { help: "TYPE for Colonnade's events, or SERVICE:TYPE; a type can end in *", repeat: true },
@@ -106,6 +95,7 @@ export const EVENTS = [
       ],
     ],
     calls: 'PUT /services/:id/subscription',
+    shows: showWarned,
     effect({ subscription }, { args: { service } }, body) {
       const partsOf = ({ events, webhook, scope }: typeof body) =>
         [...events, webhook, scope]
@@ -135,13 +125,19 @@ export const EVENTS = [
   }),
   apiCommand('subscription secret', {
     summary: "show the secret that signs the requests to a service's webhook",
-    details: 'The secret changes when the URL of the webhook changes.',
+    details:
+      'The secret changes with the URL of the webhook, and when you delete the subscription and set it again. A pipe or a file gets the secret alone.',
     args,
     examples: [['subscription secret cmdb', 'for a library of Standard Webhooks']],
     calls: 'POST /services/:id/webhook-secret',
+    shows: (session, answer) =>
+      session.out.isTerminal || session.json || session.csv
+        ? show(session, answer, allFields)
+        : session.out.line(answer.secret),
   }),
   apiCommand('subscription delete', {
     summary: 'end a subscription, and delete its waiting events and dead letters',
+    details: 'A later subscription has another secret for its webhook.',
     args,
     examples: [['subscription delete billing --yes', 'without asking']],
     asks: ({ service }) => `delete the subscription of ${service} with its waiting events`,

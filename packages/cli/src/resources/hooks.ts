@@ -27,7 +27,14 @@ export const HOOKS = [
       ['hooks history --event node-pre-deletion', 'of one event'],
     ],
     calls: 'GET /hooks/runs',
-    columns: { BEGAN: 'begun_at', EVENT: 'event', STATUS: 'status', HOOKS: resultsText, SUBJECT: 'subject' },
+    columns: {
+      BEGAN: 'begun_at',
+      EVENT: 'event',
+      STATUS: 'status',
+      HOOKS: resultsText,
+      SUBJECT: 'subject',
+      'EVENT ID': 'event_id',
+    },
   }),
   defineCommand({
     path: 'hooks list',

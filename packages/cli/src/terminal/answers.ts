@@ -81,6 +81,13 @@ export async function show<Shown extends ValueObject>(
   await (json ? out.json(value) : out.fields(fields(value)));
 }
 
+/** Shows every field of an answer, and its warnings on standard error. */
+export async function showWarned(session: Session, answer: ValueObject): Promise<void> {
+  const { warnings, ...rest } = answer;
+  if (Array.isArray(warnings)) for (const one of warnings) session.out.note(`warning: ${textOf(one)}`);
+  await show(session, answer, () => allFields(rest));
+}
+
 /** The result of a command: the API's JSON, or lines made of it. */
 export async function showLines<Shown extends ValueObject>(
   { out, json }: Session,

@@ -1,11 +1,18 @@
+import path from 'node:path';
 import type { Memory, Step } from '../support.ts';
 
 const service = (m: Memory) => [m.own('billing')];
+const keyDir = (m: Memory) => path.join(m.dir, m.own('billing'));
+const asService = (m: Memory) => ['--key-file', path.join(keyDir(m), 'key')];
 
 /** They follow each other, on a stack with an exchange and one pillar. */
 export const EVENT_STEPS: readonly Step[] = [
   { command: 'bus exchange', args: (m) => ['--dir', m.dir], shows: /key_file/ },
-  { command: 'service create', args: service, shows: /-billing/ },
+  {
+    command: 'service create',
+    args: (m) => [...service(m), '--type', 'paid', '--save', keyDir(m)],
+    shows: /-billing/,
+  },
   {
     command: 'service trust',
     args: (m) => [
@@ -21,11 +28,13 @@ export const EVENT_STEPS: readonly Step[] = [
   },
   {
     command: 'subscription set',
-    args: (m) => [...service(m), 'pillar.*', 'shop:*', '--name-prefix', 'app_'],
+    args: (m) => [...service(m), 'pillar.*', 'shop:*', `${m.own('billing')}:*`, '--name-prefix', 'app_'],
     shows: /pillar\.\*, shop:\*/,
   },
+  { command: 'events publish', args: (m) => ['paid', '[1.10]', ...asService(m)], shows: /duplicate +false/ },
+  { command: 'events receive', args: asService, shows: /"data":\[1\.10\]/ },
   { command: 'subscription get', args: service, shows: /dead_letters +0[\s\S]*app_/, reads: true },
-  { command: 'subscription secret', args: service, shows: /secret +whsec_/ },
+  { command: 'subscription secret', args: service, shows: /^(?:secret +)?whsec_/m },
   {
     command: 'events list',
     args: () => ['pillar.*', '--since', '1h'],

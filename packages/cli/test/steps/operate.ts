@@ -89,7 +89,8 @@ export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'events dead',
     args: () => ['--service', 'shop'],
-    shows: /shop {2}schema_refused {2}data\.total: must be integer {2}[\w-]{36} {2}order\.placed {2}1/,
+    shows:
+      /SERVICE +REASON[\s\S]*shop +schema_refused +data\.total: must be integer +[\w-]{36} +order\.placed +1/,
     reads: true,
     json: 'lines',
   },

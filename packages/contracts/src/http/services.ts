@@ -2,12 +2,12 @@ import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { zPlatformTrust } from '../host-keys.ts';
 import { LIMITS } from '../limits.ts';
-import { zServiceEventType } from '../service-events.ts';
+import { UNSET_ATTRIBUTE, zServiceEventType } from '../service-events.ts';
 import { zServiceName } from '../workload.ts';
 import { pageOf, secretField, zPageQuery, zTimeAsked } from './common.ts';
 import { zEnrolment, zEnrolmentCreate } from './identity.ts';
 import { operation } from './operation.ts';
-import { zSubscription } from './subscriptions.ts';
+import { zSubscription, zWarnings } from './subscriptions.ts';
 
 /** A type of events that a service may publish. Without a schema, its data may be anything. */
 const zServiceType = z.strictObject({
@@ -82,7 +82,8 @@ export const zCloudEventPublish = zEventPublish
     if (data !== undefined && data_base64 !== undefined) refuse('data', 'send data or data_base64, not both');
     for (const [name, value] of Object.entries(attributes)) {
       if (!/^[a-z0-9]{1,64}$/u.test(name)) refuse(name, 'the name of an attribute is 1–64 of a–z 0–9');
-      if (name === 'clock' || name === 'incarnation') refuse(name, 'Colonnade sets this attribute');
+      if (['clock', 'incarnation', UNSET_ATTRIBUTE].includes(name))
+        refuse(name, 'Colonnade sets this attribute');
       if (!['string', 'boolean', 'bigint'].includes(typeof value))
         refuse(name, 'must be text, an integer, true or false');
     }
@@ -93,6 +94,7 @@ export const zEventPublished = z.strictObject({
   id: z.string(),
   /** It was stored before, with this id. */
   duplicate: z.boolean(),
+  warnings: zWarnings,
 });
 
 export const SERVICE_OPERATIONS = [
@@ -101,7 +103,7 @@ export const SERVICE_OPERATIONS = [
     permission: 'service:write',
     scope: 'estate',
     body: zServiceCreate,
-    answer: zServiceView,
+    answer: zServiceView.extend({ warnings: zWarnings }),
     status: 201,
     fields: {
       id: 'Name of the service: a letter, then letters, digits and `-`.',

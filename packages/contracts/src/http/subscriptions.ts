@@ -14,17 +14,33 @@ export const zSubscription = z.strictObject({
 });
 export type Subscription = z.infer<typeof zSubscription>;
 
+/** What was accepted, but is probably not what the caller meant. Absent if there is nothing to say. */
+export const zWarnings = z.array(z.string()).optional();
+
 const zSubscriptionState = zSubscription.extend({
   waiting: int(),
   unacknowledged: int(),
   dead_letters: int(),
   /** Further events wait in their streams until the inbox has room. */
   is_full: z.boolean(),
+  /** Events that wait in their streams for room in the inbox. A scope may leave out some of them. */
+  waiting_in_streams: int(),
+  /** The earliest time at which one of those events expires. */
+  first_expires_at: zTime.optional(),
+  /** Why the webhook last failed, and when. */
+  last_error: z.string().optional(),
+  last_error_at: zTime.optional(),
+  /** When the webhook last took an event. */
+  last_success_at: zTime.optional(),
+  /** The webhook gets no request until then, because it answered with `Retry-After` or 410. */
+  paused_until: zTime.optional(),
 });
 
 /** A CloudEvent. Its data may be anything, so no audit record shows it. */
 const zEvent = secretField(zValue);
-const zStoredEvents = pageOf(z.strictObject({ number: int(), stored_at: zTime, event: zEvent }));
+const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
+/** `reason` is why the last attempt failed. A dead letter of an earlier release has neither field. */
+const zDeadEvent = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });
 const zReceipt = z
   .string()
   .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is no receipt from POST /events/next');
@@ -42,10 +58,10 @@ const onLetters = {
 
 export const SUBSCRIPTION_OPERATIONS = [
   operation('PUT /services/:id/subscription', {
-    summary: 'Sets which events a service receives',
+    summary: 'Sets which events a service receives, and ends a pause of its webhook',
     ...ofAdmin,
     body: zSubscription,
-    answer: zSubscriptionState,
+    answer: zSubscriptionState.extend({ warnings: zWarnings }),
     fields: {
       events: "Patterns: `pillar.*` for Colonnade's events, `shop:order.*` for those of a service.",
       scope: "Limits Colonnade's events to a part of the estate, like the scope of a role.",
@@ -78,7 +94,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     summary: 'Lists the events that a subscriber did not acknowledge in any attempt',
     ...ofAdmin,
     query: zPageQuery,
-    answer: zStoredEvents,
+    answer: pageOf(zDeadEvent),
     example: { params },
   }),
   operation('POST /services/:id/dead-letters/replay', {
@@ -94,7 +110,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     summary: 'Lists stored events, oldest first. A page may be empty and still have a next one',
     ...ofAdmin,
     query: zPageQuery.extend({ match: zEventPattern.optional(), since: zTimeAsked.optional() }),
-    answer: zStoredEvents,
+    answer: pageOf(zStoredEvent),
     fields: {
       match: 'A pattern such as `pillar.*` or `shop:*`. Default: `*:*`, the events of all services.',
       since: 'Only events stored at this time or later.',

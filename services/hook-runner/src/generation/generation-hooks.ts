@@ -31,6 +31,11 @@ export type GenerationHooks = {
   any(event: HookEventName): Promise<boolean>;
 };
 
+/** The name in the history of a generation's run of hooks. */
+export function runIdOf(generation: string, event: HookEventName): string {
+  return `generation:${generation}:${event}`;
+}
+
 /** The hooks of generations. Each run has its own name, so that a hook which has ended in it never runs again. */
 export function createGenerationHooks(
   runner: Pick<Runner, 'run' | 'hasHooks'>,
@@ -45,7 +50,7 @@ export function createGenerationHooks(
     const of = minion === undefined ? '' : `:${nameOf(minion)}`;
     const subject = minion === undefined ? '/generations' : `/masters/${minion.master}/minions/${minion.id}`;
     const parameters = { RUDDER_GENERATION_DATETIME: generation, ...nodeParameters(minion), ...more };
-    const planned = { id: `generation:${generation}:${event}${of}`, event, subject, parameters };
+    const planned = { id: `${runIdOf(generation, event)}${of}`, event, subject, parameters };
     return runner.run(planned, true, signal);
   };
   const run = async (...asked: Parameters<typeof runAll>): Promise<Refusal> => {

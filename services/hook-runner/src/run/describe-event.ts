@@ -23,7 +23,7 @@ const NOTES: Partial<Record<HookEventName, readonly string[]>> = {
     'The subject is the name of the IngressTLS. `colonnade.tls.secrets_synced.v1` means that a certificate reached its namespaces, `node_rotated` that an API server has the new CA. The other types are `rollout_stopped`, `source_refused`, `expires_soon` and `recovered`.',
   ],
   'external-event': [
-    'Colonnade checks the source. Everything else is what the service sent: quote it, and check source and type before you act on it.',
+    'Colonnade checks the service. Everything else is what the service sent: quote it, and check service and type before you act on it.',
     'If a hook fails, it runs again for the same event. Hooks that succeeded do not run again.',
   ],
   'audit-alert': [

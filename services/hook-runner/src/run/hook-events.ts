@@ -74,10 +74,13 @@ function event(when: string, parameters: HookEvent['parameters'], more: Partial<
 const OUTSIDE = {
   COLONNADE_EVENT_ID: 'id of the event, as its service gave it: the same each time it is delivered',
   COLONNADE_EVENT_TYPE: 'its type, such as `order.placed`',
-  COLONNADE_EVENT_SOURCE: 'the service that published it, such as `urn:colonnade:service:shop`',
+  COLONNADE_EVENT_SERVICE: 'the service that published it, such as `shop`',
+  COLONNADE_EVENT_SOURCE:
+    'its source, such as `urn:colonnade:service:shop`; a source that the service gave follows after `#`',
   COLONNADE_EVENT_SUBJECT: 'what it is about; empty when its service did not say',
   COLONNADE_EVENT_TIME: 'when it happened, as its service says',
-  COLONNADE_EVENT_DATA: 'its data as JSON: whatever its service sent',
+  COLONNADE_EVENT_DATA: 'its data as JSON with sorted keys; bytes are a text in base64',
+  COLONNADE_EVENT_JSON: 'the whole CloudEvent as subscribers get it, with its content type and extensions',
 };
 
 /** Every event that has hooks, under the name of its folder: those of Rudder under its names, then our own. */

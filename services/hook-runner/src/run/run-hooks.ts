@@ -54,17 +54,18 @@ export type RunOptions = {
 };
 
 /** Why a run failed: the hook and how it ended, without what it wrote. */
-export function failureOf(result: RunResult): string {
+function failureOf(result: RunResult): string {
   const failed = failedHookOf(result);
   return failed === undefined
     ? (result.fault?.message ?? 'the hooks could not be run')
     : `${failed.hook}: ${failed.reason}`;
 }
 
-/** Why a run failed, with the end of what the hook wrote: that may be anything. */
-export function explainFailure(result: RunResult): string {
+/** Why a run failed, with the end of what the hook wrote, or only its last line: that may be anything. */
+export function explainFailure(result: RunResult, only?: 'last line'): string {
   const failed = failedHookOf(result);
-  const said = failed === undefined ? '' : saidBy(failed, SAID_CHARACTERS);
+  const end = failed === undefined ? '' : saidBy(failed, SAID_CHARACTERS);
+  const said = only ? end.slice(end.lastIndexOf('\n') + 1) : end;
   return said === '' ? failureOf(result) : `${failureOf(result)}: ${said}`;
 }
 

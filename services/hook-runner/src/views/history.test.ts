@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { encode, hooksHistory, LIMITS, zGenerationDetail } from '@colonnade/contracts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { GenerationRecord } from '../store/generation-store.ts';
-import { openRunStore } from '../store/run-store.ts';
+import { openRunStore, type RunRecord } from '../store/run-store.ts';
 import { viewGenerationDetail, viewRuns } from './history.ts';
 
 const ID = '2026-01-31T12:00:00.000Z';
@@ -116,4 +116,26 @@ test('generations are listed by how many minions they updated, not by their name
     [{ id: ID, endedAt: ID, status: 'failed', reason: 'some', updatedCount: 3, failedCount: 1 }],
   );
   assert.deepEqual(generations.find(ID), record);
+});
+
+test('a finished generation names a last hook that failed, with what it wrote', () => {
+  const record: GenerationRecord = {
+    id: ID,
+    endedAt: ID,
+    status: 'finished',
+    reason: undefined,
+    updated: [],
+    failed: [],
+  };
+  const results = [
+    { hook: '10-fine', status: 'ok', reason: 'exit code 0', said: '' },
+    { hook: '20-tell', status: 'error', reason: 'exit code 1', said: 'no mail server' },
+  ];
+  const findRun = (id: string) =>
+    id === `generation:${ID}:policy-generation-finished` ? ({ results } as unknown as RunRecord) : undefined;
+  const { status, reason } = viewGenerationDetail({ id: ID }, { find: () => record }, findRun);
+  assert.deepEqual(
+    [status, reason],
+    ['finished', 'policy-generation-finished/20-tell: exit code 1: no mail server'],
+  );
 });

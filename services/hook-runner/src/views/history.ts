@@ -7,6 +7,7 @@ import {
   LIMITS,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
+import { runIdOf } from '../generation/generation-hooks.ts';
 import type { GenerationStore, GenerationSummary } from '../store/generation-store.ts';
 import type { RunRecord, RunStore } from '../store/run-store.ts';
 import { minionNamed } from '../store/touches.ts';
@@ -71,6 +72,7 @@ export function viewGenerations(
 export function viewGenerationDetail(
   { id, explained }: z.output<typeof hooksGeneration.request>,
   store: Pick<GenerationStore, 'find'>,
+  findRun: RunStore['ended'] = () => undefined,
 ): z.output<typeof hooksGeneration.response> {
   const record = store.find(id);
   if (record === undefined) throw new ColonnadeError('not_found', 'there was no generation of this name');
@@ -80,10 +82,16 @@ export function viewGenerationDetail(
       return { ...refOf(minion), reason: clipText(reason, REASON_CHARACTERS), refresh: 'withheld' as const };
     }),
   );
+  // The last hooks cannot change the status of their generation, so the record does not know of them.
+  const event = `policy-generation-${record.status}` as const;
+  const failures = (findRun(runIdOf(id, event))?.results ?? [])
+    .filter(({ status }) => status !== 'ok' && status !== 'warning')
+    .map(({ hook, reason, said }) => [`${event}/${hook}`, reason, said].filter(Boolean).join(': '));
   const all = record.updated.length + record.failed.length;
   return {
     ...viewGeneration({
       ...record,
+      reason: [record.reason, ...failures].filter(Boolean).join('; ') || undefined,
       updatedCount: record.updated.length,
       failedCount: record.failed.length,
     }),

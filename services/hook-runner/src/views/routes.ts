@@ -28,7 +28,7 @@ export function viewRoutes(
     route(hooksTry, (request) => tryHooks(request, config, { runner, env, nextId: randomUUID }, signal)),
     route(hooksHistory, async (request) => viewRuns(request, store)),
     route(hooksGenerations, async (request) => viewGenerations(request, store.generations)),
-    route(hooksGeneration, async (request) => viewGenerationDetail(request, store.generations)),
+    route(hooksGeneration, async (request) => viewGenerationDetail(request, store.generations, store.ended)),
     route(hooksPolicyDiff, ({ master, minion_id }) => diffPolicies(config.stateDir, master, minion_id)),
   ];
 }

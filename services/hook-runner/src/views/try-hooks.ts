@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { ColonnadeError, type hooksTry } from '@colonnade/contracts';
+import { ColonnadeError, type hooksTry, serviceOfSource, serviceSource } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { answerOf } from '../answer-run.ts';
 import type { HookRunnerConfig } from '../config.ts';
@@ -58,10 +58,32 @@ function completeParameters(
   const wanted = Object.keys(HOOK_EVENTS[event].parameters);
   const strange = Object.keys(given).filter((one) => !wanted.includes(one));
   if (strange.length > 0) throw fault(`not parameters of ${event}: ${strange.join(', ')}`);
-  const all = { ...knownParameters(event, given, config), ...given };
+  const implied = event === 'external-event' ? impliedByEvent(given) : {};
+  const all = { ...knownParameters(event, given, config), ...implied, ...given };
   const missing = wanted.filter((one) => !Object.hasOwn(all, one));
   if (missing.length > 0) throw fault(`missing for ${event}: ${missing.join(', ')}`);
   return Object.fromEntries(wanted.map((one) => [one, all[one] ?? '']));
+}
+
+/** The source and the service follow from each other, and the whole event from its parts. */
+function impliedByEvent(given: Readonly<Record<string, string>>): Record<string, string> {
+  const { COLONNADE_EVENT_SERVICE: service, COLONNADE_EVENT_DATA: data } = given;
+  const source = given.COLONNADE_EVENT_SOURCE ?? (service && serviceSource(service));
+  const attributes = JSON.stringify({
+    specversion: '1.0',
+    id: given.COLONNADE_EVENT_ID,
+    source,
+    type: given.COLONNADE_EVENT_TYPE,
+    subject: given.COLONNADE_EVENT_SUBJECT || undefined,
+    time: given.COLONNADE_EVENT_TIME,
+  });
+  return {
+    COLONNADE_EVENT_JSON: `${attributes.slice(0, -1)},"data":${data || 'null'}}`,
+    ...(source !== undefined && {
+      COLONNADE_EVENT_SOURCE: source,
+      COLONNADE_EVENT_SERVICE: serviceOfSource(source) ?? '',
+    }),
+  };
 }
 
 /** The paths that only the runner knows. There are no next policies, so those in force stand in for them. */

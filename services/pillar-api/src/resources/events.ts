@@ -5,7 +5,7 @@ import {
   hooksRetry,
   LIMITS,
   matchesEvent,
-  parseMessage,
+  readStoredEvent,
   SERVICE_EVENTS_STREAM,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
@@ -45,7 +45,7 @@ export function eventRoutes(parts: Parts): readonly Route[] {
       if (found?.seq !== seq)
         throw new ColonnadeError(
           'not_found',
-          'no event of a service has this number; events are kept for seven days',
+          'no event of a service has this number; a handled event is kept for seven days, or until it makes room',
         );
       await bus.request(
         hooksRetry,
@@ -70,7 +70,9 @@ function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
       // The host may have been revoked while it waited.
       await subscriberFor(principal);
       return {
-        body: { items: events.map(({ payload, ...rest }) => ({ ...rest, event: parseMessage(payload) })) },
+        body: {
+          items: events.map(({ payload, ...rest }) => ({ ...rest, event: readStoredEvent(payload) ?? null })),
+        },
       };
     }),
     implement('POST /events/ack', async ({ principal, body: { receipts } }) => {

@@ -9,6 +9,7 @@ import {
   hooksProgress,
   hooksTry,
   toColonnadeError,
+  withEventId,
 } from '@colonnade/contracts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
@@ -52,7 +53,7 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     implement('GET /hooks/runs', async ({ query: { event, ...page }, call }) => {
       const asked = { ...pageOf(page), ...(event === undefined ? {} : { event }) };
       const { runs, next } = await bus.request(hooksHistory, asked, call);
-      return { body: { items: runs, next_cursor: writeCursor(next) } };
+      return { body: { items: runs.map(withEventId), next_cursor: writeCursor(next) } };
     }),
     // The caller chooses what the hooks are told, so running them is a permission of its own.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {

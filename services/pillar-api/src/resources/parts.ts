@@ -10,6 +10,7 @@ import type { Kms } from '../kms/kms.ts';
 import type { Lifecycle } from '../minions/lifecycle.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Rewrap } from '../secrets/rewrap/worker.ts';
+import type { Room } from '../service-events/room.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
 import type { Events } from '../telemetry.ts';
@@ -27,6 +28,7 @@ export type Parts = {
   /** The rates of all other requests. */
   rates: RateLimiter;
   subscriptions: Subscriptions;
+  room: Room;
   events: Pick<Events, 'serviceEvent' | 'inventoryFailed'>;
   idempotency: Idempotency;
   retention: HistoryRetention;

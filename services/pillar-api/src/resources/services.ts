@@ -9,6 +9,7 @@ import { implement, type Route } from '../http/route.ts';
 import { asHalfDeleted } from '../identity/master-tokens.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
+import { warnOfIdlePatterns } from '../subscriptions/warnings.ts';
 import { makeEnrolment } from './masters.ts';
 import type { Parts } from './parts.ts';
 import { viewService } from './views.ts';
@@ -35,7 +36,8 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
       const subscriber = subscriberOf(record);
       // Its hosts may read at once. While the exchange is away, the inbox is created later.
       if (subscriber) await subscriptions.withInbox(subscriber, async () => {}).catch(() => {});
-      const body = viewService({ ...record, tick: clock.tick }, clock.incarnation);
+      const warned = subscription && (await warnOfIdlePatterns(estate.store, subscription).catch(() => ({})));
+      const body = { ...viewService({ ...record, tick: clock.tick }, clock.incarnation), ...warned };
       return { body, location: `/services/${id}` };
     }),
     implement(

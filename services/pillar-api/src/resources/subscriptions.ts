@@ -3,8 +3,10 @@ import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { type Input, implement, type Route } from '../http/route.ts';
 import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
-import { roomIn } from '../subscriptions/feed.ts';
 import { type Subscriber, subscriberOf } from '../subscriptions/subscriber.ts';
+import { viewSubscription } from '../subscriptions/view.ts';
+import { warnOfIdlePatterns } from '../subscriptions/warnings.ts';
+import { endPause } from '../subscriptions/webhook-state.ts';
 import type { Parts } from './parts.ts';
 import { serviceRecords } from './services.ts';
 
@@ -19,38 +21,36 @@ export function requireSubscriber(service: Omit<ServiceRecord, 'tick'>): Subscri
 }
 
 /** What each service receives. */
-export function subscriptionRoutes({ estate, subscriptions, config }: Parts): readonly Route[] {
+export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
-  const show = (subscriber: Subscriber) =>
+  const show = (subscriber: Subscriber, { resumes = false } = {}) =>
     subscriptions.withInbox(subscriber, async (inbox) => {
-      const [fill, unacknowledged] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]);
-      const counts = {
-        waiting: Math.max(0, fill.events - unacknowledged),
-        unacknowledged,
-        dead_letters: fill.dead,
-      };
-      return { body: { ...subscriber.wants, ...counts, is_full: roomIn(fill, config.inboxEvents) === 0 } };
+      const { webhook } = subscriber.wants;
+      if (resumes && webhook !== undefined) await endPause(inbox, webhook);
+      return await viewSubscription(bus, subscriber, inbox, config.inboxEvents);
     });
   return [
     implement('PUT /services/:id/subscription', async (input) => {
       const { tick: expect, ...before } = await services.findToChange(input);
+      const warned = await warnOfIdlePatterns(estate.store, input.body);
       const record = { ...before, subscription: await subscriptions.plan(input.body, subscriberOf(before)) };
       await estate.write({
         by: input.principal.sub,
         mutations: [{ kind: 'service.put', expect, record }],
         events: [],
       });
-      return await show(requireSubscriber(record)).catch((cause) => {
+      const shown = await show(requireSubscriber(record), { resumes: true }).catch((cause) => {
         throw new ColonnadeError(
           'bus_unavailable',
           'the subscription is saved, but the exchange does not answer',
           { cause },
         );
       });
+      return { body: { ...shown, ...warned } };
     }),
-    implement('GET /services/:id/subscription', async (input) =>
-      show(requireSubscriber(await services.find(input))),
-    ),
+    implement('GET /services/:id/subscription', async (input) => ({
+      body: await show(requireSubscriber(await services.find(input))),
+    })),
     implement(
       'DELETE /services/:id/subscription',
       services.remove(async (before) => {

@@ -8,17 +8,19 @@ import {
   zEventPublish,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
+import { isMapping, orderedText, partsOfJson, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput } from '../http/body.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Events } from '../telemetry.ts';
 import { deadLetterServiceEvent } from './dead-letters.ts';
-import { checkServiceEvent, publishServiceEvent, refusalReason } from './publish.ts';
+import { checkServiceEvent, type Incoming, publishServiceEvent, refusalReason } from './publish.ts';
+import type { Room } from './room.ts';
 
 export type AcceptParts = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
+  room: Pick<Room, 'store'>;
   schemas: Pick<Schemas, 'faultsOf'>;
   events: Pick<Events, 'serviceEvent'>;
 };
@@ -45,18 +47,14 @@ export async function acceptEvent(
   { service, rateKey }: Sender,
   body: Value,
   call: Call,
-): Promise<SentEvent> {
+): Promise<Incoming> {
   try {
-    const event =
-      typeof body === 'object' && body !== null && 'specversion' in body
-        ? // In CloudEvents' JSON format, an attribute that is null is not set.
-          decodeInput(
-            zCloudEventPublish,
-            Object.fromEntries(Object.entries(body).filter(([, value]) => value !== null)),
-          )
-        : decodeInput(zEventPublish, body);
-    await checkServiceEvent(schemas, rateKey, service, event);
-    return event;
+    const incoming = {
+      event: decodeEvent(body),
+      dataJson: partsOfJson(orderedText(body)).get('data') ?? 'null',
+    };
+    await checkServiceEvent(schemas, rateKey, service, incoming);
+    return incoming;
   } catch (thrown) {
     const reason = refusalReason(thrown);
     if (reason === undefined) throw thrown;
@@ -66,14 +64,34 @@ export async function acceptEvent(
   }
 }
 
+/** In CloudEvents' JSON format, an attribute that is null is not set. Data may be null. */
+function decodeEvent(body: Value): SentEvent {
+  if (!isMapping(body) || !('specversion' in body)) return decodeInput(zEventPublish, body);
+  const hasBytes = typeof body.data_base64 === 'string';
+  const set = Object.entries(body).filter(
+    ([name, value]) => value !== null || (name === 'data' && !hasBytes),
+  );
+  return decodeInput(zCloudEventPublish, Object.fromEntries(set));
+}
+
 /** Stores an accepted event, and counts it. @throws ColonnadeError `bus_unavailable` */
 export async function storeEvent(
-  { bus, events }: AcceptParts,
+  parts: AcceptParts,
   { service, enrolment }: Sender,
-  event: SentEvent,
+  incoming: Incoming,
   call: Call,
 ) {
-  const stored = await publishServiceEvent(bus, { service: service.id, enrolment }, event, call);
-  events.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
-  return stored;
+  const stored = await publishServiceEvent(parts, { service: service.id, enrolment }, incoming, call);
+  parts.events.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
+  const warnings = warningsOf(incoming.event);
+  return { ...stored, ...(warnings.length > 0 && { warnings }) };
+}
+
+function warningsOf({ data: _, ...attributes }: SentEvent): string[] {
+  return Object.entries<unknown>(attributes)
+    .filter(([, value]) => typeof value === 'bigint' && BigInt.asIntN(32, value) !== value)
+    .map(
+      ([name]) =>
+        `${name}: an integer of CloudEvents has 32 bits, so subscribers may refuse it; send it as text`,
+    );
 }

@@ -2,7 +2,15 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingHttpHeaders } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Value, ValueObject } from '@colonnade/value';
+import {
+  isMapping,
+  jsonOfParts,
+  keepJson,
+  orderedText,
+  partsOfJson,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
 import { isJsonBody, parseBody } from '../http/body.ts';
 
 const STRUCTURED = 'application/cloudevents+json';
@@ -10,36 +18,75 @@ const BATCHED = 'application/cloudevents-batch+json';
 
 /**
  * Reads a request in any mode of the HTTP binding of CloudEvents, or plain JSON.
- * @returns one event in its JSON form, or a list of events; undefined if the request has none
+ * @returns one event in its JSON form, or a list of events; undefined if the request has none. `orderedText` writes the
+ *   numbers of each event as they were sent
  * @throws ColonnadeError `unsupported_media_type`, `bad_request`, `value_invalid`
  */
 export function readEventRequest(headers: IncomingHttpHeaders, body: Buffer): Value | undefined {
   const { 'content-type': contentType, 'content-encoding': encoding } = headers;
-  const mediaType = contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
-  const isBinary =
-    headers['ce-specversion'] !== undefined && !mediaType.startsWith('application/cloudevents');
-  if (isBinary && (encoding ?? 'identity') === 'identity')
-    return { ...attributesIn(headers), ...dataIn(contentType, mediaType, body) };
+  if (isBinaryMode(headers) && (encoding ?? 'identity') === 'identity')
+    return readBinaryEvent(headers, body, fromLatin1);
   if (body.length === 0) return undefined;
-  if ([STRUCTURED, BATCHED, 'application/json'].includes(mediaType) && isJsonBody(contentType, encoding))
-    return parseBody(body)?.tree;
+  const isJson = [STRUCTURED, BATCHED, 'application/json'].includes(mediaTypeOf(contentType));
+  if (isJson && isJsonBody(contentType, encoding)) return keepNumbers(parseBody(body)?.tree ?? null, body);
   throw new ColonnadeError(
     'unsupported_media_type',
     `the body must be application/json, ${STRUCTURED} or ${BATCHED} in UTF-8, or come with ce- headers; it must not be compressed`,
   );
 }
 
-function attributesIn(headers: IncomingHttpHeaders): ValueObject {
-  const own = Object.entries(headers).filter(([name]) => name.startsWith('ce-'));
-  // Some SDKs send UTF-8 without percent-encoding. Node.js has read it as Latin-1.
-  const textOf = (value: string) => {
-    const bytes = Buffer.from(value, 'latin1');
-    return percentDecode(isUtf8(bytes) ? bytes.toString() : value);
-  };
-  return Object.fromEntries(own.map(([name, value]) => [name.slice('ce-'.length), textOf(String(value))]));
+/** Has `orderedText` write an event, or each of a list, with the numbers of the JSON that it was parsed from. */
+export function keepNumbers(tree: Value, json: Buffer): Value {
+  if (isMapping(tree)) return keepJson(tree, jsonOfParts(partsOfJson(json.toString())));
+  if (!Array.isArray(tree)) return tree;
+  const items = partsOfJson(json.toString());
+  return tree.map((one, at) => (isMapping(one) ? keepJson(one, items.get(String(at)) ?? '') : one));
 }
 
-function dataIn(contentType: string | undefined, mediaType: string, body: Buffer): ValueObject {
+/** Whether the attributes of an event are in the headers, and the body is only its data. */
+export function isBinaryMode(headers: IncomingHttpHeaders): boolean {
+  const isStructured = mediaTypeOf(headers['content-type']).startsWith('application/cloudevents');
+  return headers['ce-specversion'] !== undefined && !isStructured;
+}
+
+/**
+ * Reads an event in binary mode, which HTTP and NATS share.
+ * @param textOf undoes what the transport has done to the value of a header
+ * @throws ColonnadeError `bad_request`, `value_invalid`
+ */
+export function readBinaryEvent(
+  headers: IncomingHttpHeaders,
+  body: Buffer,
+  textOf = (value: string) => value,
+): ValueObject {
+  const attributes = Object.entries(headers)
+    .filter(([name]) => name.startsWith('ce-'))
+    .map(([name, value]) => [name.slice('ce-'.length), percentDecode(unquote(textOf(String(value))))]);
+  const given: Record<string, string> = Object.fromEntries(attributes);
+  const { json, ...data } = dataIn(headers['content-type'] ?? given.datacontenttype, body);
+  const event = { ...given, ...data };
+  if (json === undefined) return event;
+  const parts = [...partsOfJson(orderedText(event)), ...partsOfJson(`{"data":${body}}`)];
+  return keepJson({ ...event, data: json }, jsonOfParts(new Map(parts)));
+}
+
+function mediaTypeOf(contentType: string | undefined): string {
+  return contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
+}
+
+/** Some SDKs send UTF-8 without percent-encoding. Node.js has read it as Latin-1. */
+function fromLatin1(value: string): string {
+  const bytes = Buffer.from(value, 'latin1');
+  return isUtf8(bytes) ? bytes.toString() : value;
+}
+
+/** The value of a header may be a quoted string. */
+function unquote(value: string): string {
+  return /^"((?:[^"\\]|\\.)*)"$/u.exec(value)?.[1]?.replaceAll(/\\(.)/gu, '$1') ?? value;
+}
+
+/** The members that carry the body. A body that is JSON comes as `json`. */
+function dataIn(contentType: string | undefined, body: Buffer): ValueObject {
   if (body.length === 0) return {};
   const bytes = {
     datacontenttype: contentType ?? 'application/octet-stream',
@@ -48,15 +95,16 @@ function dataIn(contentType: string | undefined, mediaType: string, body: Buffer
   if (contentType === undefined) {
     // Python's SDK sends JSON without a content type.
     try {
-      return { data: parseBody(body)?.tree ?? null };
+      return { json: parseBody(body)?.tree ?? null };
     } catch {
       return bytes;
     }
   }
+  const mediaType = mediaTypeOf(contentType);
   if (!isJsonBody(contentType, undefined)) return bytes;
-  if (mediaType === 'application/json') return { data: parseBody(body)?.tree ?? null };
+  if (mediaType === 'application/json') return { json: parseBody(body)?.tree ?? null };
   if (/[/+]json$/u.test(mediaType))
-    return { datacontenttype: contentType, data: parseBody(body)?.tree ?? null };
+    return { datacontenttype: contentType, json: parseBody(body)?.tree ?? null };
   return mediaType.startsWith('text/') && isUtf8(body)
     ? { datacontenttype: contentType, data: body.toString() }
     : bytes;

@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { type Call, ColonnadeError, LIMITS, type SentEvent, toColonnadeError } from '@colonnade/contracts';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { currentTraceparent } from '@colonnade/service-kit/spans';
@@ -8,6 +9,7 @@ import { limitRate } from '../http/rates.ts';
 import { operationOf, type Route, writeAnswer } from '../http/route.ts';
 import { type AcceptParts, acceptEvent, callingService, type Sender, storeEvent } from './accept.ts';
 import { readEventRequest } from './http-binding.ts';
+import type { Incoming } from './publish.ts';
 
 type PublishParts = AcceptParts & {
   estate: Estate;
@@ -30,9 +32,10 @@ export function publishRoute(parts: PublishParts): Route {
       const body = (parsed as ParsedBody | undefined)?.tree ?? readEventRequest(headers, Buffer.alloc(0));
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a JSON body');
       const sender = await callingService(parts.estate, principal);
-      const store = async (event: SentEvent) => {
-        const traced = 'specversion' in event ? { ...traceOf(headers.traceparent), ...event } : event;
-        return { id: event.id, duplicate: (await storeEvent(parts, sender, traced, call)).duplicate };
+      const store = async ({ event, dataJson }: Incoming) => {
+        const traced = { event: { ...traceOf(event, headers), ...event }, dataJson };
+        const { seq: _, ...stored } = await storeEvent(parts, sender, traced, call);
+        return { id: event.id, ...stored };
       };
       if (!Array.isArray(body)) {
         const stored = await store(await acceptEvent(parts, sender, body, call));
@@ -51,10 +54,14 @@ export function publishRoute(parts: PublishParts): Route {
   };
 }
 
-/** A CloudEvent continues the trace of its request, also while tracing is off here. */
-function traceOf(header: unknown): { traceparent?: string } {
-  const isTrace = typeof header === 'string' && /^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/u.test(header);
-  return isTrace ? { traceparent: currentTraceparent() ?? header } : {};
+/** A CloudEvent without a trace of its own continues that of its request, also while tracing is off here. */
+function traceOf(event: SentEvent, { traceparent, tracestate }: IncomingHttpHeaders): Record<string, string> {
+  if (!('specversion' in event) || 'traceparent' in event) return {};
+  if (typeof traceparent !== 'string' || !/^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/u.test(traceparent))
+    return {};
+  // W3C Trace Context asks to pass on 512 characters.
+  const hasState = typeof tracestate === 'string' && /^[\x20-\x7e]{1,512}$/u.test(tracestate);
+  return { traceparent: currentTraceparent() ?? traceparent, ...(hasState && { tracestate }) };
 }
 
 async function acceptBatch(
@@ -62,8 +69,8 @@ async function acceptBatch(
   sender: Sender,
   batch: readonly Value[],
   call: Call,
-): Promise<SentEvent[]> {
-  const events: SentEvent[] = [];
+): Promise<Incoming[]> {
+  const events: Incoming[] = [];
   try {
     for (const one of batch) events.push(await acceptEvent(parts, sender, one, call));
     return events;

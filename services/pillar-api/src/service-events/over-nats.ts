@@ -9,8 +9,10 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
+import type { Value } from '@colonnade/value';
 import { PROBLEMS } from '../http/problem.ts';
 import { type AcceptParts, acceptEvent, storeEvent } from './accept.ts';
+import { isBinaryMode, keepNumbers, readBinaryEvent } from './http-binding.ts';
 
 export type IntakeParts = AcceptParts & { store: Pick<EstateStore, 'getService'>; eventRates: RateLimiter };
 
@@ -66,21 +68,29 @@ export function createIntake(parts: IntakeParts, budgetMs: number): (publication
 async function check(
   parts: AcceptParts,
   reading: Promise<ServiceRecord | undefined>,
-  { from, payload }: Publication,
+  publication: Publication,
   budgetMs: number,
 ) {
+  const { from } = publication;
   const service = await reading;
   if (!service?.enrolmentIds.includes(from.enrolment))
     throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
   const sender = { service, enrolment: from.enrolment, rateKey: rateKeyOf(service.id) };
   const call = startCall(budgetMs);
-  const event = await acceptEvent(
-    parts,
-    sender,
-    parseMessage(payload, { maxBytes: LIMITS.httpBodyBytes }),
-    call,
-  );
+  const event = await acceptEvent(parts, sender, readPublication(publication), call);
   return () => storeEvent(parts, sender, event, call);
+}
+
+/** One event: in binary mode, or else as JSON. @throws ColonnadeError `bad_request`, `unprocessable`, `value_invalid` */
+function readPublication({ headers, payload }: Publication): Value {
+  const body = Buffer.from(payload);
+  if (isBinaryMode(headers)) return readBinaryEvent(headers, body);
+  const tree = parseMessage(body, { maxBytes: LIMITS.httpBodyBytes });
+  if (!Array.isArray(tree)) return keepNumbers(tree, body);
+  throw new ColonnadeError(
+    'unprocessable',
+    'a NATS message holds one event: send each by itself, or the batch to POST /events',
+  );
 }
 
 function rateKeyOf(service: string): string {

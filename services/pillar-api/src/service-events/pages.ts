@@ -1,9 +1,11 @@
 import type { StoredMessage } from '@colonnade/bus';
-import { ColonnadeError, serviceOfSource } from '@colonnade/contracts';
+import { ColonnadeError, readStoredEvent, serviceOfSource } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { readEvent } from '../estate/read-event.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { marksSecrets } from './own-types.ts';
+
+/** Why an event is a dead letter. */
+type Failure = { attempts?: number | undefined; reason?: string | undefined };
 
 /** The sequence number after which a page begins. @throws ColonnadeError `unprocessable` */
 export function seqOfCursor(cursor = '0'): number {
@@ -12,11 +14,14 @@ export function seqOfCursor(cursor = '0'): number {
 }
 
 /** Stored events for an admin. The data is left out if the event's service marks secrets in a schema, or was deleted. */
-export async function viewEvents(store: Pick<EstateStore, 'getService'>, messages: readonly StoredMessage[]) {
+export async function viewEvents(
+  store: Pick<EstateStore, 'getService'>,
+  messages: readonly (StoredMessage & Failure)[],
+) {
   const hidden = new Map<string | undefined, boolean>();
   const items = [];
-  for (const { seq, storedAtMs, payload } of messages) {
-    const whole = readEvent(payload);
+  for (const { seq, storedAtMs, payload, attempts, reason } of messages) {
+    const whole = readStoredEvent(payload);
     if (whole === undefined) continue;
     const name = serviceOfSource(String(whole.source));
     if (name !== undefined && !hidden.has(name)) {
@@ -24,7 +29,8 @@ export async function viewEvents(store: Pick<EstateStore, 'getService'>, message
       hidden.set(name, service === undefined || marksSecrets(service));
     }
     const { data: _data, data_base64: _bytes, ...envelope } = whole;
-    items.push({ number: seq, stored_at: viewTime(storedAtMs), event: hidden.get(name) ? envelope : whole });
+    const event = hidden.get(name) ? envelope : whole;
+    items.push({ number: seq, stored_at: viewTime(storedAtMs), event, ...(reason && { attempts, reason }) });
   }
   return items;
 }

@@ -9,11 +9,16 @@ import {
   LIMITS,
   type SentEvent,
   serviceEventSubject,
+  UNSET_ATTRIBUTE,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import { canonicalText, orderedText, type Value } from '@colonnade/value';
+import { canonicalText, jsonOfParts, orderedText, partsOfJson, type Value } from '@colonnade/value';
 import type { Schemas } from '../schemas/schemas.ts';
 import { typesOf } from './own-types.ts';
+import type { Room } from './room.ts';
+
+/** An event that was read, and its data as JSON with the numbers that were sent. */
+export type Incoming = { event: SentEvent; dataJson: string };
 
 /**
  * Checks an event against what its service may publish.
@@ -24,7 +29,7 @@ export async function checkServiceEvent(
   schemas: Pick<Schemas, 'faultsOf'>,
   caller: string,
   service: ServiceRecord,
-  { data = null, data_base64: bytes, ...attributes }: SentEvent,
+  { event: { data = null, data_base64: bytes, ...attributes }, dataJson }: Incoming,
 ): Promise<void> {
   const own = typesOf(service).find((one) => one.type === attributes.type);
   if (own === undefined) {
@@ -36,7 +41,7 @@ export async function checkServiceEvent(
       'type',
     );
   }
-  if (Buffer.byteLength(bytes ?? canonicalText(data)) > LIMITS.serviceEventBytes) {
+  if (Buffer.byteLength(bytes ?? dataJson) > LIMITS.serviceEventBytes) {
     const what = `data: is over ${LIMITS.serviceEventBytes} bytes`;
     throw new EventRefusal('too_large', 'too_large', what, 'data');
   }
@@ -74,23 +79,30 @@ async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, sche
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function publishServiceEvent(
-  bus: Pick<Bus, 'publishDurable' | 'isConnected'>,
+  { bus, room }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; room: Pick<Room, 'store'> },
   from: { service: string; enrolment: string },
-  { subject = '', time = new Date().toISOString(), data = null, ...sent }: SentEvent,
+  { event: given, dataJson }: Incoming,
   call: Call,
 ): Promise<{ seq: number; duplicate: boolean }> {
-  // The client would buffer the event and send it after a reconnect, although its service was told of a failure.
-  if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
-  const event = buildServiceEvent(from, { ...sent, subject, time, data });
-  return bus.publishDurable(
-    {
-      subject: serviceEventSubject(from.service, sent.type),
-      msgId: eventMsgId(event),
-      payload: Buffer.from(orderedText(event)),
-      allowDuplicate: true,
-    },
-    call,
-  );
+  const { subject = '', time = new Date().toISOString(), ...sent } = given;
+  const event = buildServiceEvent(from, { ...sent, ...unsetIn(given), subject, time, data: null });
+  const message = {
+    subject: serviceEventSubject(from.service, sent.type),
+    msgId: eventMsgId(event),
+    payload: Buffer.from(jsonOfParts(partsOfJson(orderedText(event)).set('data', dataJson))),
+    allowDuplicate: true,
+  };
+  return await room.store(message, call, async () => {
+    // The client would buffer the event and send it after a reconnect, although its service was told of a failure.
+    if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
+    return await bus.publishDurable(message, call);
+  });
+}
+
+/** A CloudEvent gets neither data nor a content type that it lacks, except that JSON is named as such. */
+function unsetIn(event: SentEvent): Record<string, string> {
+  if (!('specversion' in event) || event.data !== undefined) return {};
+  return { [UNSET_ATTRIBUTE]: 'datacontenttype' in event ? 'data' : 'data datacontenttype' };
 }
 
 /** An event that can never be taken as it is: it becomes a dead letter. */

@@ -1,8 +1,14 @@
 import type { Bus, StoredMessage } from '@colonnade/bus';
-import { ColonnadeError, EVENT_DATA, EVENTS_STREAM, eventSubject, LIMITS } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  EVENT_DATA,
+  EVENTS_STREAM,
+  eventSubject,
+  LIMITS,
+  readStoredEvent,
+} from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { readEvent } from '../estate/read-event.ts';
 import type { BranchOf } from './select.ts';
 
 export type BranchParts = {
@@ -53,7 +59,7 @@ async function* readEnded(bus: BranchParts['bus'], type: (typeof ENDING)[number]
       ...range,
       from: { afterSeq },
     });
-    for (const event of page.map(({ payload }) => readEvent(payload)))
+    for (const event of page.map(({ payload }) => readStoredEvent(payload)))
       if (event?.data) yield* endedBy(type, event.data, Number(event.clock));
     afterSeq = page.at(-1)?.seq;
   }

@@ -1,24 +1,20 @@
 import type { Exchange, StreamEnds } from '@colonnade/bus';
-import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { NextRound, RunningJob } from '@colonnade/service-kit/jobs';
 import { type FeedParts, openFeed } from './feed.ts';
+import { openPush, type PushParts } from './push.ts';
 import { readSubscribers, SOURCES, type Source, type Subscriber } from './subscriber.ts';
-import { checkWebhook, postEvent, webhookSecret } from './webhook.ts';
 
-export type DeliveryParts = FeedParts & {
-  store: Pick<EstateStore, 'listServices'>;
-  exchange: Exchange;
-  key: string;
-  webhookOrigins: readonly string[] | undefined;
-};
+export type DeliveryParts = FeedParts &
+  PushParts & {
+    store: Pick<EstateStore, 'listServices'>;
+    exchange: Exchange;
+  };
 
 type ReadEnds = (source: Source) => Promise<StreamEnds>;
 
 /** A request for the ends of a stream serves all subscribers for so long. */
 const SHARE_ENDS_MS = 50;
-/** How long one request waits for events for a webhook. */
-const TAKE_MS = 1000;
 
 /** Disposing stops the job of every subscriber. */
 export type Workers = AsyncDisposable & {
@@ -90,19 +86,19 @@ export type Delivery = {
   postToWebhook(signal: AbortSignal): Promise<NextRound>;
 };
 
-/** Prepares the inbox of a subscriber. @throws ColonnadeError for a webhook that is not allowed; what the exchange throws */
+/** Prepares the inbox of a subscriber. @throws what the exchange throws */
 export async function openDelivery(
   parts: DeliveryParts,
   subscriber: Subscriber,
   readEnds: ReadEnds,
 ): Promise<Delivery> {
-  const { key, webhookOrigins, telemetry } = parts;
+  const { telemetry } = parts;
   const { service, id, wants } = subscriber;
   const inbox = parts.exchange.inboxOf(service);
   await inbox.prepare(id);
   const { incarnation } = await inbox.readFill();
-  if (wants.webhook !== undefined) checkWebhook(wants.webhook, webhookOrigins);
-  const secret = webhookSecret(key, subscriber);
+  const push =
+    wants.webhook === undefined ? undefined : await openPush(parts, subscriber, wants.webhook, inbox);
   const feed = await openFeed(parts, subscriber, inbox, incarnation);
   return {
     async fillInbox() {
@@ -115,17 +111,6 @@ export async function openDelivery(
       const count = await inbox.deadLetterExhausted();
       if (count > 0) telemetry.deadLettered(service, count);
     },
-    async postToWebhook(signal) {
-      const url = wants.webhook;
-      if (url === undefined) return;
-      const events = await inbox.take(LIMITS.webhookRequests, TAKE_MS);
-      const posts = events.map(async ({ receipt, attempt, payload }) => {
-        const why = await postEvent(url, secret, payload, signal);
-        if (why === undefined) await inbox.acknowledge([receipt]);
-        else if (!signal.aborted) telemetry.webhookFailed(service, attempt, why);
-      });
-      await Promise.all(posts);
-      return 'more';
-    },
+    postToWebhook: async (signal) => await push?.(signal),
   };
 }

@@ -5,6 +5,7 @@ import {
   type Exchange,
   type ExchangeClient,
   type Inbox,
+  type StreamEnds,
 } from '@colonnade/bus';
 import {
   ColonnadeError,
@@ -22,6 +23,7 @@ import type { Kms } from '../kms/kms.ts';
 import { createIntake, type IntakeParts } from '../service-events/over-nats.ts';
 import type { Events } from '../telemetry.ts';
 import type { DeliveryParts } from './deliver.ts';
+import { readInboxReaders } from './readers.ts';
 import type { ExchangeConfig } from './settings.ts';
 import { type Subscriber, subscriptionText } from './subscriber.ts';
 import { checkWebhook, webhookSecret } from './webhook.ts';
@@ -84,6 +86,9 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
         telemetry: events.delivery,
       };
     },
+    /** How far each subscriber has taken the events of services. @throws ColonnadeError `unavailable` */
+    readReaders: (ends: StreamEnds) =>
+      readInboxReaders(parts.store, link.exchange?.isConnected() ? link.exchange : undefined, ends),
     /** @throws ColonnadeError `bus_unavailable` */
     ping: () => withExchange(link, (exchange) => exchange.ping()),
     /** Checks a subscription, and gives its text for the store. @throws ColonnadeError `unprocessable`, `bus_unavailable` */

@@ -1,12 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Bus, Inbox, StreamEnds } from '@colonnade/bus';
-import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import type { Bus, Inbox, StoredMessage, StreamEnds } from '@colonnade/bus';
+import { LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { orderedText } from '@colonnade/value';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { type BranchParts, readBranches } from './branches.ts';
+import {
+  countPage,
+  DOUBT_MS,
+  lookedUntil,
+  looksReplaced,
+  readProgress,
+  type Stretch,
+  takePage,
+  writeProgress,
+} from './position.ts';
 import { selectEvents } from './select.ts';
-import { type Position, type Source, type Subscriber, subscriberOf } from './subscriber.ts';
+import { type Source, type Subscriber, subscriberOf } from './subscriber.ts';
 
 export type FeedParts = BranchParts & {
   bus: Pick<Bus, 'readStream' | 'readStreamEnds'>;
@@ -15,8 +25,6 @@ export type FeedParts = BranchParts & {
   /** Events and dead letters that one inbox holds. */
   inboxEvents: number;
 };
-
-const DOUBT_MS = 2000;
 
 /** How many more events fit into an inbox. */
 export function roomIn(
@@ -27,79 +35,107 @@ export function roomIn(
 }
 
 /**
- * Copies events from Colonnade's streams into one inbox. A full inbox only stays behind: its events wait in the streams.
+ * Copies events from Colonnade's streams into one inbox. A full inbox only counts its events: they wait in the streams.
  * The position is stored after the events, so a crash repeats events and loses none.
  * @returns a function that copies one page of a stream, and says whether it got any further
  */
 export async function openFeed(
   { bus, store, telemetry, inboxEvents }: FeedParts,
-  { service, id, start }: Subscriber,
+  subscriber: Subscriber,
   inbox: Inbox,
   incarnation: string | undefined,
 ) {
-  const { position, advance } = await openPosition(inbox, start, incarnation);
+  const { service, id } = subscriber;
+  const progress = await readProgress(inbox, subscriber, incarnation);
+  const { position, backlog } = progress;
+  const advance = async (source: Source, seq: number, atMs: number, stretches: Stretch[] = []) => {
+    position[source] = { seq, atMs: Math.max(atMs, position[source].atMs) };
+    backlog[source] = stretches;
+    await writeProgress(inbox, progress, incarnation);
+    return true;
+  };
+  const gapIn = (source: Source, missed: number | null) => {
+    if (missed === 0) return [];
+    telemetry.gap(service, source, missed);
+    return [gapEvent(`${id}.${source}.${position[source].atMs}.${position[source].seq}`, source, missed)];
+  };
+  const countAhead = async (source: Source, ends: StreamEnds, { events }: Subscription) => {
+    const afterSeq = lookedUntil(progress, source);
+    if (afterSeq >= ends.lastSeq) return false;
+    const { page, untilSeq } = await readPage(bus, source, afterSeq, ends.lastSeq, LIMITS.pageRows);
+    if (untilSeq === afterSeq) return false;
+    const stretches = countPage(backlog[source] ?? [], events, page, { afterSeq, untilSeq });
+    return await advance(
+      source,
+      stretches.length > 0 ? position[source].seq : untilSeq,
+      ends.createdMs,
+      stretches,
+    );
+  };
+  const copy = async (source: Source, ends: StreamEnds, wants: Subscription, room: number) => {
+    const { seq } = position[source];
+    const [first, ...later] = backlog[source] ?? [];
+    const endSeq = first?.untilSeq ?? ends.lastSeq;
+    const { page, untilSeq } = await readPage(bus, source, seq, endSeq, Math.min(room, LIMITS.pageRows));
+    if (untilSeq === seq) return false;
+    const { left, missed } = first
+      ? takePage([first, ...later], page, untilSeq)
+      : { left: [], missed: untilSeq - seq - page.length };
+    const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
+    const branchOf = needsTree ? await readBranches({ bus, store }, seq) : () => [];
+    const events = selectEvents(wants, page, branchOf).map(({ message, event }) => ({
+      id: `${source}.${message.seq}.${message.storedAtMs}`,
+      payload: orderedText(event),
+    }));
+    await inbox.put([...gapIn(source, missed), ...events]);
+    return await advance(source, untilSeq, page.at(-1)?.storedAtMs ?? ends.createdMs, left);
+  };
   return async (source: Source, ends: StreamEnds): Promise<boolean> => {
-    const { seq, atMs } = position[source];
-    const isReplaced = looksReplaced(ends, position[source]);
+    const isReplaced = looksReplaced(ends, progress, source);
     // The ends may be older than the position, or come from a server that has only just become the leader.
     if (
       isReplaced &&
-      !looksReplaced(await sleep(DOUBT_MS).then(() => bus.readStreamEnds(source)), position[source])
+      !looksReplaced(await sleep(DOUBT_MS).then(() => bus.readStreamEnds(source)), progress, source)
     )
       return false;
-    if (!isReplaced && ends.lastSeq === seq) return false;
+    if (!isReplaced && ends.lastSeq === position[source].seq) return false;
     const [fill, record] = await Promise.all([inbox.readFill(), store.getService(service)]);
     // Read after the stream's end: an event that follows a change of the subscription is selected by the new one.
-    const subscriber = record && subscriberOf(record);
-    const room = roomIn(fill, inboxEvents);
-    if (subscriber?.id !== id || fill.incarnation !== incarnation || room === 0) return false;
-    const { wants } = subscriber;
+    const latest = record && subscriberOf(record);
+    if (latest?.id !== id || fill.incarnation !== incarnation) return false;
+    const { wants } = latest;
     const isWanted = wants.events.some((one) => one.includes(':') === (source === SERVICE_EVENTS_STREAM));
     if (!isWanted) return await advance(source, ends.lastSeq, ends.createdMs);
-    if (isReplaced || ends.firstSeq > seq + 1) {
-      const missed = isReplaced ? null : ends.firstSeq - seq - 1;
-      await inbox.put([gapEvent(`${id}.${source}.${atMs}.${seq}`, source, missed)]);
-      telemetry.gap(service, source, missed);
+    if (isReplaced) {
+      await inbox.put(gapIn(source, null));
       return await advance(source, Math.max(0, ends.firstSeq - 1), ends.createdMs);
     }
-    const limit = Math.min(room, LIMITS.pageRows, ends.lastSeq - seq);
-    const page = await bus.readStream(source, { from: { afterSeq: seq }, limit });
-    const last = page.at(-1);
-    if (last === undefined) return false;
-    const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
-    const selected = selectEvents(
-      wants,
-      page,
-      needsTree ? await readBranches({ bus, store }, seq) : () => [],
-    );
-    const missed = last.seq - seq - page.length;
-    if (missed > 0) telemetry.gap(service, source, missed);
-    await inbox.put([
-      ...(missed > 0 ? [gapEvent(`${id}.${source}.${atMs}.${seq}`, source, missed)] : []),
-      ...selected.map(({ message, event }) => ({
-        id: `${source}.${message.seq}.${message.storedAtMs}`,
-        payload: orderedText(event),
-      })),
-    ]);
-    return await advance(source, last.seq, last.storedAtMs);
+    const room = roomIn(fill, inboxEvents);
+    // An inbox that stays behind goes on counting, or it would keep other services' events in the stream.
+    const hasCounted =
+      (room === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, ends, wants));
+    return room === 0 ? hasCounted : await copy(source, ends, wants, room);
   };
 }
 
-/** The servers of a cluster may differ a little about when a stream was created. */
-function looksReplaced({ lastSeq, createdMs }: StreamEnds, { seq, atMs }: Position[Source]): boolean {
-  return lastSeq < seq || createdMs > atMs + DOUBT_MS;
-}
-
-/** A position counts only in the inbox that it was reached in. Any other inbox is filled from the start. */
-async function openPosition(inbox: Inbox, start: Position, incarnation: string | undefined) {
-  const kept = JSON.parse((await inbox.readPosition()) ?? '{}');
-  const position: Position = { ...start, ...(kept.incarnation === incarnation ? kept.position : {}) };
-  const advance = async (source: Source, seq: number, atMs: number) => {
-    position[source] = { seq, atMs: Math.max(atMs, position[source].atMs) };
-    await inbox.writePosition(JSON.stringify({ incarnation, position }));
-    return true;
-  };
-  return { position, advance };
+/** Up to `limit` events after `afterSeq`, none beyond `endSeq`. All others up to `untilSeq` are gone. */
+async function readPage(
+  bus: FeedParts['bus'],
+  source: Source,
+  afterSeq: number,
+  endSeq: number,
+  limit: number,
+): Promise<{ page: StoredMessage[]; untilSeq: number }> {
+  const found = await bus.readStream(source, {
+    from: { afterSeq },
+    limit: Math.min(limit, endSeq - afterSeq),
+  });
+  const page = found.filter(({ seq }) => seq <= endSeq);
+  const last = found.at(-1);
+  if (last !== undefined) return { page, untilSeq: Math.min(last.seq, endSeq) };
+  // A server of a cluster that is behind answers with nothing too. Only the leader knows that the events are gone.
+  const { firstSeq } = await bus.readStreamEnds(source);
+  return { page, untilSeq: Math.min(endSeq, Math.max(afterSeq, firstSeq - 1)) };
 }
 
 /** @param missed events of any type that are gone; null if the whole stream was replaced */

@@ -4,6 +4,7 @@ import {
   type EventType,
   eventNameOf,
   matchesEvent,
+  readStoredEvent,
   rootTarget,
   type Subscription,
   type TgtType,
@@ -12,7 +13,6 @@ import {
 import { targetOfEnv } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 import { isInScope, type Target } from '../auth/rights.ts';
-import { readEvent } from '../estate/read-event.ts';
 
 /** The ids of a collection and of all above it, for an event with this clock. */
 export type BranchOf = (id: string, clock: number) => readonly string[];
@@ -39,6 +39,13 @@ const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
 /** Whether a target is in the scope after an event, or else just before it. */
 type MaySee = (target: Target, when?: 'before') => boolean;
 
+/** Whether patterns name a message, or an event that it stands for. A scope may still leave it out. */
+export function mayWant(patterns: readonly string[], { subject }: Pick<StoredMessage, 'subject'>): boolean {
+  const { service, type } = eventNameOf(subject);
+  const types = [type, ...((service === undefined && STANDS_FOR[type]) || [])];
+  return types.some((one) => patterns.some((pattern) => matchesEvent(pattern, { service, type: one })));
+}
+
 /** The events that a subscriber gets of these messages: those it has named, and that a viewer with its scope may see. */
 export function selectEvents(
   { events: patterns, scope }: Subscription,
@@ -47,10 +54,8 @@ export function selectEvents(
 ): { message: StoredMessage; event: ValueObject }[] {
   return messages.flatMap((message) => {
     const { service, type } = eventNameOf(message.subject);
-    const names = (one: string) => patterns.some((pattern) => matchesEvent(pattern, { service, type: one }));
-    const isNamed = names(type);
-    const isImplied = service === undefined && STANDS_FOR[type]?.some(names);
-    const whole = isNamed || isImplied ? readEvent(message.payload) : undefined;
+    const isNamed = patterns.some((pattern) => matchesEvent(pattern, { service, type }));
+    const whole = mayWant(patterns, message) ? readStoredEvent(message.payload) : undefined;
     if (whole === undefined) return [];
     if (service !== undefined) return [{ message, event: whole }];
     const maySee: MaySee = (target, when) => {

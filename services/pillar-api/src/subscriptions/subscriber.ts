@@ -38,11 +38,17 @@ export async function subscriptionText(
 export async function readSubscribers(
   store: Pick<EstateStore, 'listServices'>,
 ): Promise<Map<string, Subscriber>> {
-  const found = new Map<string, Subscriber>();
+  const subscribers = (await readServices(store)).flatMap((one) => subscriberOf(one) ?? []);
+  return new Map(subscribers.map((one) => [one.service, one]));
+}
+
+/** All services. @throws ColonnadeError `unavailable` */
+export async function readServices(store: Pick<EstateStore, 'listServices'>): Promise<ServiceRecord[]> {
+  const found: ServiceRecord[] = [];
   let after: string | undefined;
   do {
     const { rows, next } = await store.listServices({ after, limit: LIMITS.pageRows });
-    for (const one of rows.map(subscriberOf)) if (one !== undefined) found.set(one.service, one);
+    found.push(...rows);
     after = next;
   } while (after !== undefined);
   return found;

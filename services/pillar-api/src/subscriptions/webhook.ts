@@ -1,7 +1,9 @@
 import { createHmac } from 'node:crypto';
 import { deriveExchangeSecret } from '@colonnade/bus';
-import { ColonnadeError, eventMsgId, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, clipText, eventMsgId, LIMITS } from '@colonnade/contracts';
 import type { Subscriber } from './subscriber.ts';
+
+const WHY_CHARACTERS = 300;
 
 /** Requests go only where the operator of pillar-api allows them. @throws ColonnadeError `unprocessable` */
 export function checkWebhook(webhook: string, origins: readonly string[] = []): void {
@@ -21,6 +23,17 @@ export function webhookSecret(exchangeKey: string, { id, wants }: Subscriber): B
   return deriveExchangeSecret(exchangeKey, `webhook ${id} ${wants.webhook ?? ''}`);
 }
 
+/** Why a receiver did not take an event, and for how long it wants no request. */
+export type Refusal = { why: string; pauseMs: number };
+
+/** The pause that an answer asks for: `Retry-After` in seconds or as a date, or the longest one after 410. */
+export function pauseAskedBy(status: number, retryAfter: string | null, nowMs: number): number {
+  if (status === 410) return LIMITS.webhookPauseMs;
+  const text = retryAfter ?? '';
+  const ms = /^\d+$/u.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
+  return ms > 0 ? Math.min(ms, LIMITS.webhookPauseMs) : 0;
+}
+
 /**
  * Posts one CloudEvent, signed as Standard Webhooks describes it. Redirects are not followed.
  * @returns why the receiver did not take it; undefined if it did
@@ -30,7 +43,7 @@ export async function postEvent(
   secret: Buffer,
   payload: Uint8Array,
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<Refusal | undefined> {
   const body = Buffer.from(payload).toString();
   const id = eventMsgId(JSON.parse(body));
   const timestamp = String(Math.floor(Date.now() / 1000));
@@ -50,10 +63,12 @@ export async function postEvent(
       signal: AbortSignal.any([signal, late]),
     });
     await answer.body?.cancel();
-    return answer.ok ? undefined : `HTTP ${answer.status}`;
+    const pauseMs = pauseAskedBy(answer.status, answer.headers.get('retry-after'), Date.now());
+    return answer.ok ? undefined : { why: `HTTP ${answer.status}`, pauseMs };
   } catch (thrown) {
-    return late.aborted
+    const why = late.aborted
       ? `no answer within ${LIMITS.webhookAnswerMs} ms`
       : String((thrown as Error).cause ?? thrown);
+    return { why: clipText(why, WHY_CHARACTERS), pauseMs: 0 };
   }
 }

@@ -20,9 +20,9 @@ export function Subscriptions() {
           Receives: (one) => <code>{one.events.join(', ')}</code>,
           Waiting: (one) =>
             one.is_full ? (
-              <b class="urgent">{formatNumber(one.waiting)}, inbox full</b>
+              <b class="urgent">{formatNumber(waitingOf(one))}, inbox full</b>
             ) : (
-              formatNumber(one.waiting)
+              formatNumber(waitingOf(one))
             ),
           'Dead letters': (one) =>
             one.dead_letters > 0 ? <b class="urgent">{formatNumber(one.dead_letters)}</b> : 'none',
@@ -30,6 +30,11 @@ export function Subscriptions() {
       />
     </div>
   );
+}
+
+/** During an upgrade, an older pillar-api counts only the events in the inbox. */
+function waitingOf(one: { waiting: number; waiting_in_streams?: number }): number {
+  return one.waiting + (one.waiting_in_streams ?? 0);
 }
 
 async function readSubscriptions(signal: AbortSignal) {

@@ -1,0 +1,51 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { errors, type NatsConnection } from '@nats-io/transport-node';
+import { endsOf, type StreamEnds } from './read-stream.ts';
+import { fromNatsError } from './wire-error.ts';
+
+/** A stream's space, and the number of messages under each subject. */
+export type StreamSpace = StreamEnds & { bytes: number; maxBytes: number; subjects: Record<string, number> };
+
+const WAIT_MS = 3000;
+
+/** @throws ColonnadeError `unavailable`, `bus_unavailable` */
+export async function readStreamSpace(connection: NatsConnection, stream: string): Promise<StreamSpace> {
+  try {
+    const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
+    const info = await manager.streams.info(stream, { subjects_filter: '>' });
+    const { bytes, subjects = {} } = info.state;
+    return { ...endsOf(info), bytes, maxBytes: info.config.max_bytes, subjects };
+  } catch (thrown) {
+    throw fromNatsError(thrown, stream);
+  }
+}
+
+/**
+ * Removes the messages up to and including `untilSeq`, or only those under a subject.
+ * @throws ColonnadeError `forbidden` if the server's configuration does not allow it; `unavailable`, `bus_unavailable`
+ */
+export async function trimStream(
+  connection: NatsConnection,
+  stream: string,
+  untilSeq: number,
+  subject?: string,
+): Promise<void> {
+  try {
+    const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
+    await manager.streams.purge(stream, { seq: untilSeq + 1, ...(subject && { filter: subject }) });
+  } catch (thrown) {
+    if (![thrown, (thrown as Error).cause].some((one) => one instanceof errors.PermissionViolationError))
+      throw fromNatsError(thrown, stream);
+    throw new ColonnadeError(
+      'forbidden',
+      `NATS does not allow making room in ${stream}: load the configuration of this release into nats-server`,
+    );
+  }
+}
+
+/** Whether `publishDurable` failed because the stream is full. */
+export function isStreamFull(thrown: unknown): boolean {
+  const { cause } = thrown as Error;
+  return cause instanceof Error && /maximum bytes exceeded/u.test(cause.message);
+}

@@ -1,0 +1,48 @@
+import type { Api, Item, Request } from '@colonnade/api-client';
+import { isMapping, keepJson, parseValue, partsOfJson } from '@colonnade/value';
+import type { Session } from '../session.ts';
+import { type Columns, showPages, textOf } from '../terminal/answers.ts';
+
+type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
+
+const attribute =
+  (name: string) =>
+  ({ event }: Item<'GET /events'>) =>
+    textOf(isMapping(event) ? event[name] : undefined);
+
+/** The table of stored events. */
+export const EVENT_COLUMNS = {
+  NUMBER: { right: 'number' },
+  STORED: 'stored_at',
+  SOURCE: attribute('source'),
+  TYPE: attribute('type'),
+  ID: attribute('id'),
+} satisfies Columns<Item<'GET /events'>>;
+
+/** Reads an answer with events, so that `--json` prints their numbers as they were sent. */
+export async function readEvents<Name extends EventList | 'POST /events/next'>(
+  answer: ReturnType<Api['stream']>,
+): Promise<{ items: Item<Name>[]; next_cursor?: string | null }> {
+  const json = await (await answer).text();
+  const page = parseValue(json) as { items: (Item<Name> & Item<'GET /events'>)[] };
+  const texts = partsOfJson(partsOfJson(json).get('items') ?? '[]');
+  for (const [at, { event }] of page.items.entries())
+    if (isMapping(event)) keepJson(event, partsOfJson(texts.get(String(at)) ?? '{}').get('event') ?? '{}');
+  return page;
+}
+
+/** Prints stored events or dead letters page by page. */
+export function showEvents<Name extends EventList>(
+  session: Session,
+  name: Name,
+  { limit, ...request }: Pick<Request<Name>, 'params' | 'query'> & { limit?: string | undefined },
+  columns: Columns<Item<'GET /services/:id/dead-letters'>>,
+): Promise<void> {
+  const read = (page: { limit: number; cursor: string | undefined }) => {
+    const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
+    return readEvents<'GET /services/:id/dead-letters'>(
+      session.api().stream(name, { ...request, query } as never),
+    );
+  };
+  return showPages(session, limit, read, columns);
+}

@@ -1,0 +1,85 @@
+import { randomUUID } from 'node:crypto';
+import { type Api, createApi } from '@colonnade/api-client';
+import { ColonnadeError } from '@colonnade/contracts';
+import { jsonOfParts, keepJson, parseValue, ValueError } from '@colonnade/value';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { apiSettings, readPrivate } from '../host/profiles.ts';
+import { type Session, trustAuthority } from '../session.ts';
+import { showWarned } from '../terminal/answers.ts';
+import { readEvents } from './event-lists.ts';
+
+const KEY_OPTION = {
+  'key-file': { value: 'FILE', required: true, help: 'the key of the service, from "service create --save"' },
+} as const;
+const WAIT_S = 30;
+
+/** What a service does, for a first try and for scripts. */
+export const EVENTS_AS_SERVICE = [
+  defineCommand({
+    path: 'events publish',
+    summary: 'publish one event as a service',
+    details: 'The event gets a new id.',
+    args: {
+      type: { help: 'one of the types of the service' },
+      data: { help: 'its data as JSON', optional: true },
+    },
+    options: KEY_OPTION,
+    examples: [[`events publish order.placed '{"total": 42}' --key-file shop/key`, 'an order']],
+    async run(session, { args: { type, data = 'null' }, options }) {
+      const event = { id: randomUUID(), type, data: parseData(data) };
+      const json = jsonOfParts([
+        ['id', JSON.stringify(event.id)],
+        ['type', JSON.stringify(type)],
+        ['data', data],
+      ]);
+      const api = await signIn(session, options['key-file']);
+      await showWarned(
+        session,
+        await api.call('POST /events', { body: keepJson(event, json) as typeof event }),
+      );
+    },
+  }),
+  defineCommand({
+    path: 'events receive',
+    summary: "print the next event of a service's subscription as JSON, and acknowledge it",
+    details: `It waits up to ${WAIT_S} seconds, and fails if no event comes.`,
+    options: KEY_OPTION,
+    examples: [['events receive --key-file shop/key', 'one event']],
+    async run(session, { options }) {
+      const api = await signIn(session, options['key-file']);
+      const body = new Blob([JSON.stringify({ limit: 1, wait_s: WAIT_S })]).stream();
+      const asked = api.stream('POST /events/next', {
+        body,
+        headers: { 'content-type': 'application/json' },
+      });
+      const [next] = (await readEvents<'POST /events/next'>(asked)).items;
+      if (next === undefined) throw new ColonnadeError('not_found', `no event came within ${WAIT_S} seconds`);
+      await session.out.json(next.event);
+      await api.call('POST /events/ack', { body: { receipts: [next.receipt] } });
+    },
+  }),
+];
+
+/** The API with a token of the service. The profile gives only the URL and the CA. */
+async function signIn({ env, chosen, signal }: Session, keyFile: string): Promise<Api> {
+  const key = readPrivate(keyFile, 'the key file')?.trim();
+  if (!key) throw usageError(`--key-file: ${keyFile} does not exist, or is empty`);
+  const { url, caFile } = apiSettings(
+    { ...env, COLONNADE_TOKEN_FILE: undefined, COLONNADE_TOKEN: key },
+    chosen,
+  );
+  trustAuthority(caFile);
+  const options = { signal, timeoutMs: WAIT_S * 1000 };
+  const { token } = await createApi(url, key, options).call('POST /identity/token');
+  return createApi(url, token, options);
+}
+
+function parseData(json: string) {
+  try {
+    return parseValue(json);
+  } catch (thrown) {
+    if (!(thrown instanceof ValueError)) throw thrown;
+    throw new ColonnadeError('value_invalid', `the data is not JSON: ${thrown.message}`);
+  }
+}

@@ -1,0 +1,64 @@
+import type { Bus, StreamSpace } from '@colonnade/bus';
+import { eventNameOf, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@colonnade/contracts';
+
+/** One who reads the events of services: the hooks, or the inbox of a subscriber. */
+export type Reader = {
+  /** For messages, such as `the subscriber billing`. */
+  name: string;
+  /** The reader needs no event of this service up to the returned number. */
+  handledUntil(service: string): number;
+};
+
+/** One step removes at most this part of the stream's numbers, so that the newer events can still be listed. */
+const STEP = 1 / 8;
+
+/** The number of events that each service has in the stream. */
+export function countByService({ subjects }: Pick<StreamSpace, 'subjects'>): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const [subject, count] of Object.entries(subjects)) {
+    const { service = '' } = eventNameOf(subject);
+    counts.set(service, (counts.get(service) ?? 0) + count);
+  }
+  return counts;
+}
+
+/** The reader that is furthest behind with a service's events. */
+export function slowestReader(readers: readonly Reader[], service: string): Reader | undefined {
+  return readers.toSorted((a, b) => a.handledUntil(service) - b.handledUntil(service))[0];
+}
+
+/**
+ * Removes the oldest events that every reader has handled. Events that a reader still needs do not keep those of other
+ * services in the stream.
+ * @param space read before `readers`: a subscription that is set in between begins after its last event
+ * @returns whether it removed any
+ * @throws ColonnadeError as `trimStream`
+ */
+export async function trimHandled(
+  bus: Pick<Bus, 'readStream' | 'trimStream'>,
+  space: StreamSpace,
+  readers: readonly Reader[],
+): Promise<boolean> {
+  const services = await Promise.all(
+    Array.from(countByService(space).keys(), async (service) => {
+      const subject = serviceEventSubject(service, '>');
+      const [oldest] = await bus.readStream(SERVICE_EVENTS_STREAM, {
+        from: { afterSeq: 0 },
+        limit: 1,
+        subject,
+      });
+      const handled = Math.min(space.lastSeq, slowestReader(readers, service)?.handledUntil(service) ?? 0);
+      return { subject, handled, oldest: oldest?.seq ?? Number.POSITIVE_INFINITY };
+    }),
+  );
+  const removable = services.filter(({ oldest, handled }) => oldest <= handled);
+  if (removable.length === 0) return false;
+  const from = Math.min(...removable.map(({ oldest }) => oldest));
+  const until = from + Math.floor((space.lastSeq - from) * STEP);
+  // The server drops whole files if no subject is named.
+  if (services.every(({ handled }) => handled >= until)) await bus.trimStream(SERVICE_EVENTS_STREAM, until);
+  else
+    for (const { subject, handled, oldest } of removable)
+      if (oldest <= until) await bus.trimStream(SERVICE_EVENTS_STREAM, Math.min(until, handled), subject);
+  return true;
+}

@@ -1,0 +1,47 @@
+import type { Bus, StoredMessage, StreamSpace } from '@colonnade/bus';
+import { eventNameOf, LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { countByService } from './trim.ts';
+
+/** The headers of an event, and the server's own record. */
+const OVERHEAD_BYTES = 128;
+
+/** About the space that an event takes in the stream. */
+export function bytesOf({ subject, payload }: Pick<StoredMessage, 'subject' | 'payload'>): number {
+  return subject.length + payload.length + OVERHEAD_BYTES;
+}
+
+/**
+ * Measures the bytes that each service has in the stream. The server only counts events, so each is read once. A service's
+ * events leave oldest first, so its count says which are left.
+ */
+export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
+  const sizes = new Map<string, number[]>();
+  let read = { seq: 0, createdMs: 0 };
+  /** @throws ColonnadeError `unavailable`, `bus_unavailable` */
+  return async (space: StreamSpace): Promise<Map<string, number>> => {
+    if (space.createdMs !== read.createdMs || space.lastSeq < read.seq) {
+      sizes.clear();
+      read = { seq: 0, createdMs: space.createdMs };
+    }
+    while (read.seq < space.lastSeq) {
+      const range = { from: { afterSeq: read.seq }, limit: LIMITS.pageRows };
+      const page = await bus.readStream(SERVICE_EVENTS_STREAM, range);
+      for (const message of page.filter(({ seq }) => seq <= space.lastSeq)) {
+        const { service = '' } = eventNameOf(message.subject);
+        if (!sizes.has(service)) sizes.set(service, []);
+        sizes.get(service)?.push(bytesOf(message));
+      }
+      read.seq = Math.min(page.at(-1)?.seq ?? space.lastSeq, space.lastSeq);
+    }
+    const counts = countByService(space);
+    const usage = new Map<string, number>();
+    for (const [service, own] of sizes) {
+      own.splice(0, own.length - (counts.get(service) ?? 0));
+      usage.set(
+        service,
+        own.reduce((sum, bytes) => sum + bytes, 0),
+      );
+    }
+    return usage;
+  };
+}

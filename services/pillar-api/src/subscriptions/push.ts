@@ -1,0 +1,114 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Inbox, InboxEvent } from '@colonnade/bus';
+import { LIMITS, toColonnadeError } from '@colonnade/contracts';
+import type { NextRound } from '@colonnade/service-kit/jobs';
+import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
+import type { Subscriber } from './subscriber.ts';
+import { checkWebhook, postEvent, webhookSecret } from './webhook.ts';
+import { isPaused, readWebhookState, type WebhookState, writeWebhookState } from './webhook-state.ts';
+
+export type PushParts = {
+  key: string;
+  webhookOrigins: readonly string[] | undefined;
+  telemetry: DeliveryTelemetry;
+};
+
+/** How long one request waits for events. */
+const TAKE_MS = 1000;
+/** While requests are open, any of them may begin a pause. So the job then asks for events without waiting. */
+const BUSY_POLL_MS = 100;
+/** Half of the shortest pause of an attempt. */
+const PROLONG_MS = 500;
+/** How often the state is written at most, and read during a pause. */
+const STATE_MS = 1000;
+
+/**
+ * Posts the events of an inbox to a webhook. Each request has its own place, so one that hangs holds up no other.
+ * @returns one round of the job. The exchange delivers an event again if the webhook did not take it
+ */
+export async function openPush(
+  { key, webhookOrigins, telemetry }: PushParts,
+  subscriber: Subscriber,
+  url: string,
+  inbox: Inbox,
+): Promise<(signal: AbortSignal) => Promise<NextRound>> {
+  const { service } = subscriber;
+  const secret = webhookSecret(key, subscriber);
+  const open = new Map<InboxEvent, { ended: Promise<void>; prolongedMs: number }>();
+  const faults: unknown[] = [];
+  let state = await readWebhookState(inbox, url);
+  let written = { state, atMs: Number.NEGATIVE_INFINITY };
+  const note = (news: Partial<WebhookState>) => {
+    state = { ...state, ...news };
+  };
+
+  try {
+    checkWebhook(url, webhookOrigins);
+  } catch (thrown) {
+    // The inbox is still filled, so that this subscriber keeps no events in the streams.
+    await writeWebhookState(inbox, {
+      ...state,
+      error: { why: toColonnadeError(thrown).message, atMs: Date.now() },
+    });
+    return async () => {
+      telemetry.countFailure();
+      telemetry.failed(thrown, service);
+      return { pauseMs: 60_000 };
+    };
+  }
+
+  const post = async (event: InboxEvent, signal: AbortSignal) => {
+    const refusal = await postEvent(url, secret, event.payload, signal);
+    if (refusal === undefined) {
+      note({ successMs: Date.now() });
+      return await inbox.acknowledge([event.receipt]);
+    }
+    if (signal.aborted) return;
+    const { why, pauseMs } = refusal;
+    note({ error: { why, atMs: Date.now() } });
+    if (pauseMs > 0) note({ pausedUntilMs: Math.max(state.pausedUntilMs ?? 0, Date.now() + pauseMs) });
+    telemetry.webhookFailed(
+      service,
+      JSON.parse(Buffer.from(event.payload).toString()).id,
+      event.attempt,
+      why,
+    );
+    if (await inbox.deadLetterIfLast(event, why)) telemetry.deadLettered(service, 1);
+  };
+
+  const shareState = async () => {
+    const before = state;
+    if (before === written.state) {
+      // An admin may have ended the pause.
+      const kept = isPaused(before) ? await readWebhookState(inbox, url) : before;
+      if (state !== before) return;
+      state = kept;
+      written.state = kept;
+    } else if (isPaused(before) || performance.now() - written.atMs >= STATE_MS) {
+      await writeWebhookState(inbox, before);
+      written = { state: before, atMs: performance.now() };
+    }
+  };
+
+  return async (signal) => {
+    if (faults.length > 0) throw faults.splice(0)[0];
+    await shareState();
+    for (const [event, request] of open) {
+      if (performance.now() - request.prolongedMs < PROLONG_MS) continue;
+      inbox.prolong(event);
+      request.prolongedMs = performance.now();
+    }
+    if (isPaused(state) && open.size === 0 && state === written.state) return { pauseMs: STATE_MS };
+    const free = isPaused(state) ? 0 : LIMITS.webhookRequests - open.size;
+    const events = free === 0 ? [] : await inbox.take(free, open.size === 0 ? TAKE_MS : 0);
+    for (const event of events) {
+      const ended = post(event, signal)
+        .catch((thrown) => void faults.push(thrown))
+        .finally(() => open.delete(event));
+      open.set(event, { ended, prolongedMs: performance.now() });
+    }
+    if (open.size > 0)
+      await Promise.race([sleep(BUSY_POLL_MS), ...Array.from(open.values(), ({ ended }) => ended)]);
+    return 'more';
+  };
+}

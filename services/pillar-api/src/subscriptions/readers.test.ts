@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Exchange, StreamEnds } from '@colonnade/bus';
+import type { EstateStore } from '@colonnade/estate-store';
+import { readInboxReaders } from './readers.ts';
+
+const at = (seq: number) => ({ EVENTS: { seq: 0, atMs: 0 }, EVENTS_EXTERNAL: { seq, atMs: 0 } });
+const subscription = JSON.stringify({ id: 'now', wants: { events: ['shop:order.*'] }, start: at(5) });
+const store = {
+  listServices: async () => ({ rows: [{ id: 'billing', subscription }] }),
+} as unknown as EstateStore;
+const stretch = { untilSeq: 90, patterns: ['mill:*'], owed: 1, sinceMs: 0 };
+const kept = { incarnation: 'one', position: at(20), backlog: { EVENTS_EXTERNAL: [stretch] } };
+
+/** How far the events of shop, mill and bank are handled. */
+async function handled(readFill: (() => Promise<object>) | undefined, createdMs = 0) {
+  const exchange = readFill && {
+    inboxOf: () => ({ readFill, readPosition: async () => JSON.stringify(kept) }),
+  };
+  const [reader] = await readInboxReaders(
+    store,
+    exchange as unknown as Exchange,
+    { createdMs } as StreamEnds,
+  );
+  return ['shop', 'mill', 'bank'].map((service) => reader?.handledUntil(service));
+}
+
+test('a full inbox keeps the events of the services that it names or has counted, and no others', async () => {
+  assert.deepEqual(await handled(async () => ({ subscription: 'now', incarnation: 'one' })), [20, 20, 90]);
+});
+
+test('an inbox that is missing, new, outdated or out of reach keeps all events since its subscription began', async () => {
+  for (const readFill of [
+    undefined,
+    () => Promise.reject(new Error('stream not found')),
+    async () => ({ subscription: 'now', incarnation: 'two' }),
+    async () => ({ subscription: 'earlier', incarnation: 'one' }),
+  ])
+    assert.deepEqual(await handled(readFill), [5, 5, 5]);
+});
+
+test('a position in an earlier stream frees no event of the present one', async () => {
+  assert.deepEqual(
+    await handled(async () => ({ subscription: 'now', incarnation: 'one' }), 60_000),
+    [0, 0, 0],
+  );
+});

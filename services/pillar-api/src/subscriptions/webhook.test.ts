@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
+import { pauseAskedBy } from './webhook.ts';
+
+test('Retry-After counts as seconds or as a date, up to a limit', () => {
+  const nowMs = Date.UTC(2026, 0, 31, 12);
+  const asked = [
+    '45',
+    'Sat, 31 Jan 2026 12:02:00 GMT',
+    '9'.repeat(400),
+    'Thu, 01 Jan 2026 00:00:00 GMT',
+    'soon',
+    null,
+  ];
+  assert.deepEqual(
+    asked.map((text) => pauseAskedBy(429, text, nowMs)),
+    [45_000, 120_000, LIMITS.webhookPauseMs, 0, 0, 0],
+  );
+});
