@@ -67,6 +67,8 @@ export function createRoom({ bus, readInboxes, wake }: RoomParts): Room {
   const lines = new Map<string, Promise<unknown>>();
   const waitingSince = new Map<string, number>();
   let look: Look | undefined;
+  /** When the last round began that has ended without removing anything. */
+  let fruitlessMs = Number.NEGATIVE_INFINITY;
   let readers: readonly Reader[] = [];
   let forbidden: { error: ColonnadeError; untilMs: number } | undefined;
 
@@ -83,13 +85,13 @@ export function createRoom({ bus, readInboxes, wake }: RoomParts): Room {
   const refusal = (service: string) =>
     fullError(service, forbidden?.error.message ?? whoIsBehind(slowestReader(readers, service)));
 
-  /** @param afterMs a refusal needs a look that is newer than this */
+  /** @param afterMs an early refusal needs a round that began after this, and made no room */
   const admit = async (service: string, bytes: number, call: Call, afterMs: number, mustLook: boolean) => {
     const hasLooked = () => look === undefined || look.atMs > afterMs;
     while (!fits(service, bytes) || (mustLook && !hasLooked())) {
       const sinceMs = waitingSince.get(service) ?? performance.now();
       waitingSince.set(service, sinceMs);
-      const isHopeless = hasLooked() && performance.now() - sinceMs > PATIENCE_MS;
+      const isHopeless = fruitlessMs > afterMs && performance.now() - sinceMs > PATIENCE_MS;
       if (isHopeless || remainingMs(call) < RESERVE_MS) throw refusal(service);
       wake();
       await sleep(POLL_MS);
@@ -150,6 +152,7 @@ export function createRoom({ bus, readInboxes, wake }: RoomParts): Room {
       if (isOver(TRIM_FROM) && (await trim(space))) return 'more';
       // The first measurement reads the whole stream, so it waits until nothing else helps.
       if (isOver(MEASURE_FROM) && !isMeasured && forbidden === undefined) look.usage = await measure(space);
+      fruitlessMs = before.atMs;
       return undefined;
     },
     async store(message, call, publish) {

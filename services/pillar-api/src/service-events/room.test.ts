@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { serviceEventSubject, startCall } from '@colonnade/contracts';
+import { waitFor } from '../../../../test/support/wait-for.ts';
+import { createRoom, type RoomParts } from './room.ts';
+import { bytesOf } from './usage.ts';
+
+const eventOf = (service: string) => ({
+  subject: serviceEventSubject(service, 'note'),
+  msgId: 'm',
+  payload: new Uint8Array(1000),
+});
+
+/** A stream of ten events that is full. An event's number is its place in `services`, from 1. */
+function startRoom(services: readonly string[], inboxUntil: (service: string) => number) {
+  const world = {
+    stored: services.map((service, at) => ({ ...eventOf(service), seq: at + 1 })),
+    hooksUntil: 10,
+    wakes: 0,
+    beforeTrim: async () => {},
+  };
+  const size = bytesOf(eventOf('shop'));
+  const isUnder = (filter: string, subject: string) => subject.startsWith(filter.slice(0, -1));
+  const bus = {
+    async readStreamSpace() {
+      const subjects: Record<string, number> = {};
+      for (const { subject } of world.stored) subjects[subject] = (subjects[subject] ?? 0) + 1;
+      return { lastSeq: 10, createdMs: 0, bytes: world.stored.length * size, maxBytes: 10 * size, subjects };
+    },
+    readStream: async (_: string, { from, limit, subject = '>' }: Range) =>
+      world.stored.filter((one) => one.seq > from.afterSeq && isUnder(subject, one.subject)).slice(0, limit),
+    consumerState: async () => ({ ackedSeq: world.hooksUntil }),
+    async trimStream(_: string, untilSeq: number, subject = '>') {
+      await world.beforeTrim();
+      world.stored = world.stored.filter((one) => one.seq > untilSeq || !isUnder(subject, one.subject));
+    },
+  };
+  const room = createRoom({
+    bus: bus as unknown as RoomParts['bus'],
+    readInboxes: async () => [{ name: 'the subscriber billing', handledUntil: inboxUntil }],
+    wake: () => void world.wakes++,
+  });
+  return Object.assign(world, {
+    store: (service: string) => room.store(eventOf(service), startCall(600_000), async () => 'stored'),
+    async makeRoom() {
+      while ((await room.make()) === 'more');
+      return world.stored.map(({ seq }) => seq);
+    },
+  });
+}
+type Range = { from: { afterSeq: number }; limit: number; subject?: string };
+
+test('an event makes room only when the hooks and every inbox have it, and only while space is short', async () => {
+  const services = Array.from({ length: 10 }, (_, at) => (at % 2 === 0 ? 'shop' : 'mill'));
+  const world = startRoom(services, (service) => (service === 'shop' ? 1 : 10));
+  world.hooksUntil = 3;
+  assert.deepEqual(await world.makeRoom(), [3, 4, 5, 6, 7, 8, 9, 10]);
+  world.hooksUntil = 10;
+  assert.deepEqual(await world.makeRoom(), [3, 5, 7, 8, 9, 10]);
+});
+
+test('a service that was refused for long is not refused while room is being made', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => ++nowMs);
+  const world = startRoom(Array(10).fill('shop'), () => 10);
+  const untilPolled = (wakes = world.wakes) =>
+    waitFor('the publisher to wait', () => world.wakes > wakes + 1);
+  world.hooksUntil = 0;
+  await world.makeRoom();
+  const refused = assert.rejects(world.store('shop'), /is full for shop: hook-runner has not taken/u);
+  await untilPolled();
+  nowMs += 5000;
+  await world.makeRoom();
+  await refused;
+
+  world.hooksUntil = 10;
+  const storing = world.store('shop');
+  world.beforeTrim = async () => void (await Promise.race([untilPolled(), storing]));
+  await untilPolled();
+  await world.makeRoom();
+  assert.equal(await storing, 'stored');
+});
