@@ -13,6 +13,11 @@ type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> &
  */
 export type Api = {
   call<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name>>;
+  /** As `call`, and also the answer's JSON as it came: parsing rounds long numbers. */
+  callWithJson<Name extends OperationName>(
+    name: Name,
+    request?: Request<Name>,
+  ): Promise<{ answer: Answer<Name>; json: string }>;
   /** As `call`, but a status from 400 on gives undefined. */
   tryCall<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name> | undefined>;
   /** Every item of a list, however many pages it has. */
@@ -37,6 +42,11 @@ export function createApi(baseUrl: string, token: string, options: ApiClientOpti
     async call(name, request) {
       const { method, path, body, headers } = toHttpRequest(name, request);
       return answerOf<typeof name>(await client.call(method, path, body, headers));
+    },
+    async callWithJson(name, request) {
+      const { method, path, body, headers } = toHttpRequest(name, request);
+      const whole = await client.call(method, path, body, headers);
+      return { answer: answerOf<typeof name>(whole), json: new TextDecoder().decode(whole.bytes) };
     },
     async tryCall(name, request) {
       const { method, path, body, headers } = toHttpRequest(name, request);

@@ -1,5 +1,5 @@
-import type { Api, Item, Request } from '@colonnade/api-client';
-import { isMapping, keepJson, parseValue, partsOfJson } from '@colonnade/value';
+import type { Item, Request } from '@colonnade/api-client';
+import { isMapping, keepJson, partsOfJson, type Value } from '@colonnade/value';
 import type { Session } from '../session.ts';
 import { type Columns, showPages, textOf } from '../terminal/answers.ts';
 
@@ -19,12 +19,14 @@ export const EVENT_COLUMNS = {
   ID: attribute('id'),
 } satisfies Columns<Item<'GET /events'>>;
 
-/** Reads an answer with events, so that `--json` prints their numbers as they were sent. */
-export async function readEvents<Name extends EventList | 'POST /events/next'>(
-  answer: ReturnType<Api['stream']>,
-): Promise<{ items: Item<Name>[]; next_cursor?: string | null }> {
-  const json = await (await answer).text();
-  const page = parseValue(json) as { items: (Item<Name> & Item<'GET /events'>)[] };
+/** Has `--json` print the numbers of an answer's events as they were sent. */
+export function keepDigits<Page extends { items: readonly { event: Value }[] }>({
+  answer: page,
+  json,
+}: {
+  answer: Page;
+  json: string;
+}): Page {
   const texts = partsOfJson(partsOfJson(json).get('items') ?? '[]');
   for (const [at, { event }] of page.items.entries())
     if (isMapping(event)) keepJson(event, partsOfJson(texts.get(String(at)) ?? '{}').get('event') ?? '{}');
@@ -40,9 +42,10 @@ export function showEvents<Name extends EventList>(
 ): Promise<void> {
   const read = (page: { limit: number; cursor: string | undefined }) => {
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
-    return readEvents<'GET /services/:id/dead-letters'>(
-      session.api().stream(name, { ...request, query } as never),
-    );
+    return session
+      .api()
+      .callWithJson<EventList>(name, { ...request, query } as never)
+      .then(keepDigits);
   };
   return showPages(session, limit, read, columns);
 }

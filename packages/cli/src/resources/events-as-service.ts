@@ -7,7 +7,7 @@ import { usageError } from '../errors.ts';
 import { apiSettings, readPrivate } from '../host/profiles.ts';
 import { type Session, trustAuthority } from '../session.ts';
 import { showWarned } from '../terminal/answers.ts';
-import { readEvents } from './event-lists.ts';
+import { keepDigits } from './event-lists.ts';
 
 const KEY_OPTION = {
   'key-file': { value: 'FILE', required: true, help: 'the key of the service, from "service create --save"' },
@@ -48,12 +48,8 @@ export const EVENTS_AS_SERVICE = [
     examples: [['events receive --key-file shop/key', 'one event']],
     async run(session, { options }) {
       const api = await signIn(session, options['key-file']);
-      const body = new Blob([JSON.stringify({ limit: 1, wait_s: WAIT_S })]).stream();
-      const asked = api.stream('POST /events/next', {
-        body,
-        headers: { 'content-type': 'application/json' },
-      });
-      const [next] = (await readEvents<'POST /events/next'>(asked)).items;
+      const body = { limit: 1, wait_s: WAIT_S };
+      const [next] = keepDigits(await api.callWithJson('POST /events/next', { body })).items;
       if (next === undefined) throw new ColonnadeError('not_found', `no event came within ${WAIT_S} seconds`);
       await session.out.json(next.event);
       await api.call('POST /events/ack', { body: { receipts: [next.receipt] } });
@@ -70,7 +66,7 @@ async function signIn({ env, chosen, signal }: Session, keyFile: string): Promis
     chosen,
   );
   trustAuthority(caFile);
-  const options = { signal, timeoutMs: WAIT_S * 1000 };
+  const options = { signal, timeoutMs: 2 * WAIT_S * 1000 };
   const { token } = await createApi(url, key, options).call('POST /identity/token');
   return createApi(url, token, options);
 }
