@@ -4,7 +4,7 @@ import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FIRST_CREATED, INBOX_PREFIX, isNoResponders } from '@colonnade/bus';
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
@@ -104,8 +104,9 @@ export async function loadStream(
   );
 }
 
-/** Whether messages may have expired since the backup, or may have been taken or replaced during it. */
+/** Whether messages may have expired since the backup, or may have been taken, replaced or removed for room during it. */
 function mayShrink({ config, state }: Pick<StreamInfo, 'config' | 'state'>): boolean {
   const hasExpired = config.max_age > 0 && Date.parse(state.first_ts) + millis(config.max_age) < Date.now();
-  return hasExpired || isInbox(config.name) || config.max_msgs_per_subject > 0;
+  const isEmptied = isInbox(config.name) || config.name === SERVICE_EVENTS_STREAM;
+  return hasExpired || isEmptied || config.max_msgs_per_subject > 0;
 }
