@@ -8,6 +8,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { connectExchange } from '@colonnade/bus';
+import { serviceEventSubject } from '@colonnade/contracts';
 import { jetstream, jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
 import { connect, headers, nkeyAuthenticator } from '@nats-io/transport-node';
 import { CloudEvent, HTTP } from 'cloudevents';
@@ -25,8 +26,8 @@ const jwks = JSON.stringify({ keys: [await exportJWK(platformKeys.publicKey)] })
 /** A webhook and a platform's issuer in one. */
 const hook = {
   status: 204,
-  /** Requests to `/held`, which the test answers, by the id of their event. */
-  held: new Map<string, ServerResponse>(),
+  /** Answers a request to `/scripted`, by the id of its event. */
+  script: (_id: string, _response: ServerResponse): unknown => undefined,
   requests: [] as { url?: string; headers: Record<string, string>; body: string }[],
 };
 const server = createServer(async (request, response) => {
@@ -35,7 +36,7 @@ const server = createServer(async (request, response) => {
     return void response.end(
       url === '/jwks' ? jwks : JSON.stringify({ issuer: origin, jwks_uri: `${origin}/jwks` }),
     );
-  if (url === '/held') return void hook.held.set(JSON.parse(await text(request)).id, response);
+  if (url === '/scripted') return void hook.script(JSON.parse(await text(request)).id, response);
   hook.requests.push({ url, headers: request.headers as Record<string, string>, body: await text(request) });
   response.writeHead(hook.status, { location: '/elsewhere' }).end();
 }).listen(0, '127.0.0.1');
@@ -68,6 +69,19 @@ const echo = (id: string, more: object = {}) =>
 const note = (id: string) => ({ id, type: 'Note' });
 const idsOf = (events: readonly { id: string }[]) => events.map(({ id }) => id);
 const stateOf = (id: string) => admin(`GET /services/${id}/subscription`);
+
+const withStreams = async <T>(
+  user: 'provisioner' | 'pillar-api',
+  work: (streams: StreamAPI) => Promise<T>,
+) => {
+  const authenticator = nkeyAuthenticator(Buffer.from(world.stack.secrets.busNkeys[user].seed));
+  await using nats = await connect({
+    servers: world.stack.nats.url,
+    authenticator,
+    inboxPrefix: `_INBOX.${user}`,
+  });
+  return await work((await jetstreamManager(nats, { checkAPI: false })).streams);
+};
 
 describe('the exchange', { concurrency: 3 }, () => {
   test('a webhook gets signed events; what it refuses comes again, becomes a dead letter, and is replayed', async () => {
@@ -102,44 +116,55 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test('a request that hangs holds up no other; Retry-After and 410 pause a webhook until it is set again', async () => {
-    const subscription = { events: ['paused:*'], webhook: `${origin}/held` };
+    const subscription = { events: ['paused:*'], webhook: `${origin}/scripted` };
     const host = await echo('paused', subscription);
+    const seen = new Map<string, ServerResponse>();
+    const refusals = new Map<string, readonly [number, Record<string, string>]>();
+    // Attempts are a second apart here, so a slow machine may repeat a request. A repeated one succeeds.
+    hook.script = (id, response) => {
+      if (seen.has(id)) return response.end();
+      seen.set(id, response);
+      return id === 'hangs' || response.writeHead(...(refusals.get(id) ?? [204, {}])).end();
+    };
     const send = async (id: string) => {
       await host.call('POST /events', note(id));
-      return await eventually(`the request for ${id}`, () => hook.held.get(id));
+      return await eventually(`the request for ${id}`, () => seen.get(id));
     };
+    const untilEmpty = () =>
+      eventually('an empty inbox', async () =>
+        (await stateOf('paused')).text.includes('"waiting":0,"unacknowledged":0'),
+      );
     const hanging = await send('hangs');
-    (await send('passes')).end();
+    await send('passes');
     assert.equal(hanging.destroyed, false);
     hanging.end();
+    await untilEmpty();
     for (const [status, head] of [
       [429, { 'retry-after': '3000' }],
       [410, {}],
     ] as const) {
       const id = `gets-${status}`;
-      (await send(id)).writeHead(status, head).end();
-      hook.held.delete(id);
+      refusals.set(id, [status, head]);
+      await send(id);
       const state = await eventually('the pause', async () => {
         const now = await stateOf('paused');
         return now.paused_until && now;
       });
       assert.equal(state.last_error, `HTTP ${status}`);
-      assert.ok(state.last_success_at <= state.last_error_at);
+      assert.ok(state.last_success_at);
       assert.equal(
         Math.round((Date.parse(state.paused_until) - Date.parse(state.last_error_at)) / 60_000),
         status === 410 ? 60 : 50,
       );
       await host.call('POST /events', note(`after-${status}`));
       await eventually('an event that waits', async () => (await stateOf('paused')).waiting === 1);
-      assert.ok(!hook.held.has(id) && !hook.held.has(`after-${status}`));
+      assert.ok(!seen.has(`after-${status}`));
       assert.equal(
         (await admin('PUT /services/paused/subscription', subscription, ANY)).paused_until,
         undefined,
       );
-      for (const one of [id, `after-${status}`]) (await eventually(one, () => hook.held.get(one))).end();
-      await eventually('an empty inbox', async () =>
-        (await stateOf('paused')).text.includes('"waiting":0,"unacknowledged":0'),
-      );
+      await eventually('the event that waited', () => seen.has(`after-${status}`));
+      await untilEmpty();
     }
   });
 
@@ -452,7 +477,7 @@ test('a generation shows its progress and its cause, and subscribers hear of its
   assert.match((await admin(`GET /generations/${running.id}`)).causes[0], /^\w+\.\w+ \S+ at clock \d+$/u);
 });
 
-test("an admin has the hooks of a service's event run again", async () => {
+test("an admin has the hooks of a service's event run again, also when the stream has it no more", async () => {
   const host = await echo('hooked');
   await using failing = await addHook(
     'external-event',
@@ -464,6 +489,10 @@ test("an admin has the hooks of a service's event run again", async () => {
   );
   await writeFile(failing.flag, '');
   const [{ number }] = (await admin('GET /events?match=hooked:*')).items;
+  await host.receive(1);
+  await withStreams('pillar-api', (streams) =>
+    streams.purge('EVENTS_EXTERNAL', { filter: serviceEventSubject('hooked', '>') }),
+  );
   assert.equal((await admin(`POST /events/${number}/retry-hooks`)).status, 202);
   await eventually('the hook', () => existsSync(`${failing.flag}.done`));
   assert.equal(JSON.parse(await readFile(`${failing.flag}.json`, 'utf8')).region, 'west');
@@ -472,6 +501,11 @@ test("an admin has the hooks of a service's event run again", async () => {
     items.find((run: { event_id: string }) => run.event_id === 'h').subject,
     'urn:colonnade:service:hooked#/eu/',
   );
+  const gone = await eventually('the end of the copy', async () => {
+    const answer = await admin(`POST /events/${number}/retry-hooks`);
+    return answer.status === 404 && answer;
+  });
+  assert.match(gone.detail, /expired or made room/u);
 });
 
 test('a scope includes a deleted collection, but not one with the same id elsewhere', async () => {
@@ -560,29 +594,20 @@ describe('a small stream', () => {
   const CAPACITY = 512 * 1024;
   const data = 'x'.repeat(CAPACITY / 32);
   const large = (id: string) => ({ ...note(id), data });
-  const withStreams = async <T>(
-    user: 'provisioner' | 'pillar-api',
-    work: (streams: StreamAPI) => Promise<T>,
-  ) => {
-    const authenticator = nkeyAuthenticator(Buffer.from(world.stack.secrets.busNkeys[user].seed));
-    await using nats = await connect({
-      servers: world.stack.nats.url,
-      authenticator,
-      inboxPrefix: `_INBOX.${user}`,
-    });
-    return await work((await jetstreamManager(nats, { checkAPI: false })).streams);
-  };
   /** Publishes so many times the capacity, while the service receives it. */
   const passThrough = async (host: Host, times: number) => {
     const ids = Array.from({ length: 32 * times }, (_, i) => `${times}-${i}`);
+    // A publisher waits only seconds for room, so the subscriber's job must run already.
+    await host.call('POST /events', note('first'));
+    await eventually('the first event', async () => (await stateOf(host.id)).waiting === 1);
     const publish = async () => {
       for (let at = 0; at < ids.length; at += 4) {
         const answer = await host.call('POST /events', ids.slice(at, at + 4).map(large));
         assert.equal(answer.status, 201, answer.text);
       }
     };
-    const [got] = await Promise.all([host.receive(ids.length), publish()]);
-    assert.deepEqual(idsOf(got).sort(), ids.toSorted());
+    const [got] = await Promise.all([host.receive(ids.length + 1), publish()]);
+    assert.deepEqual(idsOf(got).sort(), [...ids, 'first'].sort());
   };
   /** Fills the inbox of a new subscriber, which receives nothing until the test says so. */
   const fillInbox = async (id: string) => {

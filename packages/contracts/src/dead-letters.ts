@@ -23,7 +23,7 @@ export type DeadLetterReason = (typeof DEAD_LETTER_REASONS)[number];
  */
 export const zDeadLetter = z.strictObject({
   reason: z.enum(DEAD_LETTER_REASONS),
-  /** More for a person, such as `HTTP 422`; never the content. */
+  /** More for a person, such as `HTTP 422` or the last line of a hook; never the message itself. */
   detail: z.string(),
   /** Where it stood in its stream; 0 when it never got there. */
   seq: int({ min: 0 }),

@@ -65,12 +65,16 @@ export const hooksGenerate = defineEndpoint({
   response: z.strictObject({}),
 });
 
-/** Has the failed hooks of a service's event run again, with the usual retries. */
+/** Has the failed hooks of a service's event run again, with the usual retries. Without `subject` and `event`, hook-runner takes its own copy, or answers `not_found`. */
 export const hooksRetry = defineEndpoint({
   subject: subjectOf('hooks', 'retry'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: z.strictObject({ subject: z.string(), seq: int({ min: 1 }), event: z.string() }),
+  request: z.strictObject({
+    subject: z.string().optional(),
+    seq: int({ min: 1 }),
+    event: z.string().optional(),
+  }),
   response: z.strictObject({}),
 });
 

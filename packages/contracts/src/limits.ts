@@ -152,6 +152,8 @@ export const LIMITS = {
   inboxBytes: 64 * 1024 * 1024,
   /** Events that a subscriber has received and not acknowledged. It gets no new ones beyond that. */
   unacknowledgedEvents: 1000,
+  /** Events whose hooks kept failing, which hook-runner keeps for `events retry-hooks`. */
+  failedHookEvents: 1000,
   /** Requests to one webhook at a time. */
   webhookRequests: 16,
   /** Time for a webhook to answer. */

@@ -15,6 +15,7 @@ export async function pruneHistory(
   try {
     store.forgetBefore(beforeMs);
     store.generations.forgetBefore(beforeMs);
+    store.retries.forgetBefore(beforeMs);
   } finally {
     // On a full disk the store refuses, and removing files still makes room.
     await removeBefore(inventoryFolder(config), beforeMs);

@@ -91,7 +91,8 @@ async function startWorld() {
             BEGIN SELECT RAISE(FAIL, 'database or disk is full'); END`);
       }
     },
-    askAgain: () => retryAsAsked(store.retries, { subject: 'x', seq: 7, payload }),
+    askAgain: () => retryAsAsked(store.retries, { seq: 7 }),
+    forget: () => store.retries.forgetBefore(nowMs),
     repair: () => writeFile(path.join(dir, 'up'), ''),
     out: async () => (await readFile(path.join(dir, 'out'), 'utf8')).trim().split('\n').join(' '),
     status: () => store.history(1)[0]?.status,
@@ -141,7 +142,7 @@ test('on a full disk a due retry cannot be postponed, and the job pauses all the
   assert.deepEqual(world.errors, ['an event whose hooks failed cannot be tried again now']);
 });
 
-test('when the hooks succeed at the request of an admin, a letter says so', async () => {
+test('an admin can retry a dead letter that the stream no longer has, and a letter says that it succeeded', async () => {
   await using world = await startWorld();
   await world.pass(DAY_MS);
   await world.repair();
@@ -149,6 +150,17 @@ test('when the hooks succeed at the request of an admin, a letter says so', asyn
   await world.pass(1);
   const { detail, seq, subject } = decode(zDeadLetter, world.letters[1]?.payload ?? '');
   assert.deepEqual([detail, seq, subject], [HOOKS_SUCCEEDED, 7, 'x']);
+  assert.throws(world.askAgain, { code: 'not_found' });
+});
+
+test('the copy of a dead letter goes with the history, but not an event that still waits', async () => {
+  await using world = await startWorld();
+  await world.pass(1);
+  world.forget();
+  await world.pass(DAY_MS);
+  assert.equal(world.letters.length, 1);
+  world.forget();
+  assert.throws(world.askAgain, { code: 'not_found' });
 });
 
 test('a hook gets its service, and the data with sorted keys and every digit', () => {

@@ -1,6 +1,7 @@
 import { type Bus, type Route, route } from '@colonnade/bus';
 import {
   type CloudEvent,
+  ColonnadeError,
   clipText,
   decode,
   encode,
@@ -13,13 +14,14 @@ import {
   zServiceEvent,
 } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
+import type { z } from 'zod';
 import type { HookRunnerConfig } from './config.ts';
 import { forEachAtOnce } from './generation/for-each.ts';
 import { retryInMs } from './generation/retry-delays.ts';
 import { planExternalRun } from './plan-run.ts';
 import { explainFailure } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
-import type { EventRetries, FailedEvent, WaitingEvent } from './store/event-retries.ts';
+import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 5000;
@@ -56,19 +58,22 @@ export async function retryEvents(
 
 /** Answers `colonnade events retry-hooks`. */
 export function retryRoute(retries: EventRetries): Route {
-  return route(hooksRetry, async ({ subject, seq, event }) => {
-    retryAsAsked(retries, { subject, seq, payload: Buffer.from(event) });
+  return route(hooksRetry, async (asked) => {
+    retryAsAsked(retries, asked);
     return {};
   });
 }
 
-/** Takes an event back among those that are retried, when an admin asks for it. */
+/** Takes an event back among those that are retried, when an admin asks for it. @throws ColonnadeError `not_found` */
 export function retryAsAsked(
   retries: EventRetries,
-  { subject, seq, payload }: Omit<FailedEvent, 'run'>,
+  { subject: given = '', seq, event }: z.output<typeof hooksRetry.request>,
 ): void {
+  const found = event === undefined ? retries.find(seq) : { subject: given, payload: Buffer.from(event) };
+  if (found === undefined) throw new ColonnadeError('not_found', 'hook-runner has no copy of this event');
+  const { subject, payload } = found;
   const { id: run } = planExternalRun(decode(zServiceEvent, payload), payload);
-  retries.add({ run, subject: `${subject}${BY_ADMIN}`, seq, payload }, 0);
+  retries.add({ run, subject: `${subject.replace(BY_ADMIN, '')}${BY_ADMIN}`, seq, payload }, 0);
   retries.postpone(run, 1, 0);
 }
 
@@ -85,7 +90,7 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
       return retries.postpone(one.run, one.tries + 1, eventRetryInMs(one.tries + 1));
     }
     await publishLetter(one, event, explainFailure(result, 'last line'), deps.bus);
-    retries.drop(one.run);
+    retries.giveUp(one.run);
     telemetry.eventDeadLettered(one.run, one.tries + 1);
   } catch (error) {
     if (signal.aborted) return;
@@ -94,7 +99,7 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
   }
 }
 
-/** The letter says which event it was. Its data may hold secrets, and stays in the stream. @throws ColonnadeError `bus_unavailable` */
+/** The letter says which event it was. It leaves out the data, which may hold secrets. @throws ColonnadeError `bus_unavailable` */
 async function publishLetter(
   { run, subject, seq }: WaitingEvent,
   event: CloudEvent,

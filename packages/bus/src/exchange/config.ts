@@ -8,7 +8,10 @@ export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE}.CONNZ`;
 
 /**
  * The server answers a plain `nak` with the next attempt at once, but ignores a `nak` whose delivery number is 0. It takes
- * all other answers by the number of the event. So the exchange writes 0 there, and moves the number to the next place.
+ * all other answers by the number of the event. So the exchange maps the subject of every answer:
+ *
+ *     $JS.ACK.stream.consumer.attempt.event.delivery.time.pending
+ *     $JS.ACK.stream.consumer.attempt.event.0.delivery.pending
  */
 export const MAPPED_ANSWERS = '$JS.ACK.*.*.*.*.0.*.*';
 const ANSWER_MAPPING = `"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.${[1, 2, 3, 4, 0, 5, 7].map((at) => at && `{{wildcard(${at})}}`).join('.')}"`;

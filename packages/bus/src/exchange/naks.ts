@@ -2,7 +2,7 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { MAPPED_ANSWERS } from './config.ts';
 
 /**
- * Passes on each `nak` that names its own delay. The exchange has made the server ignore it, together with the plain ones.
+ * Sends each `nak` with a delay again, with its delivery number back in place: `MAPPED_ANSWERS` makes the server ignore every `nak`.
  * While no pillar-api does this, such an event waits for the pause of its attempt.
  */
 export function passOnDelayedNaks(connection: NatsConnection): void {

@@ -1,4 +1,5 @@
 import {
+  type Call,
   ColonnadeError,
   EVENTS_STREAM,
   eventNameOf,
@@ -7,6 +8,7 @@ import {
   matchesEvent,
   readStoredEvent,
   SERVICE_EVENTS_STREAM,
+  toColonnadeError,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -42,20 +44,28 @@ export function eventRoutes(parts: Parts): readonly Route[] {
     implement('POST /events/:number/retry-hooks', async ({ params, call }) => {
       const seq = Number(params.number);
       const [found] = await bus.readStream(SERVICE_EVENTS_STREAM, { from: { afterSeq: seq - 1 }, limit: 1 });
-      if (found?.seq !== seq)
-        throw new ColonnadeError(
-          'not_found',
-          'no event of a service has this number; a handled event is kept for seven days, or until it makes room',
-        );
-      await bus.request(
-        hooksRetry,
-        { seq, subject: found.subject, event: Buffer.from(found.payload).toString() },
-        call,
-      );
+      if (found?.seq === seq) {
+        const event = Buffer.from(found.payload).toString();
+        await bus.request(hooksRetry, { seq, subject: found.subject, event }, call);
+      } else await retryRemoved(bus, seq, call);
       return {};
     }),
     ...pullRoutes(parts),
   ];
+}
+
+/** hook-runner keeps the events whose hooks failed. @throws ColonnadeError `not_found`; what `request` throws */
+async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise<void> {
+  if (seq > (await bus.readStreamEnds(SERVICE_EVENTS_STREAM)).lastSeq)
+    throw new ColonnadeError('not_found', 'no event of a service has this number');
+  try {
+    await bus.request(hooksRetry, { seq }, call);
+  } catch (cause) {
+    // A hook-runner of the last release keeps no copy, and refuses a request without the event.
+    if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
+    const why = 'this event has expired or made room, and hook-runner has no copy';
+    throw new ColonnadeError('not_found', `${why}; its service must send it again, with a new id`, { cause });
+  }
 }
 
 function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {

@@ -159,13 +159,14 @@ function fromRun({
   status,
   results,
   fault = '',
+  event_id: eventId = '',
 }: Item<'GET /hooks/runs'>): Entry {
   const hooks = results.map(({ hook, reason, duration_ms, message }) => [
     hook,
     `${reason}, ${duration_ms} ms\n${message}`,
   ]);
   const deed = `${status === null ? 'is running' : status === 'error' ? 'failed in' : 'ran'} the hooks of`;
-  const details = { Run: id, Fault: fault, ...Object.fromEntries(hooks) };
+  const details = { Run: id, 'Event ID': eventId, Fault: fault, ...Object.fromEntries(hooks) };
   return {
     id,
     at,
