@@ -44,7 +44,7 @@ export function showEvents<Name extends EventList>(
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
     return session
       .api()
-      .callWithJson<EventList>(name, { ...request, query } as never)
+      .callWithJson(name as 'GET /services/:id/dead-letters', { ...request, query } as never)
       .then(keepDigits);
   };
   return showPages(session, limit, read, columns);

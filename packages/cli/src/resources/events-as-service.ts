@@ -48,7 +48,7 @@ export const EVENTS_AS_SERVICE = [
     examples: [['events receive --key-file shop/key', 'one event']],
     async run(session, { options }) {
       const api = await signIn(session, options['key-file']);
-      const body = { limit: 1, wait_s: WAIT_S };
+      const body = { limit: 1n, wait_s: BigInt(WAIT_S) };
       const [next] = keepDigits(await api.callWithJson('POST /events/next', { body })).items;
       if (next === undefined) throw new ColonnadeError('not_found', `no event came within ${WAIT_S} seconds`);
       await session.out.json(next.event);
