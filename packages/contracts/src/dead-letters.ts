@@ -23,7 +23,7 @@ export type DeadLetterReason = (typeof DEAD_LETTER_REASONS)[number];
  */
 export const zDeadLetter = z.strictObject({
   reason: z.enum(DEAD_LETTER_REASONS),
-  /** More for a person, such as `HTTP 422`; never the content. */
+  /** More for a person, such as `HTTP 422` or the last line of a hook; never the message itself. */
   detail: z.string(),
   /** Where it stood in its stream; 0 when it never got there. */
   seq: int({ min: 0 }),
@@ -34,3 +34,6 @@ export const zDeadLetter = z.strictObject({
   audit_id: z.string().optional(),
 });
 export type DeadLetter = z.infer<typeof zDeadLetter>;
+
+/** The `detail` of a letter which says that the hooks of an earlier `hook_failed` with the same `seq` have succeeded. */
+export const HOOKS_SUCCEEDED = 'the hooks succeeded when they were run again';

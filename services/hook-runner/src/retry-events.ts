@@ -1,10 +1,12 @@
 import { type Bus, type Route, route } from '@colonnade/bus';
 import {
   type CloudEvent,
+  ColonnadeError,
   clipText,
   decode,
   encode,
   eventsDeadSubject,
+  HOOKS_SUCCEEDED,
   hooksRetry,
   serviceOfSource,
   startCall,
@@ -12,17 +14,20 @@ import {
   zServiceEvent,
 } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
+import type { z } from 'zod';
 import type { HookRunnerConfig } from './config.ts';
 import { forEachAtOnce } from './generation/for-each.ts';
 import { retryInMs } from './generation/retry-delays.ts';
 import { planExternalRun } from './plan-run.ts';
-import { failureOf, type RunResult } from './run/run-hooks.ts';
+import { explainFailure } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
 import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 5000;
 const DETAIL_CHARACTERS = 512;
+/** Ends the stored subject of an event that an admin has asked for. No subject of NATS has a blank. */
+const BY_ADMIN = ' again';
 
 type Deps = {
   bus: Pick<Bus, 'publishDurable'>;
@@ -51,27 +56,41 @@ export async function retryEvents(
   return due.length > 0 ? 'more' : undefined;
 }
 
-/** Takes an event back among those that are retried, when an admin asks for it. */
+/** Answers `colonnade events retry-hooks`. */
 export function retryRoute(retries: EventRetries): Route {
-  return route(hooksRetry, async ({ subject, seq, event }) => {
-    const { id: run } = planExternalRun(decode(zServiceEvent, event));
-    retries.add({ run, subject, seq, payload: Buffer.from(event) }, 0);
-    retries.postpone(run, 1, 0);
+  return route(hooksRetry, async (asked) => {
+    retryAsAsked(retries, asked);
     return {};
   });
+}
+
+/** Takes an event back among those that are retried, when an admin asks for it. @throws ColonnadeError `not_found` */
+export function retryAsAsked(
+  retries: EventRetries,
+  { subject: given = '', seq, event }: z.output<typeof hooksRetry.request>,
+): void {
+  const found = event === undefined ? retries.find(seq) : { subject: given, payload: Buffer.from(event) };
+  if (found === undefined) throw new ColonnadeError('not_found', 'hook-runner has no copy of this event');
+  const { subject, payload } = found;
+  const { id: run } = planExternalRun(decode(zServiceEvent, payload), payload);
+  retries.add({ run, subject: `${subject.replace(BY_ADMIN, '')}${BY_ADMIN}`, seq, payload }, 0);
+  retries.postpone(run, 1, 0);
 }
 
 async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: AbortSignal): Promise<void> {
   const { retries, runner, telemetry } = deps;
   const event = decode(zServiceEvent, one.payload);
   try {
-    const result = await runner.run({ ...planExternalRun(event), isRetry: true }, false, signal);
-    if (result.status !== 'error') return retries.drop(one.run);
+    const result = await runner.run({ ...planExternalRun(event, one.payload), isRetry: true }, false, signal);
+    if (result.status !== 'error') {
+      if (one.subject.endsWith(BY_ADMIN)) await publishLetter(one, event, HOOKS_SUCCEEDED, deps.bus);
+      return retries.drop(one.run);
+    }
     if (one.ageMs < forMs) {
       return retries.postpone(one.run, one.tries + 1, eventRetryInMs(one.tries + 1));
     }
-    await publishDeadLetter(one, event, result, deps.bus);
-    retries.drop(one.run);
+    await publishLetter(one, event, explainFailure(result, 'last line'), deps.bus);
+    retries.giveUp(one.run);
     telemetry.eventDeadLettered(one.run, one.tries + 1);
   } catch (error) {
     if (signal.aborted) return;
@@ -80,26 +99,26 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
   }
 }
 
-/** The letter says which event it was. Its data may hold secrets, and stays in the stream. @throws ColonnadeError `bus_unavailable` */
-async function publishDeadLetter(
+/** The letter says which event it was. It leaves out the data, which may hold secrets. @throws ColonnadeError `bus_unavailable` */
+async function publishLetter(
   { run, subject, seq }: WaitingEvent,
   event: CloudEvent,
-  result: RunResult,
+  detail: string,
   bus: Deps['bus'],
 ): Promise<void> {
   const { id, type, subject: about, time } = event;
   const letter = {
     reason: 'hook_failed' as const,
-    detail: clipText(failureOf(result), DETAIL_CHARACTERS),
+    detail: clipText(detail, DETAIL_CHARACTERS),
     seq,
-    subject,
+    subject: subject.replace(BY_ADMIN, ''),
     payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
   };
   const service = serviceOfSource(event.source) ?? '-';
   await bus.publishDurable(
     {
       subject: eventsDeadSubject(service),
-      msgId: `dead:${run}`,
+      msgId: `${detail === HOOKS_SUCCEEDED ? 'succeeded' : 'dead'}:${run}`,
       allowDuplicate: true,
       payload: encode(zDeadLetter, letter),
     },

@@ -12,6 +12,7 @@ import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
+import type { Room } from './service-events/room.ts';
 import {
   createWorkers,
   type Delivery,
@@ -42,6 +43,7 @@ export type JobParts = {
   retention: HistoryRetention;
   rewrap: Rewrap;
   subscriptions: Subscriptions;
+  room: Room;
   denials: DenialLimit;
   examine: Examine;
   events: Events;
@@ -114,6 +116,13 @@ export function pillarApiJobs(parts: JobParts) {
     registerNewAdmin: {
       run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
       logFailure: (error) => events.jobFailed('registerNewAdmin', error),
+    },
+    // Woken by publishers. Every process looks for itself, and removing the same events twice does no harm.
+    makeRoom: {
+      everyMs: 10_000,
+      run: () => parts.room.make(),
+      backoff: { firstMs: 100, maxMs: 2000 },
+      logFailure: (error) => events.jobFailed('makeRoom', error),
     },
     // The report logs its own failure, with the number of denials.
     recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },

@@ -1,0 +1,51 @@
+import type { Item, Request } from '@colonnade/api-client';
+import { isMapping, keepJson, partsOfJson, type Value } from '@colonnade/value';
+import type { Session } from '../session.ts';
+import { type Columns, showPages, textOf } from '../terminal/answers.ts';
+
+type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
+
+const attribute =
+  (name: string) =>
+  ({ event }: Item<'GET /events'>) =>
+    textOf(isMapping(event) ? event[name] : undefined);
+
+/** The table of stored events. */
+export const EVENT_COLUMNS = {
+  NUMBER: { right: 'number' },
+  STORED: 'stored_at',
+  SOURCE: attribute('source'),
+  TYPE: attribute('type'),
+  ID: attribute('id'),
+} satisfies Columns<Item<'GET /events'>>;
+
+/** Has `--json` print the numbers of an answer's events as they were sent. */
+export function keepDigits<Page extends { items: readonly { event: Value }[] }>({
+  answer: page,
+  json,
+}: {
+  answer: Page;
+  json: string;
+}): Page {
+  const texts = partsOfJson(partsOfJson(json).get('items') ?? '[]');
+  for (const [at, { event }] of page.items.entries())
+    if (isMapping(event)) keepJson(event, partsOfJson(texts.get(String(at)) ?? '{}').get('event') ?? '{}');
+  return page;
+}
+
+/** Prints stored events or dead letters page by page. */
+export function showEvents<Name extends EventList>(
+  session: Session,
+  name: Name,
+  { limit, ...request }: Pick<Request<Name>, 'params' | 'query'> & { limit?: string | undefined },
+  columns: Columns<Item<'GET /services/:id/dead-letters'>>,
+): Promise<void> {
+  const read = (page: { limit: number; cursor: string | undefined }) => {
+    const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
+    return session
+      .api()
+      .callWithJson(name as 'GET /services/:id/dead-letters', { ...request, query } as never)
+      .then(keepDigits);
+  };
+  return showPages(session, limit, read, columns);
+}
