@@ -246,7 +246,10 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('a restore over a running host keeps its data aside, and hooks and records go on', async () => {
-    await runExample('backup restore backups/monday --replace', '--yes --verify');
+    const told = await runExample('backup restore backups/monday --replace', '--yes --verify 2>&1');
+    // The test before has given the master a token that is newer than the backup.
+    assert.match(told, /the master salt-east may get no pillars/u);
+    await operator.run('colonnade deploy master salt-east');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
     await site.assertGoesOn([b], backedUp);
   });

@@ -24,7 +24,9 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     throw new ColonnadeError('misconfigured', 'the id of a master has only A-Z a-z 0-9 . _ -');
   const { secrets } = site;
   if (!site.description.kubernetes) await checkUsersKept(site, id);
-  if (!CREDENTIALS.every((file) => secrets.has(`masters/${id}/${file}`))) await makeCredentials(site, id);
+  const isComplete = CREDENTIALS.every((file) => secrets.has(`masters/${id}/${file}`));
+  // In Kubernetes, the API may not have its ingress yet.
+  if (!isComplete || !site.description.kubernetes) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id));
   if (site.description.kubernetes) {
@@ -51,19 +53,23 @@ async function checkUsersKept(site: Installation, id: string): Promise<void> {
   );
 }
 
-/** Registers a master, or gives a registered one more credentials. Those that it has stay valid. */
+/** Registers a master, or gives a registered one the credentials that the folder lacks. Those that it has stay valid. */
 async function makeCredentials(site: Installation, id: string): Promise<void> {
   const at = (file: string) => `masters/${id}/${file}`;
   const { secrets } = site;
   const url = `${await findApi(site)}/masters`;
-  if (!(await listApi<{ id: string }>(site, url)).some((master) => master.id === id)) {
+  const registered = (await listApi<{ id: string; token_ids: string[] }>(site, url)).find(
+    (master) => master.id === id,
+  );
+  if (registered === undefined) {
     const { token, bridge } = await callApi<z.infer<typeof zMasterCreated>>(site, url, { id });
     secrets.put(at('token'), token.token);
     secrets.put(at('redis-password'), bridge.redis_password);
     secrets.remove(at('users.acl'));
   }
-  if (!secrets.has(at('token')))
+  if (registered !== undefined && !hasTokenOf(site, id, registered.token_ids))
     secrets.put(at('token'), (await callApi<{ token: string }>(site, `${url}/${id}/tokens`, {})).token);
+  if (secrets.has(at('redis-password')) && secrets.has(at('users.acl'))) return;
   const password = secrets.find(at('redis-password')) ?? randomBytes(32).toString('base64url');
   const rules = masterAclRules(id, password);
   const earlier = secrets.find(at('users.acl'))?.match(/#\w{64}/gu) ?? [];
@@ -74,14 +80,24 @@ async function makeCredentials(site: Installation, id: string): Promise<void> {
   secrets.put(at('redis-password'), password);
 }
 
-/** For each registered master without files here, what it needs before it gets pillars again. */
-export function listMastersToRenew(site: Installation, ids: readonly string[]): string[] {
-  return ids
-    .filter((id) => !site.secrets.has(`masters/${id}/users.acl`))
-    .map(
-      (id) =>
-        `The master ${id} gets no pillars yet. Run "colonnade deploy master ${id}". On the master, replace token, redis-password and ca.crt in ${ON_MASTER}, and colonnade.conf in /etc/salt/master.d. Then restart salt-master.`,
-    );
+/** Whether the folder has one of these tokens of a master. A token is newer than a backup, or was revoked, if not. */
+function hasTokenOf({ secrets }: Installation, id: string, tokenIds: readonly string[]): boolean {
+  const claims = String(Buffer.from(secrets.find(`masters/${id}/token`)?.split('.')[1] ?? '', 'base64url'));
+  return tokenIds.some((jti) => claims.includes(JSON.stringify(jti)));
+}
+
+/** For each restored master whose files here do not work, what it needs before it gets pillars again. */
+export function listMastersToRenew(
+  site: Installation,
+  masters: readonly { id: string; tokenIds: readonly string[] }[],
+): string[] {
+  return masters.flatMap(({ id, tokenIds }) => {
+    const run = `Run "colonnade deploy master ${id}".`;
+    if (!site.secrets.has(`masters/${id}/users.acl`))
+      return `The master ${id} gets no pillars yet. ${run} On the master, replace token, redis-password and ca.crt in ${ON_MASTER}, and colonnade.conf in /etc/salt/master.d. Then restart salt-master.`;
+    if (hasTokenOf(site, id, tokenIds)) return [];
+    return `The backup does not know a token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${run} On the master, replace ${ON_MASTER}/token.`;
+  });
 }
 
 /** @throws ColonnadeError `misconfigured` if this copy of the secrets would take its Redis user from a registered master */

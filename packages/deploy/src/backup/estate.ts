@@ -68,11 +68,11 @@ export async function rehearseEstate(dir: string, into: string): Promise<number>
   return Object.values(found).reduce((sum, rows) => sum + rows);
 }
 
-/** The ids of the masters in the estate of a backup. */
-export async function mastersIn(dir: string): Promise<string[]> {
+/** The masters in the estate of a backup. */
+export async function mastersIn(dir: string): Promise<{ id: string; tokenIds: readonly string[] }[]> {
   await using copy = await writableCopy(dir);
   await using source = await openSqliteSource(sqlite(copy.dir).path);
-  return (await Array.fromAsync(source.readRows('masters'))).flat().map(({ id }) => id);
+  return (await Array.fromAsync(source.readRows('masters'))).flat();
 }
 
 async function copyFromBackup(dir: string, to: EstatePlace): Promise<CopyReport> {

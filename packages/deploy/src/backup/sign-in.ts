@@ -43,7 +43,7 @@ export async function proveSignIn(
       ...common,
       KMS_STATE: 'stream',
       KMS_STATE_DIR: kmsState,
-      // The root key must not lie on a disk beside the estate.
+      // Not as a file beside the estate. crypto-kms takes an old root key only as a file.
       KMS_ROOT_KEY_B64: site.secrets.rootKey(),
       ...(oldKey !== undefined && { KMS_OLD_ROOT_KEY_FILE: fileOf('old-root-key', oldKey) }),
     },
