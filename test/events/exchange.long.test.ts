@@ -50,6 +50,8 @@ const world = await stackForTests({
     EVENTS_PER_MINUTE: '100000',
     HOOKS_RETRY_MS: '0',
     WEBHOOK_ORIGINS: origin,
+    // A publisher waits for room within this time, and a busy machine can stall for seconds.
+    REQUEST_BUDGET_MS: '15000',
     REQUESTS_PER_MINUTE: '1',
     REQUESTS_BURST: '100000',
   },

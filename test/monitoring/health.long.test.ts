@@ -219,8 +219,9 @@ test('the reader of the second audit log, and every stream that refuses messages
   await untilNamed('reader', /Nobody reads AUDIT\/copy\. Start the audit-sink with AUDIT_LOG_COPY/u);
   await untilStatusSays(/nobody reads AUDIT\/copy/u);
   const writes = [
-    ['pillar-api', auditSubject('pillar-api')],
+    // First, because audit-sink turns the next message into a dead letter, which must not arrive during the squeeze.
     ['audit-sink', auditDeadSubject('file')],
+    ['pillar-api', auditSubject('pillar-api')],
     ['crypto-kms', KMS_BARRIER_SUBJECT],
     ['crypto-kms', `${KMS_USED_PREFIX}.one`],
     ['pillar-api', taskStateSubject('one')],

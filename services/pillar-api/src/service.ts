@@ -99,6 +99,7 @@ export async function createPillarApi(
     bus,
     readInboxes: (ends) => subscriptions.readReaders(ends),
     wake: () => jobs.makeRoom.wake(),
+    requestBudgetMs: config.requestBudgetMs,
   });
   const subscriptions = stack.use(
     createSubscriptions(config, {

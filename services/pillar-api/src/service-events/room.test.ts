@@ -39,6 +39,7 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
     bus: bus as unknown as RoomParts['bus'],
     readInboxes: async () => [{ name: 'the subscriber billing', handledUntil: inboxUntil }],
     wake: () => void world.wakes++,
+    requestBudgetMs: 5000,
   });
   return Object.assign(world, {
     store: (service: string) => room.store(eventOf(service), startCall(600_000), async () => 'stored'),
@@ -75,7 +76,11 @@ test('a service that was refused for long is not refused while room is being mad
 
   world.hooksUntil = 10;
   const storing = world.store('shop');
-  world.beforeTrim = async () => void (await Promise.race([untilPolled(), storing]));
+  world.beforeTrim = async () => {
+    // Only the first trim meets a waiting publisher.
+    world.beforeTrim = async () => {};
+    await Promise.race([untilPolled(), storing]);
+  };
   await untilPolled();
   await world.makeRoom();
   assert.equal(await storing, 'stored');

@@ -19,6 +19,7 @@ export type RoomParts = {
   readInboxes(space: StreamSpace): Promise<Reader[]>;
   /** Wakes the job that calls `make`. */
   wake(): void;
+  requestBudgetMs: number;
 };
 
 /** The space in the stream of services' events. */
@@ -40,8 +41,8 @@ const SHARE_OF_FREE = 4;
 /** The job looks again when this process has stored such a part of the stream. */
 const LOOK_AFTER = 0.02;
 const POLL_MS = 50;
-/** A service that has had no room for so long is refused without further waiting. */
-const PATIENCE_MS = 4000;
+/** A service that has had no room for this part of a request's budget is refused without further waiting. */
+const PATIENCE = 0.8;
 /** What a call keeps for publishing and answering. */
 const RESERVE_MS = 750;
 /** The server logs each request that its configuration forbids. */
@@ -61,7 +62,7 @@ type Look = {
 /** Stands for all services in the counts of bytes. */
 const ALL = '*';
 
-export function createRoom({ bus, readInboxes, wake }: RoomParts): Room {
+export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomParts): Room {
   const measure = createUsageMeter(bus);
   const [begun, finished] = [new Map<string, number>(), new Map<string, number>()];
   const lines = new Map<string, Promise<unknown>>();
@@ -91,7 +92,7 @@ export function createRoom({ bus, readInboxes, wake }: RoomParts): Room {
     while (!fits(service, bytes) || (mustLook && !hasLooked())) {
       const sinceMs = waitingSince.get(service) ?? performance.now();
       waitingSince.set(service, sinceMs);
-      const isHopeless = fruitlessMs > afterMs && performance.now() - sinceMs > PATIENCE_MS;
+      const isHopeless = fruitlessMs > afterMs && performance.now() - sinceMs > requestBudgetMs * PATIENCE;
       if (isHopeless || remainingMs(call) < RESERVE_MS) throw refusal(service);
       wake();
       await sleep(POLL_MS);
