@@ -10,6 +10,7 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { toolsCache } from '@colonnade/embedded/servers';
 import { packageFiles } from '../../packages/deploy/src/release-files.ts';
+import { bundleOf, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
@@ -111,6 +112,16 @@ printf s3cret | colonnade pillar create password --root --secret`);
     const command = path.join(dir, 'tarball', 'node_modules', '.bin', 'colonnade');
     const old = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});Object.defineProperty(process,'version',{value:'v20.0.0'})`;
     assert.match(await run(dir, [process.execPath, old, command, '--version']), VERSION);
+  });
+
+  test('every service loads without the checkout, and misses only its settings', async () => {
+    for (const name of Object.keys(PROGRAMS).filter((one) =>
+      PROGRAMS[one as ProgramName].startsWith('services/'),
+    )) {
+      const program = path.join(dir, 'tarball', 'node_modules', 'colonnade', bundleOf(name as ProgramName));
+      const tracing = { OTEL_TRACES_EXPORTER: 'console' };
+      await assert.rejects(run(dir, [process.execPath, program], tracing), { code: 78 }, name);
+    }
   });
 
   test('runs with npx, from the tarball and in the checkout', async () => {

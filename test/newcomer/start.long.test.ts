@@ -54,6 +54,7 @@ test('a wrong option is refused by name', () => {
 test('settings reach the services, those of its own are named, and a new master can ask', async () => {
   const settings = {
     METRICS_ANONYMOUS: 'true',
+    EVENTS_MAX_MIB: '512',
     LOG_LEVEL: 'warn',
     REDIS_URL: 'redis://127.0.0.1:9',
     STORE_PATH: at('other'),
@@ -77,6 +78,10 @@ test('after a restart the master asks as before, no sample comes, and a new boot
   await writeFile(at(ADMIN_TOKEN), `col_${id}_${randomBytes(32).toString('base64url')}\n`);
   await using started = await start();
   assert.equal(started.redisPort, redisPort);
+  assert.match(
+    await started.shell('cat .colonnade/data/nats/jetstream/jetstream/*/streams/EVENTS/meta.inf'),
+    /"max_bytes":536870912/u,
+  );
   await untilMasterIsAnswered();
   const masters = await waitFor('the new token', () => started.shell('colonnade master list'), PATIENTLY);
   assert.doesNotMatch(masters, /salt-east/u);

@@ -76,6 +76,9 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   ),
   unavailable({ message }, { isOfApi }) {
     if (isOfApi) return SEE_STATUS;
+    if (/\(.*the proxy/u.test(message)) return 'check HTTPS_PROXY, or add the host to NO_PROXY';
+    if (/\(\w*(?:UNABLE_TO_|SELF_SIGNED)\w*\)/u.test(message))
+      return 'name the CA of its certificate in COLONNADE_CA_FILE, or with "login --ca-file"';
     return message.startsWith('pillar-api does not answer')
       ? 'check its address, and that it runs'
       : undefined;

@@ -65,10 +65,14 @@ const zDescription = zFields
     (d) => !d.kubernetes || Object.keys(d.ports).length === 0,
     '"ports" is for hosts: in Kubernetes, set the port at your ingress',
   )
-  .refine((d) => {
-    const ports = Object.values(portsOf(d.ports));
-    return new Set(ports).size === ports.length;
-  }, 'ports: two parts would have the same port')
+  .superRefine((d, context) => {
+    const ports = portsOf(d.ports);
+    const names = Object.entries(PORT_NAMES);
+    for (const [port, users] of Map.groupBy(names, ([, part]) => ports[part])) {
+      const all = [...users.map(([name]) => name), ...(port === 22 ? ['SSH'] : [])];
+      if (all.length > 1) context.addIssue(`ports: ${all.join(' and ')} would have the same port, ${port}`);
+    }
+  })
   .refine(
     (d) => Object.entries(d.ports).every(([name, port]) => port >= 1024 || (name === 'api' && !d.image)),
     'ports: only "api" can be below 1024, and not with "image"',

@@ -1,3 +1,4 @@
+export { SETTING_NAMES } from '@colonnade/embedded';
 export { apply, provision } from './apply.ts';
 export { createBackup } from './backup/create.ts';
 export { drillBackup } from './backup/drill.ts';

@@ -37,6 +37,11 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     }
     if (!has(name)) put(name, create());
     const bytes = readFileSync(at(name));
+    if (name.endsWith('root-key') && bytes.length < 32)
+      throw new ColonnadeError(
+        'misconfigured',
+        `${at(name)} is too short for a root key: bring the whole file`,
+      );
     // crypto-kms also takes a root key as 32 raw bytes, which are no text.
     return name.endsWith('root-key') && bytes.length === 32 ? bytes.toString('base64') : String(bytes).trim();
   };

@@ -1,9 +1,10 @@
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
+import { requireKeptRootKey, withKeptSecrets } from './kept-secrets.ts';
 import { configDir } from './parts.ts';
 import { kubernetesFiles } from './runtimes/kubernetes.ts';
 import { writePrivate } from './secrets.ts';
@@ -13,29 +14,23 @@ const IGNORE = '# Written by "colonnade deploy files". These files hold secrets.
 
 /**
  * Writes a kustomization, or a folder for each host, and touches no host.
+ * @param renewed files of `secrets` to make anew
  * @returns the number of files
  * @throws ColonnadeError `misconfigured`, also for a folder that has other files
  */
-export function writeFiles(site: Installation, dir: string): number {
+export function writeFiles(site: Installation, dir: string, renewed: readonly string[] = []): number {
   const mark = path.join(dir, '.gitignore');
   const isOurs = existsSync(mark) && readFileSync(mark, 'utf8') === IGNORE;
   if (!isOurs && existsSync(dir) && readdirSync(dir).length > 0) {
     throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
   }
   const { kubernetes } = site.description;
-  const listSecrets = () => globSync('*', { cwd: site.secrets.path('') });
-  const before = listSecrets();
-  const files = Object.entries(
-    kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes),
-  );
-  // No file needs it, but `deploy provision` does.
-  if (site.isCluster) site.secrets.get('mongodb-admin');
-  const created = listSecrets().filter((name) => !before.includes(name));
-  // This command cannot ask the installation what it holds.
-  if (before.includes('root-key') && created.length > 0)
-    site.say(
-      `warning: these secrets were missing, and are new: ${created.join(', ')}. If the installation has earlier ones, do not use these files: bring its folder "secrets"`,
-    );
+  requireKeptRootKey(site, isOurs);
+  const files = withKeptSecrets(site, renewed, () => {
+    // No file needs it, but `deploy provision` does.
+    if (site.isCluster) site.secrets.get('mongodb-admin');
+    return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
+  });
   writePrivate(mark, IGNORE);
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   return files.length;

@@ -40,7 +40,7 @@ test('a wrong description is refused with what is right', async (t) => {
     [`${ONE}image: i`]: /"release" \(systemd\) or "image".*not both/u,
     'hosts: ["fd77::14"]': /IPv6 address.*give an IPv4 address/u,
     [`${ONE}ports: {http: 80}`]: /ports: .*"http".*known: api, /u,
-    [`${ONE}ports: {api: 8080}`]: /two parts would have the same port/u,
+    [`${ONE}ports: {api: 8080}`]: /api and pillar-api would have the same port, 8080/u,
     [`${ONE}ports: {api: 70000}`]: /ports.api/u,
     [`${ONE}ports: {redis: 999}`]: /only "api" can be below 1024/u,
     'hosts: a, b, c': /hosts: must be a list/u,
@@ -243,4 +243,19 @@ test('pods write no core dump, and their volumes, ports and metrics follow the d
     2,
     'in the Service and the network policy',
   );
+});
+
+test('the files are not written with a new secret in place of a lost one, unless that is asked for', async (t) => {
+  const site = await siteOf(t, ONE);
+  const write = (...renewed: string[]) => writeFiles(site, path.join(site.dir, 'out'), renewed);
+  write();
+  site.secrets.remove('redis-admin');
+  assert.throws(write, /nothing was written.*: redis-admin\. /u);
+  assert.equal(site.secrets.has('redis-admin'), false);
+  write('redis-admin');
+  assert.throws(() => write('root-key'), /other than the root key/u);
+  site.secrets.put('root-key', '');
+  assert.throws(write, /too short for a root key/u);
+  rmSync(site.secrets.path(''), { recursive: true });
+  assert.throws(write, /root-key is missing/u);
 });

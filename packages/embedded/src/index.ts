@@ -14,4 +14,5 @@ export {
   type ServiceProcess,
   startService,
 } from './service-process.ts';
+export { SETTING_NAMES } from './setting-names.generated.ts';
 export { type LaunchedService, type Stack, type StackOptions, startStack } from './stack.ts';

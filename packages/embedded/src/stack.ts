@@ -35,6 +35,9 @@ export type StackOptions = {
   auditWebhookFile?: string | undefined;
   /** Space for files between minions. Default: none. */
   maxSharedFilesBytes?: number;
+  /** Space of EVENTS and AUDIT, MiB. A stream that is larger already keeps its size. */
+  eventsMib?: number | undefined;
+  auditMib?: number | undefined;
   /** More environment: for all services, or what a function says for each. */
   env?: ServiceEnv | ((service: LaunchedService) => Promise<ServiceEnv>);
   /** Off only where a test restarts nothing: an acknowledged message then survives a power cut. */
@@ -210,7 +213,8 @@ async function launchNats(options: StackOptions, secrets: InstallationSecrets): 
     port: -1,
     publicKeys: publicKeysOf(secrets.busNkeys),
     syncAlways,
-    maxFileBytes: 4096 * MIB,
+    // Each stream has its own limit, and may have been larger at an earlier start.
+    maxFileBytes: 2 ** 50,
   });
   // While nats-server shuts down, it can acknowledge an audit record and drop it. A kill loses nothing that is synced.
   const stopSignal = syncAlways ? 'SIGKILL' : 'SIGTERM';
@@ -259,7 +263,7 @@ async function provisionWithRetries(
 async function provision(
   nats: NatsServer,
   secrets: InstallationSecrets,
-  { auditWebhookFile, maxSharedFilesBytes }: Omit<StackOptions, 'report'>,
+  { auditWebhookFile, maxSharedFilesBytes, eventsMib = 256, auditMib = 2048 }: Omit<StackOptions, 'report'>,
 ): Promise<void> {
   const silent = { info: () => {}, warn: () => {}, error: () => {} };
   await using bus = await connectBus({
@@ -269,8 +273,13 @@ async function provision(
     name: 'provisioner',
     logger: silent,
   });
-  const sizes = { maxEventsBytes: 256 * MIB, maxAuditBytes: 2048 * MIB, maxSharedFilesBytes };
-  await bus.provisionStreams({ ...sizes, replicas: 1, auditWebhook: auditWebhookFile !== undefined });
+  const settings = { maxSharedFilesBytes, replicas: 1, auditWebhook: auditWebhookFile !== undefined };
+  const sizes = { maxEventsBytes: eventsMib * MIB, maxAuditBytes: auditMib * MIB };
+  const { changes } = await bus.planStreams({ ...settings, ...sizes });
+  const larger = Object.entries(sizes).filter(
+    ([name]) => !changes.some(({ removedBy }) => removedBy === name),
+  );
+  await bus.provisionStreams({ ...settings, ...Object.fromEntries(larger) });
 }
 
 function common(name: ServiceProcess['name'], nats: NatsServer, secrets: InstallationSecrets) {

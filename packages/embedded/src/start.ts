@@ -26,6 +26,8 @@ export type StartOptions = {
   mergers: number;
   httpPort: number;
   exchangePort: number | undefined;
+  eventsMib: number | undefined;
+  auditMib: number | undefined;
   /** Absolute. */
   auditPolicy: string | undefined;
   auditWebhook: string | undefined;
@@ -62,6 +64,8 @@ export async function start(options: StartOptions): Promise<void> {
       mergers: options.mergers,
       httpPort: options.httpPort,
       exchangePort: options.exchangePort,
+      eventsMib: options.eventsMib,
+      auditMib: options.auditMib,
       maxSharedFilesBytes: 256 * 2 ** 20,
       auditPolicyFile: options.auditPolicy ?? (env.AUDIT_POLICY_FILE || undefined),
       auditWebhookFile: options.auditWebhook ?? (env.AUDIT_WEBHOOK_CONFIG_FILE || undefined),

@@ -7,7 +7,8 @@ import { inventoryFolder } from './inventories.ts';
 import { pruneHistory } from './prune-history.ts';
 import type { RunStore } from './store/run-store.ts';
 
-const store = { forgetBefore() {}, generations: { forgetBefore() {} } } as unknown as RunStore;
+const forgetful = { forgetBefore() {} };
+const store = { ...forgetful, generations: forgetful, retries: forgetful } as unknown as RunStore;
 
 test('old inventories are removed, and a missing folder or file is no fault', async () => {
   await using dir = await tempDir('prune');

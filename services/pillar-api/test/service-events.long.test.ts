@@ -400,6 +400,7 @@ describe('services outside', () => {
     await publish(token, { id: 'room', type: 'order.paid' });
     let tries = 0;
     const room = createRoom({
+      requestBudgetMs: 5000,
       bus: {
         ...own,
         readStreamSpace: async (stream) => ({

@@ -5,6 +5,7 @@ import manifest from '../../../../package.json' with { type: 'json' };
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { closest } from '../terminal/closest.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 
@@ -68,11 +69,14 @@ export const DEPLOY = [
     details:
       'The files hold secrets: delete them after use. Keep the folder "secrets", which a restore needs.',
     args: { dir: { help: 'a new folder, or one that this command wrote' } },
-    options: FILE,
+    options: {
+      ...FILE,
+      renew: { value: 'NAME', repeat: true, help: 'make this file of "secrets" anew; repeatable' },
+    },
     examples: [['deploy files out', 'then: kubectl apply -k out']],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options.file, { createSecrets: true });
-      await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir) });
+      await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir, options.renew) });
       session.out.note(
         `Delete ${args.dir} after use: it holds secrets. Keep the folder "secrets", which a restore needs.`,
       );
@@ -218,13 +222,30 @@ async function apply(
 async function open({ signal, out }: Session, file = 'colonnade.yaml', { createSecrets = false } = {}) {
   // It brings the clients of all servers, which other commands do not need.
   const deploy = await import('@colonnade/deploy');
-  return {
-    deploy,
-    site: deploy.openInstallation(file, { version: manifest.version, signal, say: out.note, createSecrets }),
-  };
+  const site = deploy.openInstallation(file, {
+    version: manifest.version,
+    signal,
+    say: out.note,
+    createSecrets,
+  });
+  if (createSecrets) warnOfTypos(site.description.settings, deploy.SETTING_NAMES, out.note);
+  return { deploy, site };
 }
 
 async function report({ json, out }: Session, result: Record<string, string | number>): Promise<void> {
   if (json) await out.json(fromPlain(result));
   else await out.fields(Object.entries(result).map(([name, value]) => [name, String(value)]));
+}
+
+/** Other variables may be meant for hooks or for Node.js, so only a name close to a setting gets a warning. */
+function warnOfTypos(
+  settings: Record<string, Record<string, string>>,
+  known: Record<string, readonly string[]>,
+  say: (text: string) => void,
+): void {
+  const names = Object.values(known).flat();
+  for (const name of Object.values(settings).flatMap(Object.keys)) {
+    const meant = names.includes(name) ? undefined : closest(name, names);
+    if (meant !== undefined) say(`warning: no service has the setting ${name}; did you mean ${meant}?`);
+  }
 }

@@ -51,6 +51,8 @@ export const start = defineCommand({
       httpPort: count('--port', options.port ?? '0', 0, 65_535),
       exchangePort:
         options.exchange === undefined ? undefined : count('--exchange', options.exchange, 0, 65_535),
+      eventsMib: env.EVENTS_MAX_MIB ? count('EVENTS_MAX_MIB', env.EVENTS_MAX_MIB, 16, 99_999) : undefined,
+      auditMib: env.AUDIT_MAX_MIB ? count('AUDIT_MAX_MIB', env.AUDIT_MAX_MIB, 16, 99_999) : undefined,
       auditPolicy: file('--audit-policy', options['audit-policy']),
       auditWebhook: file('--audit-webhook', options['audit-webhook']),
     };

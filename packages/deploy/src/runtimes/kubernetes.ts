@@ -49,16 +49,10 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
   });
   return [
     ['namespace', [manifest('v1', 'Namespace', name, { metadata: { name, labels } })]],
-    ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part).map(mayBePruned)]),
+    ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount()]],
     ['operator', [...jobs(site), rotator]],
   ];
-}
-
-/** `kubectl apply --prune` removes an object with this label when its part is turned off. */
-function mayBePruned(one: Manifest): Manifest {
-  const metadata = { ...one.metadata, labels: { 'colonnade/part': 'true' } };
-  return { ...one, metadata };
 }
 
 /** A kustomization. Only `secrets.yaml` holds secrets. */

@@ -106,6 +106,10 @@ export async function waitReady<T>(
     : `was not ready after ${limitMs / 1000} s`;
   await child.stop();
   const log = await readFile(logFile, 'utf8').catch(() => '');
-  const last = log.trim().split('\n').slice(-5).join('\n');
+  const lines = log.trim().split('\n');
+  // With a wrong setting, a service says it in plain lines after its last line of JSON.
+  const plain =
+    child.exit?.code === 78 ? lines.slice(lines.findLastIndex((line) => line.startsWith('{')) + 1) : [];
+  const last = (plain.length > 0 ? plain : lines.slice(-5)).join('\n');
   throw new ColonnadeError('unavailable', `${name} ${fault}; the end of ${logFile}:\n${last}`);
 }

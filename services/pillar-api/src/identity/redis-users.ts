@@ -3,18 +3,14 @@ import path from 'node:path';
 import { masterAclRules, masterRedisUser } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
-/** The Redis users of masters. @param dir gets the line of each for users.acl, which has only a hash of the password */
-export function redisUsersIn(dir: string | undefined) {
-  return {
-    /** The password is shown once, and kept nowhere. */
-    async create(master: string) {
-      const [user, password] = [masterRedisUser(master), randomBytes(32).toString('base64url')];
-      const rules = [...masterAclRules(master, password)];
-      if (dir !== undefined)
-        await replaceFile(path.join(dir, `${user}.acl`), `user ${user} ${rules.join(' ')}\n`, {
-          mode: 0o600,
-        });
-      return { redis_user: user, redis_password: password, redis_acl_rules: rules };
-    },
-  };
+/**
+ * The Redis user of a master. Its password is shown once, and kept nowhere.
+ * @param dir gets its line for users.acl, which has only a hash of the password
+ */
+export async function createRedisUser(master: string, dir: string | undefined) {
+  const [user, password] = [masterRedisUser(master), randomBytes(32).toString('base64url')];
+  const rules = [...masterAclRules(master, password)];
+  if (dir !== undefined)
+    await replaceFile(path.join(dir, `${user}.acl`), `user ${user} ${rules.join(' ')}\n`, { mode: 0o600 });
+  return { redis_user: user, redis_password: password, redis_acl_rules: rules };
 }

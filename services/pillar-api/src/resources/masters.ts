@@ -9,14 +9,13 @@ import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { asHalfDeleted, issueToken, revokeQuietly } from '../identity/master-tokens.ts';
-import { redisUsersIn } from '../identity/redis-users.ts';
+import { createRedisUser } from '../identity/redis-users.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
 import { viewMaster } from './views.ts';
 
 /** Logical masters: a failover group shares one. Their tokens are made and revoked by crypto-kms. */
 export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
-  const redisUsers = redisUsersIn(config.redisUsersDir);
   const masters = recordsOf(estate, {
     what: 'master',
     find: ({ id }: { id: string }) => estate.store.getMaster(id),
@@ -43,7 +42,10 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
       });
       const { clock } = await revokeQuietly(kms, principal, token.jti, call, written);
       const view = viewMaster({ ...record, tick: clock.tick }, clock.incarnation);
-      return { body: { ...view, token, bridge: await redisUsers.create(id) }, location: `/masters/${id}` };
+      return {
+        body: { ...view, token, bridge: await createRedisUser(id, config.redisUsersDir) },
+        location: `/masters/${id}`,
+      };
     }),
     implement(
       'GET /masters',

@@ -1,0 +1,43 @@
+// How the command reaches pillar-api: through a proxy, or at another of its addresses.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { after, test } from 'node:test';
+import { cliProgram } from '../../../test/support/bundles.ts';
+import { freePort } from '../../../test/support/free-port.ts';
+
+const tunnels: string[] = [];
+/** Answers as pillar-api, and refuses as a proxy. */
+const server = createServer((_request, response) =>
+  response.setHeader('content-type', 'application/json').end('{"items":[],"next_cursor":null}'),
+).on('connect', (request, socket) => {
+  tunnels.push(String(request.url));
+  socket.end('HTTP/1.1 407 Proxy Authentication Required\r\ncontent-length: 0\r\n\r\n');
+});
+await once(server.listen(0, '127.0.0.1'), 'listening');
+after(() => server.close());
+const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+const down = `http://127.0.0.1:${await freePort()}`;
+
+const errorsOf = (env: NodeJS.ProcessEnv) =>
+  new Promise<string>((resolve) => {
+    const args = [cliProgram(), 'master', 'list', '--json'];
+    execFile(process.execPath, args, { env: { COLONNADE_TOKEN: 'x', ...env } }, (_error, _out, errors) =>
+      resolve(errors),
+    );
+  });
+
+test('HTTPS_PROXY is obeyed and named in the error, and this host is reached directly', async () => {
+  const COLONNADE_URL = 'https://pillars.invalid';
+  assert.match(await errorsOf({ COLONNADE_URL, HTTPS_PROXY: url }), /the proxy answers 407/u);
+  assert.deepEqual(tunnels, ['pillars.invalid:443']);
+  assert.match(await errorsOf({ COLONNADE_URL, HTTPS_PROXY: down }), /ECONNREFUSED from the proxy/u);
+  assert.equal(await errorsOf({ COLONNADE_URL: url, HTTP_PROXY: down }), '');
+});
+
+test('another address is tried only if it belongs to the same installation', async () => {
+  assert.equal(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: `${down},${url}` }), '');
+  assert.match(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: url }), /ECONNREFUSED/u);
+});

@@ -1,0 +1,61 @@
+// `deploy files` cannot ask an installation what it holds, so the folder `secrets` remembers what it has had.
+import { globSync } from 'node:fs';
+import { ColonnadeError } from '@colonnade/contracts';
+import { isAuthority } from './credentials.ts';
+import type { Installation } from './installation.ts';
+import { renewSecrets } from './plan.ts';
+
+/** The names of the files, one in each line. */
+const LIST = '.used';
+
+/**
+ * @param wasWritten whether the target folder is from an earlier run
+ * @throws ColonnadeError `misconfigured` if an installation had a root key, and the folder has lost it
+ */
+export function requireKeptRootKey({ secrets }: Installation, wasWritten: boolean): void {
+  if (secrets.has('root-key') || !(wasWritten || secrets.has('redis-merger'))) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was written: ${secrets.path('root-key')} is missing, and a new one would open no secret. Bring the file. For a new installation, begin in an empty folder`,
+  );
+}
+
+/** Runs `make`, which creates missing secrets. @throws ColonnadeError `misconfigured` if it had to replace a lost one */
+export function withKeptSecrets<T>(
+  { secrets, say }: Installation,
+  renewed: readonly string[],
+  make: () => T,
+): T {
+  const list = () => globSync('*', { cwd: secrets.path('') });
+  const used = secrets.find(LIST)?.split('\n');
+  const wrong = renewed.find(
+    (name) => name.endsWith('root-key') || ![...list(), ...(used ?? [])].includes(name),
+  );
+  if (wrong !== undefined)
+    throw new ColonnadeError(
+      'misconfigured',
+      `--renew ${wrong}: name a file of the folder "secrets", other than the root key`,
+    );
+  const before = list();
+  const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
+  renewSecrets(secrets, renewed);
+  const made = make();
+  const created = list().filter((name) => !before.includes(name));
+  const replaced = created.filter(
+    (name) => lost.includes(name) && (isAuthority(name) || !name.endsWith('.crt')),
+  );
+  if (replaced.length > 0) {
+    for (const name of created) secrets.remove(name);
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was written: files that an earlier run used are missing in ${secrets.path('')}: ${replaced.join(', ')}. Bring them, or replace each with --renew NAME`,
+    );
+  }
+  // An earlier release, or `apply`, has made this folder.
+  if (used === undefined && before.includes('redis-merger') && created.length > 0)
+    say(
+      `warning: these secrets are new: ${created.join(', ')}. If the installation has earlier ones, do not use these files`,
+    );
+  secrets.put(LIST, list().join('\n'));
+  return made;
+}
