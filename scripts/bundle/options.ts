@@ -9,7 +9,6 @@ import { WORKERS } from './workers.ts';
 const OPTIONAL = [
   'kerberos',
   'snappy',
-  'socks',
   'aws4',
   'gcp-metadata',
   'mongodb-client-encryption',
