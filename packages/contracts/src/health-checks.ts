@@ -32,6 +32,11 @@ export const HEALTH_CHECKS = {
     summary: 'The certificate @ expires within 14 days.',
   },
   ingress_certificate: { kind: 'certificate', alert: 'CertificateExpires', summary: '@ expires soon.' },
+  rotation: {
+    kind: 'certificate',
+    alert: 'TlsRotationNeedsYou',
+    summary: 'The rotation of @ waits for a person.',
+  },
   token: { kind: 'token', alert: 'TokenExpires', summary: 'The token @ expires within 14 days.' },
   master_token: {
     kind: 'token',

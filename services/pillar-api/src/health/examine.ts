@@ -15,6 +15,7 @@ import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems } from './hook-problems.ts';
 import { judgeDisks } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
+import { judgeRotation } from './judge-rotation.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 import { readTokenEnds } from './token-ends.ts';
@@ -93,13 +94,14 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   ];
 }
 
-/** The ends of the sources of tls-rotator. @throws ColonnadeError `unavailable` */
+/** The ends of the sources of tls-rotator, and its rotations that need a person. @throws ColonnadeError `unavailable` */
 export async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
   const { items } = await bus.request(tlsStatus, {}, call);
-  return items.flatMap(({ name, source }) => {
+  const ends = items.flatMap(({ name, source }) => {
     const endMs = Date.parse(source.not_after ?? '');
     return Number.isNaN(endMs) ? [] : judgeEnd('ingress_certificate', name, endMs);
   });
+  return [...ends, ...items.map(judgeRotation)];
 }
 
 async function examineStore(store: EstateStore, vitals: readonly Vitals[], outboxMaxAgeMs: number) {
