@@ -1,6 +1,6 @@
 import { CONFIRM } from './kube/client.ts';
 import { type PassDeps, syncJobFor } from './pass.ts';
-import { findLoss, readLeaf } from './rules/replacement.ts';
+import { findLoss, isFingerprintOf, type Leaf, readLeaf } from './rules/replacement.ts';
 import { readSource, type SourceResult } from './source.ts';
 import type { IngressTls, Spec } from './spec.ts';
 import type { Status } from './status.ts';
@@ -8,6 +8,7 @@ import type { Status } from './status.ts';
 /**
  * Reads the source. A new certificate that clients of the present one may refuse is refused, until a person confirms it.
  * `status.source` names the last certificate that passed, so a target that somebody changes later holds up nothing.
+ * A source that is not valid yet is compared at once, so that the person can act before it is needed.
  * @throws ColonnadeError as `readSource` and `syncJobFor`
  */
 export async function readConfirmedSource(
@@ -16,22 +17,40 @@ export async function readConfirmedSource(
   deps: Pick<PassDeps, 'client' | 'watches' | 'allowed'>,
 ): Promise<SourceResult> {
   const found = await readSource(deps.client, spec);
-  if (!found.ok) return found;
+  const source = found.ok ? found.source : found.coming;
+  if (source === undefined) return found;
   const { name, annotations } = ingress.metadata;
-  const { leafFingerprint, crt } = found.source.facts;
+  const { leafFingerprint, crt } = source.facts;
   const passed = (ingress.status as Status | undefined)?.source?.fingerprint;
-  if (leafFingerprint === passed || leafFingerprint === annotations?.[CONFIRM]) return found;
-  const job = await syncJobFor(ingress, spec, found.source, deps);
+  const given = annotations?.[CONFIRM];
+  const isAccepted = leafFingerprint === passed || isFingerprintOf(given ?? '', leafFingerprint);
+  if (found.ok && isAccepted) return found;
+  const job = await syncJobFor(ingress, spec, source, deps);
   if (typeof job === 'string') return { ok: false, reason: 'NotPermitted', message: job };
   const held = job.selection.targets
     .filter((namespace) => job.rivalIn(namespace) === undefined)
     .flatMap((namespace) => job.targets.get(namespace)?.leaf ?? []);
   // Before the first rotation, every certificate in a target counts.
   const ours = held.find(({ fingerprint }) => fingerprint === passed);
-  const next = readLeaf(crt);
-  const loss = next && findLoss(ours === undefined ? held : [ours], next);
-  if (loss === undefined) return found;
+  const present = ours === undefined ? held : [ours];
+  const next = isAccepted ? undefined : readLeaf(crt);
+  const loss = next && findLoss(present, next);
+  if (loss === undefined) return judgeWait(found, present);
+  const mismatch =
+    given === undefined ? '' : ` The annotation ${CONFIRM} is not this certificate's fingerprint.`;
   const confirm = `kubectl annotate ingresstls ${name} ${CONFIRM}=${leafFingerprint} --overwrite`;
-  const message = `${loss}. Nothing is written. Correct the source, or confirm it: ${confirm}`;
+  const message = `${loss}. Nothing is written.${mismatch} Correct the source, or confirm it: ${confirm}`;
   return { ok: false, reason: 'SourceUnconfirmed', message };
+}
+
+/** Says of a source that is not valid yet whether the present certificates last until it is. */
+export function judgeWait(found: SourceResult, present: readonly Pick<Leaf, 'notAfterMs'>[]): SourceResult {
+  if (found.ok || found.validAtMs === undefined) return found;
+  const endMs = present.reduce((first, { notAfterMs }) => Math.min(first, notAfterMs), found.validAtMs);
+  // A certificate is still valid during the second that it names as its end.
+  const leavesGap = endMs + 1000 < found.validAtMs;
+  const outlook = leavesGap
+    ? `The present certificate ends before that, at ${new Date(endMs).toISOString()}`
+    : 'Nothing needs to be done: tls-rotator writes it then';
+  return { ...found, message: `${found.message}. ${outlook}`, leavesGap };
 }

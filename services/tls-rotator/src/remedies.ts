@@ -33,6 +33,7 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
       return `Create it: ${create}`;
     case 'SourceIncomplete':
     case 'SourceInvalid':
+    case 'SourceNotYetValid':
     case 'ExpiresSoon':
     case 'ChainIncomplete':
     case 'CABundleExpired':

@@ -1,6 +1,6 @@
 import { toColonnadeError } from '@colonnade/contracts';
 import { type KubeClient, type Secret, secretPath, undefinedIfNotFound } from './kube/client.ts';
-import { checkSource, type SourceFacts } from './rules/certificates.ts';
+import { checkSource, type Fault, type SourceFacts } from './rules/certificates.ts';
 import type { TargetData } from './secrets/write-target.ts';
 import type { Spec } from './spec.ts';
 
@@ -20,6 +20,10 @@ export type SourceResult =
       message: string;
       /** The source becomes valid by itself at this moment, milliseconds since 1970. */
       validAtMs?: number;
+      /** The source as it is at `validAtMs`. */
+      coming?: Source;
+      /** A certificate in the targets ends before `validAtMs`. */
+      leavesGap?: boolean;
     };
 
 /**
@@ -56,19 +60,28 @@ function judge({ data = {} }: Secret, { apiServerOIDC }: Spec, where: string): S
   const text = (key: string) => Buffer.from(data[key] ?? '', 'base64').toString('utf8');
   const bundle = enabled ? { ca: text(caKey) } : { unusedCa: text(caKey) };
   const extraKey = enabled && writeKey.enabled ? text(writeKey.key) : undefined;
-  const verdict = checkSource(
-    { crt: text('tls.crt'), key: text('tls.key'), ...bundle, extraKey },
-    Date.now(),
-  );
-  if (!verdict.ok) {
-    const message = verdict.faults.map(({ check, reason }) => `${check}: ${reason}`).join('; ');
-    const validAtMs = Math.max(...verdict.faults.map((fault) => fault.untilMs ?? Number.POSITIVE_INFINITY));
-    if (!Number.isFinite(validAtMs)) return { ok: false, reason: 'SourceInvalid', message };
-    const waits = `${message}. Nothing needs to be done: tls-rotator writes it then`;
-    return { ok: false, reason: 'SourceNotYetValid', message: waits, validAtMs };
-  }
-  const { facts } = verdict;
+  const material = { crt: text('tls.crt'), key: text('tls.key'), ...bundle, extraKey };
+  const verdict = checkSource(material, Date.now());
+  if (verdict.ok) return { ok: true, source: sourceOf(verdict.facts) };
+  const message = describeFaults(verdict.faults);
+  const validAtMs = Math.max(...verdict.faults.map((fault) => fault.untilMs ?? Number.POSITIVE_INFINITY));
+  if (!Number.isFinite(validAtMs)) return { ok: false, reason: 'SourceInvalid', message };
+  const later = checkSource(material, validAtMs);
+  if (!later.ok)
+    return {
+      ok: false,
+      reason: 'SourceInvalid',
+      message: `${message}. By then: ${describeFaults(later.faults)}`,
+    };
+  return { ok: false, reason: 'SourceNotYetValid', message, validAtMs, coming: sourceOf(later.facts) };
+}
+
+function describeFaults(faults: readonly Fault[]): string {
+  return faults.map(({ check, reason }) => `${check}: ${reason}`).join('; ');
+}
+
+function sourceOf(facts: SourceFacts): Source {
   const encode = (written: string) => Buffer.from(written).toString('base64');
   const targets = { 'tls.crt': encode(facts.crt), 'tls.key': encode(facts.key) };
-  return { ok: true, source: { facts, data: targets, caKey: facts.extraKey } };
+  return { facts, data: targets, caKey: facts.extraKey };
 }

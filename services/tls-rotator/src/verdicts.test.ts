@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { judgeWait } from './confirmation.ts';
 import type { Fault } from './rules/certificates.ts';
 import type { SyncResult } from './secrets/sync.ts';
 import type { Source } from './source.ts';
@@ -35,6 +36,31 @@ test('targets are counted for the present source', () => {
   assert.deepEqual(judge(of('earlier'), quiet).fields.targets, counts);
   const { secrets: _, ...stopped } = quiet;
   assert.equal(judge(of('earlier'), stopped).fields.targets?.updated, 0);
+  const source = { ok: false, reason: 'SourceUnconfirmed', message: '' } as const;
+  assert.equal(judge(of('a'), { source }).fields.targets?.updated, 0);
+});
+
+test('a source that begins after the present certificate ends needs a person', () => {
+  const early = { ok: false, reason: 'SourceNotYetValid', message: 'dates', validAtMs: 60_000 } as const;
+  const verdictsFor = (...ends: number[]) =>
+    judge(
+      {},
+      {
+        source: judgeWait(
+          early,
+          ends.map((notAfterMs) => ({ notAfterMs })),
+        ),
+      },
+    ).verdicts;
+  assert.deepEqual(verdictsFor(90_000, 5000).Degraded, {
+    status: 'True',
+    reason: 'SourceNotYetValid',
+    message: 'dates. The present certificate ends before that, at 1970-01-01T00:00:05.000Z',
+  });
+  for (const { Ready, Degraded } of [verdictsFor(), verdictsFor(59_000), verdictsFor(90_000)]) {
+    assert.equal(Degraded.status, 'False');
+    assert.match(Ready.message ?? '', /Nothing needs to be done/u);
+  }
 });
 
 test('a source that is not valid yet needs nobody, and an invalid one does', () => {

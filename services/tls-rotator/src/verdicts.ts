@@ -31,7 +31,9 @@ export function judge(before: Status, draft: Draft): { fields: Status; verdicts:
   const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
   const facts = source?.ok ? source.source.facts : undefined;
   const isNew = facts !== undefined && facts.leafFingerprint !== before.source?.fingerprint;
-  const counted = isNew ? undefined : before.targets;
+  // Nothing has happened to any Secret for a source that is new or held back.
+  const startsOver = isNew || source?.ok === false;
+  const counted = startsOver ? undefined : before.targets;
   const fields: Status = {
     ...pick(before, ['source', 'targets', 'failures', 'nodes', 'trust']),
     ...(facts === undefined
@@ -39,7 +41,7 @@ export function judge(before: Status, draft: Draft): { fields: Status; verdicts:
       : {
           source: { fingerprint: facts.leafFingerprint, notAfter: new Date(facts.notAfterMs).toISOString() },
         }),
-    ...(isNew && before.targets !== undefined ? { targets: NO_TARGETS, failures: [] } : {}),
+    ...(startsOver && before.targets !== undefined ? { targets: NO_TARGETS, failures: [] } : {}),
     ...(secrets === undefined
       ? {}
       : { targets: addCounts(counted, secrets.counts), failures: secrets.failures }),
@@ -127,7 +129,7 @@ function degradedVerdict(
   unserved: Verdict | undefined,
 ): Verdict {
   if (refused !== undefined) return { status: 'True', ...refused };
-  if (source !== undefined && !source.ok && source.validAtMs === undefined)
+  if (source !== undefined && !source.ok && (source.validAtMs === undefined || source.leavesGap))
     return { status: 'True', reason: source.reason, message: source.message };
   if (nodes?.state === 'stopped') return { status: 'True', reason: nodes.reason, message: nodes.message };
   if (nodes?.obstacle !== undefined) return { status: 'True', ...nodes.obstacle };

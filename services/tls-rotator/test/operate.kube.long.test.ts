@@ -144,6 +144,17 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await ready();
   });
 
+  test('a certificate that is not valid yet is compared with the present one at once', async () => {
+    const dates = { notBefore: '20980101000000Z', notAfter: '20991231000000Z' };
+    const late = makeCa(kube.dir, 'late').issue('blog', { names: ['DNS:blog.test'], ...dates });
+    await replaceSource(late);
+    await degraded('SourceUnconfirmed', /does not name wiki\.test,.* is not this certificate's fingerprint/u);
+    assert.equal((await cluster.status('common')).targets?.updated, 0);
+    const printed = `$(openssl x509 -noout -fingerprint -sha256 -in ${late.certFile})`;
+    await shell(`kubectl annotate ingresstls common "tls.dropapp.ru/confirm=${printed}" --overwrite`);
+    await degraded('SourceNotYetValid', /The present certificate ends before that, .* replace it: kubectl/u);
+  });
+
   test('a certificate that is not valid yet is written when it is', async () => {
     const notBefore = new Date(Date.now() + 4000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
     const dates = { notBefore, notAfter: '20991231000000Z' };

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { makeCa } from '../../test/pki.ts';
-import { findLoss, namesHost, readLeaf } from './replacement.ts';
+import { findLoss, isFingerprintOf, namesHost, readLeaf } from './replacement.ts';
 
-const issued = (...hosts: string[]) => ({ fingerprint: '', hosts, isSelfSigned: false });
+const issued = (...hosts: string[]) => ({ fingerprint: '', hosts, isSelfSigned: false, notAfterMs: 0 });
 
 test('a certificate names its hosts, and one label for a wildcard', async () => {
   await using dir = await tempDir('leaf');
@@ -19,6 +19,12 @@ test('a certificate names its hosts, and one label for a wildcard', async () => 
     [leaf.isSelfSigned, readLeaf(ca.cert)?.isSelfSigned, readLeaf('old')],
     [false, true, undefined],
   );
+});
+
+test('a fingerprint may have colons, capitals, blanks and the label of openssl', () => {
+  for (const text of ['ab01cd', 'AB:01:CD', ' ab 01 cd\n', 'sha256 Fingerprint=AB:01:CD'])
+    assert.ok(isFingerprintOf(text, 'ab01cd'), text);
+  for (const text of ['', 'true', 'ab01', 'ab01cdef']) assert.ok(!isFingerprintOf(text, 'ab01cd'), text);
 });
 
 test('a lost host or a lost issuer speaks against a certificate, and a wider one does not', () => {

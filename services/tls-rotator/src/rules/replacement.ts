@@ -8,6 +8,8 @@ export type Leaf = {
   /** Its DNS names in lower case, and its IP addresses. Clients ignore the common name. */
   hosts: readonly string[];
   isSelfSigned: boolean;
+  /** Milliseconds since 1970. */
+  notAfterMs: number;
 };
 
 const SHOWN_CHARS = 300;
@@ -21,10 +23,17 @@ export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
       fingerprint: leaf.fingerprint256.replaceAll(':', '').toLowerCase(),
       hosts: names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/u.exec(name)?.[1] ?? []).map(normalize),
       isSelfSigned: leaf.subject === leaf.issuer && leaf.verify(leaf.publicKey),
+      notAfterMs: Date.parse(leaf.validTo),
     };
   } catch {
     return undefined;
   }
+}
+
+/** Whether a person's text is this fingerprint, also as `openssl x509 -fingerprint -sha256` prints it. */
+export function isFingerprintOf(text: string, fingerprint: string): boolean {
+  const plain = text.toLowerCase().replaceAll(/[\s:]/gu, '');
+  return plain.replace(/^sha256fingerprint=/u, '') === fingerprint;
 }
 
 function normalize(host: string): string {
