@@ -16,6 +16,14 @@ test('advice fits its error, or is left out', () => {
   assert.match(ofApi('pillar get', 'not_found', 'no such collection') ?? '', /collection list$/u);
   assert.match(ofApi('import', 'secret_immutable') ?? '', /--replace-secrets/u);
   assert.doesNotMatch(ofApi('subscription set', 'bus_unavailable') ?? '', /nkey/u);
+  assert.match(
+    ofApi('pillar reveal', 'forbidden', 'this needs an API token of your own') ?? '',
+    /token create/u,
+  );
+  assert.match(
+    ofApi('minion set', 'unprocessable', 'collections.0: no such collection') ?? '',
+    /collection list$/u,
+  );
   const here = { command: 'pillar get', isOfApi: false, hasCommand };
   assert.equal(adviceFor(usageError('give a target'), here), 'see colonnade pillar get --help');
   assert.equal(adviceFor(refusal('not confirmed'), here), undefined);

@@ -5,6 +5,8 @@ import { Refusal } from './errors.ts';
 export type Circumstances = {
   /** The words of the command, such as `pillar get`. */
   command: string;
+  /** Its argument `id`, if it has one. */
+  id?: string | undefined;
   /** pillar-api answered with this error. Otherwise the command itself found it. */
   isOfApi: boolean;
   hasCommand(words: string): boolean;
@@ -18,32 +20,45 @@ const ofApi =
   (_, { isOfApi }) =>
     isOfApi ? advice : otherwise;
 const help = ({ command }: Circumstances) => `see ${`colonnade ${command}`.trim()} --help`;
+const seeList: Advice = ({ message }, { hasCommand }) => {
+  const [, kind] = /\bno such (?:parent )?(\w+)/u.exec(message) ?? [];
+  return hasCommand(`${kind} list`) ? `see which there are: colonnade ${kind} list` : undefined;
+};
 const SEE_LOG = 'the log of the service has the details, under the id of the request';
 const SEE_STATUS = 'see what runs: colonnade status; then try again';
 const REPEAT = 'run the same command again in a moment';
 
 const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
-  bad_request: undefined,
-  unprocessable: undefined,
+  bad_request: seeList,
+  unprocessable: seeList,
   value_invalid: undefined,
   too_large: ofApi('see the limits: colonnade limits'),
   method_not_allowed:
     'check that the address is that of pillar-api, and that it is not older than this command',
   unsupported_media_type: undefined,
   unauthorized: ofApi('use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'),
-  forbidden: ofApi('ask for a token whose role allows this; "colonnade whoami" shows yours'),
-  not_found({ message }, { hasCommand }) {
-    const [, kind] = /\bno such (?:parent )?(\w+)/u.exec(message) ?? [];
-    return hasCommand(`${kind} list`) ? `see which there are: colonnade ${kind} list` : undefined;
+  forbidden({ message }, { isOfApi }) {
+    if (!isOfApi) return undefined;
+    return /needs an API token/u.test(message)
+      ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
+      : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
   },
+  not_found: seeList,
   unknown_minion: '"colonnade minion list" shows all minions',
   unknown_master: '"colonnade master list" shows all masters',
   already_exists: ofApi('change the existing one, or choose another name'),
-  conflict({ message }, { command }) {
+  conflict({ message }, { command, id = 'ID' }) {
+    if (/is not a secret/u.test(message))
+      return {
+        'pillar replace':
+          '"colonnade pillar set" changes its value; "colonnade pillar seal" makes it a secret',
+        'pillar reveal': '"colonnade pillar get" shows its value',
+      }[command];
     if (command !== 'collection delete') return undefined;
-    if (/has pillars/u.test(message)) return 'delete or move them; "colonnade collection get ID" names them';
+    if (/has pillars/u.test(message))
+      return `delete or move them; "colonnade collection get ${id}" names them`;
     if (/has members/u.test(message))
-      return 'remove them; "colonnade minion list --collection ID" names them';
+      return `remove them; "colonnade minion list --collection ${id}" names them`;
     return /has children/u.test(message)
       ? 'delete or move them; "colonnade collection list" names them'
       : undefined;

@@ -223,9 +223,13 @@ describe('the work of an operator', () => {
       await notesOf(replace, '{"a":1.10}'),
       /^warning: the new value, line 1: an unquoted value \D*\nthe secret is saved: mapping, 1 key\n$/u,
     );
+    const broken = await run(replace, 7, '{"user":"a","password":"Xy12",}\n');
+    assert.match(broken, /not valid JSON: a comma before the closing bracket \(line 1, column 30\)/u);
+    assert.doesNotMatch(broken, /Xy12/u);
+    assert.match(await run(replace, 7, '[1]'), /text that reads as a list; .* --as json/u);
     assert.match(
       await notesOf(replace, 'password\n'),
-      /^warning: the secret is a mapping, and becomes text .*\n.*: text, 8 characters; it was a mapping\n$/u,
+      /^warning: the secret is a mapping, and becomes text\n.*: text, 8 characters; it was a mapping\n$/u,
     );
     await privateFile(
       cli.dir,
@@ -240,7 +244,24 @@ describe('the work of an operator', () => {
       stderr,
       /^warning: line 7: an unquoted .*\nwarning: line \d: the secret is text, and becomes a number\n/u,
     );
-    assert.doesNotMatch(stdout + stderr, /345/u);
+    assert.match(stderr, /\nwarning: line 1: the unquoted value in column 53 becomes a boolean/u);
+    assert.match(stderr, /: 3 more warnings are left out/u);
+    assert.doesNotMatch(stdout + stderr, /12_?345/u);
+  });
+
+  test('an import warns where YAML cuts a secret, and a refused import says that it wrote nothing', async () => {
+    const pillar = (name: string, more: string) =>
+      `kind: pillar\ntgt_type: root\nname: ${name}\n${more}\n---\n`;
+    const records = [
+      pillar('cut', 'is_secret: true # note\nvalue: abc #Xy12'),
+      pillar('open', 'value: abc # note'),
+      'kind: nothing',
+    ];
+    await privateFile(cli.dir, 'cut.yaml', records.join(''));
+    assert.match(
+      await run('import cut.yaml --yes', 7),
+      /^warning: line 5: a comment after \D*\npillars: 2 new.*\nnothing was imported, .*\n$/u,
+    );
   });
 
   test('the editor of another scope is not told the type of a secret', async () => {
@@ -266,10 +287,16 @@ describe('the work of an operator', () => {
 
   test('messages lead on: to the file of a token, and to the pillars of a collection', async () => {
     assert.match(await notesOf('token create ci --role viewer --save ci'), /token is in ci\/token\n/u);
+    assert.match(await run('token create ci --role viewer --save ci', 2), /ci\/token exists/u);
+    assert.match(await run('pillar create a --collection nope --value 1', 7), /to do: .*collection list/u);
     await run('collection create used');
     await run('pillar create a --collection used --value 1');
+    assert.match(
+      await run('pillar replace a --collection used', 5, 'x'),
+      /^colonnade: this pillar is not a secret\n.*pillar set.*pillar seal/u,
+    );
     const refused = await run('collection delete used --yes', 5);
-    assert.match(refused, /to do: .*"colonnade collection get ID" names them/u);
+    assert.match(refused, /to do: .*"colonnade collection get used" names them/u);
   });
 
   test('an import whose client has left stops, changes nothing, and lets the next one in', async () => {

@@ -177,6 +177,12 @@ test("a minion's YAML that is read otherwise than written gets a warning without
   assert.doesNotMatch(notes, /345/u);
 });
 
+test("a secret that a minion's YAML cuts gets a warning, and a plain pillar's comment gets none", async () => {
+  const folder = await folderOf('cut', { 'web-1.yaml': 'a: 1 # note\npin: ab #cd' });
+  const words = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
+  assert.match((await runWithStub(words, DRY_RUN)).notes, /^web-1\.yaml:2: warning: a comment after/u);
+});
+
 test('Ctrl-C at the question says that nothing was imported', async () => {
   const folder = await folderOf('interrupted', { 'lines.json': LINES });
   const { notes } = await runWithStub(['import', path.join(folder, 'lines.json')], DRY_RUN, '\u0003');

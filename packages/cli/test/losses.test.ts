@@ -34,7 +34,8 @@ const ANSWERS: Answers = {
     body: { pid: '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', name: 'key', is_secret: false },
   },
   'POST /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11/seal': { body: {} },
-  'POST /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11/replace': { body: {} },
+  'GET /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12': { etag, body: { is_secret: true } },
+  'POST /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12/replace': { body: {} },
 };
 
 let dir: string;
@@ -52,7 +53,7 @@ const LOSSES: readonly [line: string, says: RegExp][] = [
   ['service set shop --type paid --type sent', /shop loses paid \(schema\) \(types: /u],
   ['master set salt --clear-envs', /salt loses prod, qa /u],
   ['service set shop --clear-types', /shop loses paid \(schema\), sent /u],
-  ['pillar replace 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --value-file rule.yaml', /new value is a mapping/u],
+  ['pillar replace 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12 --value-file rule.yaml', /new value is a mapping/u],
   ['subscription set shop task.*', /shop loses pillar\.\* /u],
   ['collection rule set debian --file rule.yaml', /debian loses its rule \{.*"a\*"\}, and the members/u],
   [
@@ -82,7 +83,7 @@ for (const [line, says] of LOSSES) {
 }
 
 test('a person who has ended the input is warned, since no answer can follow', async () => {
-  const words = ['pillar', 'replace', '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', '--value-file', '-'];
+  const words = ['pillar', 'replace', '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12', '--value-file', '-'];
   assert.match((await runWithStub(words, ANSWERS, '[1]')).notes, /^warning: /u);
 });
 

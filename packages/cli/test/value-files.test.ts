@@ -71,3 +71,20 @@ test('YAML is read as Salt and an import read it', async () => {
   const words = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, 'salt.yaml')];
   assert.equal(valueIn((await runWithStub(words, ANSWERS)).changes), '{"mode":644,"on_boot":true}');
 });
+
+test('only a secret gets a warning where YAML may have cut it', async () => {
+  const file = path.join(dir, 'cut.yaml');
+  await writeFile(file, 'user: a\npassword: #Xy12\n');
+  const create = (...more: string[]) =>
+    runWithStub(['pillar', 'create', 'db', '--root', '--value-file', file, ...more], ANSWERS);
+  assert.match(
+    (await create('--secret')).notes,
+    /^warning: \S+, line 2: a field of the secret is empty\D*\n/u,
+  );
+  assert.equal((await create()).notes, '');
+});
+
+test('a number past 64 bits is told how to become text', async () => {
+  const words = ['pillar', 'create', 'n', '--root', '--value', '12345678901234567890123'];
+  assert.match(String((await runWithStub(words, ANSWERS)).thrown), /--as text/u);
+});

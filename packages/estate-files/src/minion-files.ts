@@ -21,7 +21,7 @@ export function recordsFromMinionFiles(
   const sealed = new Set<string>();
   const seen = new Map<string, string>();
   for (const file of [...files.keys()].sort()) {
-    const pillars = readSls(file, files.get(file) ?? '', notes);
+    const pillars = readSls(file, files.get(file) ?? '', notes, secrets);
     if (Array.isArray(pillars)) {
       problems.push(...pillars);
       continue;

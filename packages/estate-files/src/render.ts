@@ -18,7 +18,12 @@ export type Renderer = {
 /** What was read of an SLS in one rendering, under its name: its own part, as Salt keeps it for a second include. */
 type Seen = Map<string, ValueObject>;
 
-export function createRenderer(files: Files, problems: Problem[], notes: Note[]): Renderer {
+export function createRenderer(
+  files: Files,
+  problems: Problem[],
+  notes: Note[],
+  secrets: readonly string[],
+): Renderer {
   const read = new Map<string, ValueObject | undefined>();
   const told = new Set<string>();
   const tell = (...found: Problem[]) => {
@@ -31,7 +36,8 @@ export function createRenderer(files: Files, problems: Problem[], notes: Note[])
   const readFile = (file: string): ValueObject | undefined => {
     if (read.has(file)) return read.get(file);
     const text = files.get(file);
-    const found = text === undefined ? [{ file, reason: 'is not in the tree' }] : readSls(file, text, notes);
+    const found =
+      text === undefined ? [{ file, reason: 'is not in the tree' }] : readSls(file, text, notes, secrets);
     if (Array.isArray(found)) tell(...found);
     const state = Array.isArray(found) ? undefined : found;
     read.set(file, state);

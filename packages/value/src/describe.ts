@@ -1,9 +1,12 @@
 import { orderedText } from './canonical.ts';
-import type { Respelling } from './typed.ts';
+import { escapeInvisible } from './invisible.ts';
+import type { Omission, Respelling } from './typed.ts';
 import type { Value } from './value.ts';
 
 export const VALUE_TYPES = ['text', 'number', 'boolean', 'null', 'list', 'mapping'] as const;
 export type ValueType = (typeof VALUE_TYPES)[number];
+
+const BLANK_AT_AN_END = /^[^\S\r\ufeff]|[^\S\ufeff]$/u;
 
 export function typeOfValue(value: Value): ValueType {
   if (value === null) return 'null';
@@ -26,21 +29,55 @@ export function describeValue(value: Value): string {
 }
 
 function describeText(text: string): string {
-  const size = `text, ${count([...text].length, 'character')}`;
-  const lines = text.replace(/\n$/u, '').split('\n').length;
-  if (lines > 1) return `${size} in ${lines} lines${text.includes('\r\n') ? ' with CRLF' : ''}`;
-  if (text.endsWith('\n')) return `${size}, ends with a line break`;
-  return text === text.trim() ? size : `${size}, with a blank at an end`;
+  let end = text.length;
+  while (text[end - 1] === '\n' || text[end - 1] === '\r') end -= 1;
+  const body = text.slice(0, end);
+  const lines = body.split('\n').length;
+  const shape = lines > 1 ? ` in ${lines} lines${text.includes('\r\n') ? ' with CRLF' : ''}` : '';
+  const unspaced = body.replaceAll(/\t|\r?\n/gu, '');
+  return [
+    `text, ${count([...text].length, 'character')}${shape}`,
+    lines === 1 && BLANK_AT_AN_END.test(body) && 'with a blank at an end',
+    escapeInvisible(unspaced) !== unspaced && 'holds an invisible character',
+    describeEnding(text.slice(end), lines),
+  ]
+    .filter(Boolean)
+    .join(', ');
+}
+
+/** One line break after several lines is ordinary. */
+function describeEnding(ending: string, lines: number): string | undefined {
+  if (/\r(?!\n)/u.test(ending)) return 'ends with a carriage return';
+  const breaks = ending.split('\n').length - 1;
+  if (breaks > 1) return `ends with ${breaks} line breaks`;
+  return breaks === 1 && lines === 1 ? 'ends with a line break' : undefined;
 }
 
 function count(amount: number, thing: string): string {
   return `${amount} ${thing}${amount === 1 ? '' : 's'}`;
 }
 
-/** Points out a scalar that is stored otherwise than it was written. For a secret, it shows neither form. */
-export function describeRespelling({ written, value }: Respelling, isSecret: boolean): string {
+/**
+ * Points out a scalar that is stored otherwise than it was written. For a secret, it shows neither form.
+ * @param isSecret `perhaps`: the column stands in for the two forms
+ */
+export function describeRespelling(
+  { written, value, column }: Respelling,
+  isSecret: boolean | 'perhaps',
+): string {
+  const which = isSecret === 'perhaps' ? `the unquoted value in column ${column}` : 'an unquoted value';
   const what = isSecret
-    ? `an unquoted value becomes ${nameType(typeOfValue(value))} that is spelled differently`
+    ? `${which} becomes ${nameType(typeOfValue(value))} that is spelled differently`
     : `${written} becomes ${orderedText(value)}`;
   return `${what}; to keep it as text, quote it`;
+}
+
+/** Points out what YAML may have left out of a secret, without showing it. */
+export function describeOmission({ kind }: Omission): string {
+  const what = {
+    empty: 'a field of the secret is empty or only a comment, and becomes null',
+    comment: 'a comment after an unquoted value is left out of the secret',
+    anchor: 'an unused anchor is left out of the secret',
+  }[kind];
+  return `${what}; to keep all of the value, quote it`;
 }

@@ -31,9 +31,15 @@ function decodeUtf8(bytes: Uint8Array): string {
   try {
     return wholeTexts.decode(bytes);
   } catch {
+    if (isUtf16(bytes)) throw errorAt('invalid_utf8', 'the text is UTF-16; save it as UTF-8', '', 0);
     const valid = validPrefix(bytes);
     throw errorAt('invalid_utf8', 'not valid UTF-8', valid, valid.length);
   }
+}
+
+/** Whether bytes begin with the byte order mark of UTF-16, as files of Windows PowerShell do. */
+export function isUtf16([first, second]: Uint8Array): boolean {
+  return (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
 }
 
 function strictDecoder() {

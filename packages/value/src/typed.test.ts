@@ -55,6 +55,26 @@ test('a value is described without its content', () => {
   ]);
 });
 
+test('what nobody sees in a text is named', () => {
+  assert.deepEqual(['pw\n\n', 'pw\u200b', 'pw\r', 'a\nb\r\n\r\n', 'a\tb\nc\n'].map(describeValue), [
+    'text, 4 characters, ends with 2 line breaks',
+    'text, 3 characters, holds an invisible character',
+    'text, 3 characters, ends with a carriage return',
+    'text, 7 characters in 2 lines with CRLF, ends with 2 line breaks',
+    'text, 6 characters in 2 lines',
+  ]);
+});
+
+test('each place where YAML may have cut a password is found, with its line', () => {
+  const cut = ['a: #Xy12', 'b: ab #cd', 'c: &Xy12 z', 'd: {e: ab,cd}', 'f:'];
+  const whole = ['# note', 'g: "ab" # note', 'h: ab#cd', 'i: &used x', 'j: *used', 'k: # note', '  l: null'];
+  const { omissions = [] } = readTyped([...cut, ...whole].join('\n'), asYaml);
+  assert.deepEqual(
+    omissions.map(({ line, kind }) => `${line} ${kind}`),
+    ['1 empty', '2 comment', '3 anchor', '4 empty', '5 empty'],
+  );
+});
+
 test('a name that looks like another is doubted', () => {
   assert.equal(doubtName('pad '), 'the name "pad " begins or ends with a blank');
   assert.equal(doubtName('a\u200bb'), 'the name a\\u200bb holds an invisible character');
@@ -65,4 +85,5 @@ test('the slips of handwritten files are named', () => {
   assert.throws(() => parseValue('[ // note\n1]'), /JSON has no comments \(line 1, column 3\)/u);
   assert.throws(() => parseValue('[1,\n]'), /a comma before the closing bracket \(line 1, column 3\)/u);
   assert.throws(() => readTyped('a: 1\rb: 2', asYaml), /ends with CR alone/u);
+  assert.throws(() => readTyped(Buffer.from('\ufeffa', 'utf16le'), asText), /is UTF-16/u);
 });

@@ -8,16 +8,23 @@ import type { Limits, Value } from './value.ts';
 export type Respelling = {
   /** From 1. */
   line: number;
+  /** From 1, in UTF-16 units. */
+  column: number;
   written: string;
   value: Value;
   /** The keys and positions that lead to it. Only YAML has them. */
   path?: readonly (string | number)[];
 };
 
+/** A place where YAML may have taken a part of a password for its own syntax. */
+export type Omission = Pick<Respelling, 'line' | 'path'> & { kind: 'empty' | 'comment' | 'anchor' };
+
 /** What a person's input means. */
 export type Typed = {
   value: Value;
   respellings: readonly Respelling[];
+  /** Only YAML has them. They are ordinary in a plain value, so only those of a secret get a warning. */
+  omissions?: readonly Omission[];
   /** The input holds no value: only blanks, or only comments of YAML. */
   isEmpty: boolean;
 };
@@ -46,12 +53,16 @@ export const asJson: Format = (text, limits) => {
   const value = parseValue(text, limits);
   const respellings: Respelling[] = [];
   let line = 1;
-  for (const [written] of text.matchAll(STRING_NUMBER_OR_LINE_END)) {
+  let lineStart = 0;
+  for (const { 0: written, index } of text.matchAll(STRING_NUMBER_OR_LINE_END)) {
     if (written.startsWith('"')) continue;
-    if (written.trim() === '') line += 1;
-    else if (!/^(?:0|-?[1-9]\d*)$/u.test(written)) {
+    if (written.trim() === '') {
+      line += 1;
+      lineStart = index + written.length;
+    } else if (!/^(?:0|-?[1-9]\d*)$/u.test(written)) {
       const number = parseValue(written);
-      if (orderedText(number) !== written) respellings.push({ line, written, value: number });
+      if (orderedText(number) !== written)
+        respellings.push({ line, column: index - lineStart + 1, written, value: number });
     }
   }
   return { value, respellings, isEmpty: false };

@@ -10,7 +10,7 @@ const REFUSED_CHARACTER = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ufeff\
 
 const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
   '\r': 'a line that ends with CR alone; save the file with LF or CRLF line ends',
-  '\0': 'a NUL character',
+  '\0': 'a NUL character; if the file is UTF-16, save it as UTF-8',
   '\ufeff': 'a byte order mark; save the file without it',
 };
 

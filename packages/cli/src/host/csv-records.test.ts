@@ -67,3 +67,12 @@ test('a name of `pillar list` keeps its blank, and what is read otherwise than w
     [3, 4],
   );
 });
+
+test('a secret that loses its apostrophe gets a warning', () => {
+  const text = "target,name,value,secret\nroot,a,'-Xy9,yes\nroot,b,'-Xy9,no\nroot,c,'Xy9,yes";
+  assert.deepEqual(valuesOf(text), ['-Xy9', '-Xy9', "'Xy9"]);
+  assert.deepEqual(
+    recordsFromCsv(text).notes.map(({ line }) => line),
+    [2],
+  );
+});

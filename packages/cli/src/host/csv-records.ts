@@ -85,12 +85,14 @@ export function recordsFromCsv(text: string) {
     line,
     reason: 'skipped: it is above the header',
   }));
-  for (const { line, cells } of table.rows) {
+  for (const { line, cells, written } of table.rows) {
     try {
       const row = byTitle(titles, cells);
       const record = kind.recordOf(row, (why) => notes.push({ line, reason: `warning: ${why}` }));
       if (titles.includes('value') && row.name !== (cells[titles.indexOf('name')] ?? ''))
         notes.push({ line, reason: 'warning: the blank at an end of the name is left out' });
+      if (record?.is_secret === true && row.value !== (written[titles.indexOf('value')] ?? ''))
+        notes.push({ line, reason: APOSTROPHE_WARNING });
       if (mayBeDate(row)) notes.push({ line, reason: DATE_WARNING });
       if (record === undefined) notes.push({ line, reason: 'skipped: the secret is masked' });
       else records.push({ line, record });
@@ -102,6 +104,8 @@ export function recordsFromCsv(text: string) {
   return { records, problems, notes };
 }
 
+const APOSTROPHE_WARNING =
+  'warning: an apostrophe that guards a formula is left out of the secret; if it belongs to the secret, write one more';
 const DATE_WARNING =
   'warning: the value may be a date that the spreadsheet saved as a number; write it as 2026-12-24, or write json in a column "type"';
 

@@ -2,7 +2,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { CsvError, parse } from 'csv-parse/sync';
 import { unguard } from '../terminal/csv.ts';
 
-type Row = { line: number; cells: string[] };
+/** `written` has the cells with the apostrophes that guard formulas. */
+type Row = { line: number; cells: string[]; written: string[] };
 /** Titles are in lower case, with underscores for blanks. */
 export type CsvTable = { head: Row; rows: Row[]; above: Row[] };
 
@@ -59,7 +60,8 @@ function readRows(
       record_delimiter: ['\r\n', '\n', '\r'],
       relax_column_count: true,
       on_record(cells) {
-        if (!EMPTY_OR_FENCE.test(cells.join('').trim())) rows.push({ line, cells: cells.map(unguard) });
+        if (!EMPTY_OR_FENCE.test(cells.join('').trim()))
+          rows.push({ line, cells: cells.map(unguard), written: cells });
         // The library counts CRLF inside a cell as two lines.
         line += cells.join(' ').split(/\r\n?|\n/u).length;
         return cells;

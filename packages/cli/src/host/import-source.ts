@@ -10,8 +10,8 @@ import {
   recordsFromSaltTree,
   type StoredCollection,
 } from '@colonnade/estate-files';
-import { fromPlain, orderedText } from '@colonnade/value';
-import { refuseFile, usageError } from '../errors.ts';
+import { fromPlain, isUtf16, orderedText } from '@colonnade/value';
+import { refusal, refuseFile, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { formatOfFile, readTextFile } from '../terminal/input.ts';
 import { recordsFromCsv } from './csv-records.ts';
@@ -275,7 +275,9 @@ async function readText(place: string, maxBytes: number): Promise<string> {
       if (bytes > maxBytes) throw usageError(`${place} is too large to be read here`);
       chunks.push(chunk as Buffer);
     }
-    return new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks));
+    const content = Buffer.concat(chunks);
+    if (isUtf16(content)) throw refusal(`${place} is UTF-16; save it as UTF-8`);
+    return new TextDecoder('utf-8', { fatal: true }).decode(content);
   } catch (thrown) {
     if (thrown instanceof ColonnadeError) throw thrown;
     if (thrown instanceof TypeError) throw usageError(`${place} is not UTF-8`);

@@ -122,8 +122,7 @@ async function listSource(
   if (list === undefined) return { format: 'json', open: async () => each([bytes]) };
   const records = list.value as readonly Value[];
   checkCount(file, records.length);
-  // Any record may be a secret.
-  pointOut(out, file, list.respellings, true);
+  pointOut(out, file, list, 'perhaps');
   if (records.length === 0) throw usageError(`${file} holds no record`);
   const lines = records.map((one) => Buffer.from(`${orderedText(one)}\n`));
   return { format: 'json', open: async () => each(lines), describe: String };

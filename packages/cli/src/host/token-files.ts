@@ -2,6 +2,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
+import { refusal } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { allFields, show, textOf } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
@@ -24,7 +25,9 @@ export async function checkFolder(dir: string, names: readonly string[]): Promis
       await rm(file);
     }
   } catch (thrown) {
-    const { code, message } = thrown as NodeJS.ErrnoException;
+    const { code, message, syscall, path: file } = thrown as NodeJS.ErrnoException;
+    if (code === 'EEXIST' && syscall === 'open')
+      throw refusal(`${file} exists, and is never overwritten; name another folder`);
     throw new ColonnadeError('misconfigured', `new files cannot be created in ${dir}: ${code ?? message}`);
   }
 }

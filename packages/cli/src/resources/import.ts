@@ -170,6 +170,7 @@ async function showReport(session: Session, report: Report, { describe }: Import
     out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} as they are`);
   }
   if (counted.length + problems.length === 0) out.note('the file has no records to import');
+  if (!report.acceptable) out.note('nothing was imported, because a record is refused');
 }
 
 function lacksKind({ field, detail }: Report['problems'][number]): boolean {

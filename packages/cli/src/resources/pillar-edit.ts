@@ -43,7 +43,7 @@ export const pillarEdit = defineCommand({
         'value_invalid',
         'the file is empty, so nothing was stored; for no value, write null',
       );
-    pointOut(session.out, name, respellings, false);
+    pointOut(session.out, name, { respellings }, false);
     if (valuesIdentical(before, value)) return session.out.note('nothing was changed');
     const request = { params, body: { value }, headers: conditionOn(etag) };
     const answer = await api.call('PUT /pillars/:pid', request).catch(async (thrown) => {

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { hasEncMarker } from '@colonnade/contracts';
+import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
 import { describeValue, nameType, orderedText, typeOfValue } from '@colonnade/value';
 import { apiCommand, conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
@@ -10,11 +10,12 @@ import {
   PLAIN_VALUE_OPTION,
   pointOutName,
   readValue,
+  SECRET_DETAILS,
   VALUE_DETAILS,
   VALUE_OPTIONS,
 } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
-import { inOldType, typeWarning } from './secret-type.ts';
+import { inOldType, refuseJsonAsText, typeWarning } from './secret-type.ts';
 import { PILLAR, PILLAR_ARGUMENT, requireTarget, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 /** What reads or writes the value of a pillar. */
@@ -71,7 +72,7 @@ export const PILLAR_VALUES = [
   defineCommand({
     path: 'pillar replace',
     summary: 'replace the value of a secret in one step',
-    details: `The secret keeps its pid and target. It keeps its type if the input is JSON of that type. ${VALUE_DETAILS}`,
+    details: `The secret keeps its pid and target. It keeps its type if the input is JSON of that type. ${SECRET_DETAILS}`,
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
     examples: [
@@ -82,7 +83,9 @@ export const PILLAR_VALUES = [
     async run(session, given) {
       const api = session.api();
       const params = { pid: await resolvePid(api, given) };
-      const etag = given.options['if-match'] ?? (await api.call('GET /pillars/:pid', { params })).etag;
+      const pillar = await api.call('GET /pillars/:pid', { params });
+      if (!pillar.is_secret) throw new ColonnadeError('conflict', 'this pillar is not a secret');
+      const etag = given.options['if-match'] ?? pillar.etag;
       // Asked for only when there is something to replace.
       const typed = await readValue(session.out, given.options, { isSecret: true });
       const isSealed = hasEncMarker(typed);
@@ -90,6 +93,7 @@ export const PILLAR_VALUES = [
       const found = isSealed ? undefined : await api.tryCall('GET /pillars/:pid/type', { params });
       const old = found?.type ?? undefined;
       const value = inOldType(session.out, typed, old, given.options);
+      refuseJsonAsText(value, old, given.options);
       const text = isSealed ? undefined : typeWarning(value, old, given.options);
       if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, given.options.yes);
       const answer = await api.call('POST /pillars/:pid/replace', {

@@ -1,6 +1,17 @@
-import { nameType, tryJson, typeOfValue, type Value, type ValueType } from '@colonnade/value';
+import { ColonnadeError } from '@colonnade/contracts';
+import {
+  asJson,
+  nameType,
+  tryJson,
+  typeOfValue,
+  type Value,
+  ValueError,
+  type ValueType,
+} from '@colonnade/value';
 import { formatNamedBy, pointOut, type ValueOptions } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
+
+const BEGINS_AS_JSON = /^\s*[[{]/u;
 
 /**
  * Reads text without a named format as JSON, if that gives the type of the secret that it replaces. A lone number that
@@ -16,8 +27,32 @@ export function inOldType(
   const read = tryJson(value);
   if (read === undefined || typeOfValue(read.value) !== old) return value;
   if (old === 'number' && read.respellings.length > 0) return value;
-  pointOut(out, 'the new value', read.respellings, true);
+  pointOut(out, 'the new value', read, true);
   return read.value;
+}
+
+/** The input as it was given, if it was read as text only because no --as says otherwise. */
+function unparsedText(value: Value, options: ValueOptions): string | undefined {
+  const isUnparsed = options.as === undefined && (formatNamedBy(options) ?? 'text') === 'text';
+  return isUnparsed && typeof value === 'string' ? value : undefined;
+}
+
+/** Refuses to replace a mapping or a list with text that was meant as JSON. @throws ColonnadeError `value_invalid` */
+export function refuseJsonAsText(value: Value, old: ValueType | undefined, options: ValueOptions): void {
+  const text = unparsedText(value, options);
+  if ((old !== 'mapping' && old !== 'list') || text === undefined || !BEGINS_AS_JSON.test(text)) return;
+  const refuse = (why: string, how: string) =>
+    new ColonnadeError(
+      'value_invalid',
+      `the secret is ${nameType(old)}, and the new value ${why}; nothing was stored: ${how}, or give --as text`,
+    );
+  try {
+    throw refuse(`is text that reads as ${nameType(typeOfValue(asJson(text).value))}`, 'give --as json');
+  } catch (thrown) {
+    throw thrown instanceof ValueError
+      ? refuse(`is not valid JSON: ${thrown.message}`, 'correct it')
+      : thrown;
+  }
 }
 
 /**
@@ -32,15 +67,19 @@ export function typeWarning(
   const type = typeOfValue(value);
   if (options.as !== undefined || type === old) return undefined;
   if (old !== undefined) {
-    const how = `--as ${old === 'text' ? 'text' : 'json'} keeps the type`;
-    return `the secret is ${nameType(old)}, and becomes ${nameType(type)} (${how})`;
+    const change = `the secret is ${nameType(old)}, and becomes ${nameType(type)}`;
+    if (old === 'text') return `${change} (--as text keeps the type)`;
+    const json = tryJson(unparsedText(value, options) ?? '');
+    return json !== undefined && typeOfValue(json.value) === old
+      ? `${change} (--as json keeps the type)`
+      : change;
   }
   const doubt = (why: string) => `the secret may change its type (the new value is ${why})`;
   if (typeof value !== 'string')
     return doubt(
       `${nameType(type)}, as the name of ${options['value-file']} says; if the old one was text, give --as text`,
     );
-  const read = /^\s*[[{]/u.test(value) ? tryJson(value) : undefined;
+  const read = BEGINS_AS_JSON.test(value) ? tryJson(value) : undefined;
   return (
     read &&
     doubt(`text that reads as JSON; if the old one was ${nameType(typeOfValue(read.value))}, give --as json`)

@@ -7,11 +7,11 @@ import {
   asJsonOrText,
   asText,
   asYaml,
+  describeOmission,
   describeRespelling,
   describeValue,
   doubtName,
   isMapping,
-  type Respelling,
   readTyped,
   type Typed,
   type Value,
@@ -46,8 +46,10 @@ export const PLAIN_VALUE_OPTION = {
   },
 } satisfies Record<string, OptionSpec>;
 
-export const VALUE_DETAILS =
-  'The value comes from --value, --value-file or standard input. Otherwise a terminal asks for it, and hides a secret. A text of several lines stays byte for byte; a single line loses its line end. Empty input is refused.';
+const INPUT_DETAILS =
+  'Otherwise a terminal asks for it, and hides a secret. A text of several lines stays byte for byte; a single line loses its line end. Empty input is refused.';
+export const VALUE_DETAILS = `The value comes from --value, --value-file or standard input. ${INPUT_DETAILS}`;
+export const SECRET_DETAILS = `The value comes from --value-file or standard input. ${INPUT_DETAILS}`;
 
 export type ValueOptions = {
   value?: string | undefined;
@@ -55,7 +57,7 @@ export type ValueOptions = {
   as: string | undefined;
 };
 
-/** One input gets at most this many warnings of respellings. */
+/** One input gets at most this many warnings. */
 const MOST_POINTED_OUT = 10;
 
 /**
@@ -70,7 +72,8 @@ export async function readValue(
 ): Promise<Value> {
   const { input, where } = await takeInput(options, isSecret);
   const format = formatNamedBy(options) ?? (isSecret ? 'text' : undefined);
-  const { value, respellings, isEmpty } = parseInput(input, format, where);
+  const typed = parseInput(input, format, where);
+  const { value, isEmpty } = typed;
   if (typeof value === 'string' && Buffer.byteLength(value) > LIMITS.valueBytes) throw tooLarge(where);
   const isAskedFor = options.value !== undefined && options.as !== undefined;
   if (isEmpty && !isAskedFor) {
@@ -79,7 +82,7 @@ export async function readValue(
       throw new ColonnadeError('value_invalid', `${where} is empty, so nothing was stored; ${how}`);
     out.note(`warning: ${where} is empty`);
   }
-  pointOut(out, where, respellings, isSecret);
+  pointOut(out, where, typed, isSecret);
   const isCut = format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
   if (isCut && where === options['value-file']) out.note(`${where} has one line; its line end is left out`);
   return value;
@@ -122,7 +125,7 @@ function parseInput(input: string | Buffer, format: FormatName | undefined, wher
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
     if (Buffer.byteLength(input) > limits.maxBytes) throw tooLarge(where);
-    const mayBeText = format !== 'yaml' && thrown.code === 'syntax';
+    const mayBeText = format !== 'yaml' && (thrown.code === 'syntax' || thrown.code === 'number_range');
     throw asInvalid(thrown, where, mayBeText ? ' (for plain text: --as text)' : '');
   }
 }
@@ -134,20 +137,22 @@ function tooLarge(where: string): ColonnadeError {
   );
 }
 
-/** Warns of each scalar that is stored otherwise than it was written. */
+/** Warns of each scalar that is stored otherwise than it was written, and of what YAML left out of a secret. */
 export function pointOut(
   out: Notes,
   where: string,
-  respellings: readonly Respelling[],
-  isSecret: boolean,
+  { respellings, omissions = [] }: Pick<Typed, 'respellings' | 'omissions'>,
+  isSecret: boolean | 'perhaps',
 ): void {
-  for (const one of respellings.slice(0, MOST_POINTED_OUT)) {
+  const found = [...(isSecret === true ? omissions : []), ...respellings];
+  for (const one of found.slice(0, MOST_POINTED_OUT)) {
     const place = where === '--value' ? where : `${where}, line ${one.line}`;
+    const what = 'kind' in one ? describeOmission(one) : describeRespelling(one, isSecret);
     const other = where === '--value' ? ', or give --as text' : '';
-    out.note(`warning: ${place}: ${describeRespelling(one, isSecret)}${other}`);
+    out.note(`warning: ${place}: ${what}${other}`);
   }
-  if (respellings.length > MOST_POINTED_OUT)
-    out.note(`warning: ${where}: ${respellings.length - MOST_POINTED_OUT} more of that kind`);
+  if (found.length > MOST_POINTED_OUT)
+    out.note(`warning: ${where}: ${found.length - MOST_POINTED_OUT} more of that kind`);
 }
 
 /** Warns of a name that looks like another name. */
@@ -175,10 +180,10 @@ export async function readNamedValues(
 ): Promise<NamedValue[]> {
   const { values, secrets } = options;
   const rows = (file: string, text: string | Buffer, is_secret: boolean) => {
-    const { value: found, respellings } = parseDocument(file, text);
+    const { value: found, ...findings } = parseDocument(file, text);
     if (!isMapping(found))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
-    pointOut(out, nameOf(file), respellings, is_secret);
+    pointOut(out, nameOf(file), findings, is_secret);
     for (const name of Object.keys(found)) pointOutName(out, name);
     return Object.entries(found).map(([name, value]) => ({ name, value, is_secret }));
   };
@@ -200,8 +205,8 @@ export function describeSecrets(out: Notes, saved: readonly NamedValue[]): void 
  * @param out for a document that holds a user's values: is told what is stored otherwise than it was written
  */
 export async function readDocument(file: string, out?: Notes): Promise<Value> {
-  const { value, respellings } = parseDocument(file, await readInput(file));
-  if (out !== undefined) pointOut(out, nameOf(file), respellings, false);
+  const { value, ...findings } = parseDocument(file, await readInput(file));
+  if (out !== undefined) pointOut(out, nameOf(file), findings, false);
   return value;
 }
 

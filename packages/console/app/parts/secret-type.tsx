@@ -10,6 +10,7 @@ import {
 import { useState } from 'preact/hooks';
 import { call } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
+import { readEntry } from '../lib/typed.ts';
 
 /**
  * Keeps a secret from changing its type unnoticed. `isSettled`: it may be saved. `notice` says what would be saved,
@@ -54,6 +55,13 @@ function doubtOf(value: Value, old: ValueType | null): string | undefined {
   const spelled = read && typeOfValue(read.value);
   const hint = spelled && ` For ${nameType(spelled)}, choose “Read as JSON”.`;
   if (old !== null)
-    return `The secret is ${nameType(old)}, and would become ${nameType(type)}.${spelled === old ? hint : ''}`;
+    return `The secret is ${nameType(old)}, and would become ${nameType(type)}.${spelled === old ? hint : jsonFaultOf(value)}`;
   return spelled === 'mapping' || spelled === 'list' ? `This text reads as JSON.${hint}` : undefined;
+}
+
+/** Why a text that begins as JSON is none. Empty for every other value. */
+function jsonFaultOf(text: Value): string {
+  if (typeof text !== 'string' || !/^\s*[[{]/u.test(text)) return '';
+  const { fault } = readEntry({ text, isJson: true }, true);
+  return fault === undefined ? '' : ` It is not valid JSON: ${fault}.`;
 }

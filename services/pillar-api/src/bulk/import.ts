@@ -132,7 +132,7 @@ async function* plan(
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);
       if (planned.change !== undefined) lookup.note(planned.change);
-      if ('record' in read) warn(warningsOf(line, record, read.respellings ?? []));
+      if ('record' in read) warn(warningsOf(line, record, read));
       yield { line, planned };
     } catch (thrown) {
       settle(line, thrown);

@@ -12,6 +12,8 @@ import {
 import {
   asJson,
   asYaml,
+  isUtf16,
+  type Omission,
   type Respelling,
   readTyped,
   type Typed,
@@ -19,11 +21,11 @@ import {
   ValueError,
 } from '@colonnade/value';
 
+/** What the reader found in one record, with the lines of the whole file. */
+export type Findings = Partial<Pick<Typed, 'respellings' | 'omissions'>>;
+
 /** A record, or what is wrong with it; `line` is where it begins, from 1. */
-export type ReadRecord = { line: number } & (
-  | { record: BulkRecord; respellings?: readonly Respelling[] }
-  | { fault: ColonnadeError }
-);
+export type ReadRecord = { line: number } & (({ record: BulkRecord } & Findings) | { fault: ColonnadeError });
 
 /** Reading for so long without a break would keep others waiting. Milliseconds. */
 const TURN_MS = 10;
@@ -74,6 +76,8 @@ function decode(decoder: TextDecoder, line: number, chunk?: Uint8Array): string 
   try {
     return chunk === undefined ? decoder.decode() : decoder.decode(chunk, { stream: true });
   } catch {
+    if (line === 1 && chunk !== undefined && isUtf16(chunk))
+      throw new ColonnadeError('bad_request', 'the body is UTF-16; save it as UTF-8');
     throw new ColonnadeError('bad_request', `the body is not UTF-8 (in line ${line} or soon after it)`);
   }
 }
@@ -115,14 +119,19 @@ function* readText(text: string, line: number, format: BulkFormat): Generator<Re
   if (tree === null && format === 'yaml') return;
   const isList = Array.isArray(tree);
   // JSON has no paths, so the first record of a line gets all its respellings.
-  const byRecord = Map.groupBy(typed.respellings, ({ path }) => (isList ? (path?.[0] ?? 0) : 0));
+  const byRecord = <T extends Omission | Respelling>(found: readonly T[]) =>
+    Map.groupBy(
+      found.map((one) => ({ ...one, line: line + one.line - 1 })),
+      ({ path }) => (isList ? (path?.[0] ?? 0) : 0),
+    );
+  const fieldOf = ({ path }: Omission | Respelling) => path?.[isList ? 1 : 0];
+  const respelled = byRecord(typed.respellings.filter((one) => fieldOf(one) !== 'is_secret'));
+  const omitted = byRecord(typed.omissions?.filter((one) => fieldOf(one) === 'value') ?? []);
   for (const [index, one] of (isList ? tree : [tree]).entries()) {
     const read = decodeRecord(one, line);
-    const respellings = byRecord
-      .get(index)
-      ?.filter(({ path }) => path?.[isList ? 1 : 0] !== 'is_secret')
-      .map((found) => ({ ...found, line: line + found.line - 1 }));
-    yield respellings === undefined ? read : { ...read, respellings };
+    yield 'fault' in read
+      ? read
+      : { ...read, respellings: respelled.get(index) ?? [], omissions: omitted.get(index) ?? [] };
   }
 }
 

@@ -1,17 +1,22 @@
 import type { BulkRecord, Call, ImportReport } from '@colonnade/contracts';
-import { describeRespelling, doubtName, nameType, type Respelling } from '@colonnade/value';
+import { describeOmission, describeRespelling, doubtName, nameType } from '@colonnade/value';
 import type { Kms } from '../kms/kms.ts';
 import { findTypes } from '../secrets/types.ts';
 import type { Step } from './planned.ts';
+import type { Findings } from './read-records.ts';
 
 export type Warning = ImportReport['warnings'][number] & { isOfSecret: boolean };
 
 /** What in a record may not be stored as it was meant. Audit records hold the report, so no warning repeats a value. */
-export function warningsOf(line: number, record: BulkRecord, respellings: readonly Respelling[]): Warning[] {
+export function warningsOf(
+  line: number,
+  record: BulkRecord,
+  { respellings = [], omissions = [] }: Findings,
+): Warning[] {
   const isOfSecret = record.kind === 'pillar' && record.is_secret === true;
   const respelled = respellings.map((one) => ({
     line: one.line,
-    detail: describeRespelling(one, true),
+    detail: describeRespelling(one, isOfSecret || 'perhaps'),
     isOfSecret,
   }));
   if (record.kind !== 'pillar') return respelled;
@@ -19,6 +24,11 @@ export function warningsOf(line: number, record: BulkRecord, respellings: readon
   const doubts = [doubtName(record.name), isEmpty ? 'the secret is empty' : undefined];
   return [
     ...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isOfSecret }])),
+    ...(isOfSecret ? omissions : []).map((one) => ({
+      line: one.line,
+      detail: describeOmission(one),
+      isOfSecret,
+    })),
     ...respelled,
   ];
 }
