@@ -245,6 +245,20 @@ groups:
         annotations:
           summary: "{{ $labels.about }} has dead letters."
           runbook: docs/monitoring.md#what-health-checks
+      - alert: WebhookFails
+        expr: max by (about) (colonnade_health_problem{check="webhook"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The webhook of {{ $labels.about }} gets no events."
+          runbook: docs/monitoring.md#what-health-checks
+      - alert: EventHooksFail
+        expr: max by (about) (colonnade_health_problem{check="failed_events"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Events are {{ $labels.about }}, because their hooks failed."
+          runbook: docs/monitoring.md#what-health-checks
       - alert: OwnCertificateExpires
         expr: max by (about) (colonnade_health_problem{check="own_certificate"})
         for: 2m

@@ -401,7 +401,7 @@ test('of a consumer that is not there the reader is told how to make it', async 
     },
     stop.signal,
   );
-  assert.match(await promise, /^AUDIT webhook cannot be read: 503; .*scripts\/provision\.ts streams/u);
+  assert.match(await promise, /^AUDIT webhook cannot be read: 503; .*lib\/provision\.cjs streams/u);
   stop.abort();
   await done;
 });

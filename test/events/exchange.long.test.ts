@@ -154,6 +154,7 @@ describe('the exchange', { concurrency: 3 }, () => {
       });
       assert.equal(state.last_error, `HTTP ${status}`);
       assert.ok(state.last_success_at);
+      assert.match((await admin('GET /health')).text, /The webhook of paused is paused until/u);
       assert.equal(
         Math.round((Date.parse(state.paused_until) - Date.parse(state.last_error_at)) / 60_000),
         status === 410 ? 60 : 50,
@@ -489,6 +490,9 @@ test("an admin has the hooks of a service's event run again, also when the strea
   await eventually('the dead letter', async () =>
     (await readFile(world.stack.hooks.logFile, 'utf8')).includes('dead letter'),
   );
+  await eventually('its problem', async () =>
+    /has given up the hooks of 1 event/u.test((await admin('GET /health')).text),
+  );
   await writeFile(failing.flag, '');
   const [{ number }] = (await admin('GET /events?match=hooked:*')).items;
   await host.receive(1);
@@ -641,6 +645,10 @@ describe('a small stream', () => {
       }
       assert.ok(accepted.push(id) < 32);
     }
+    const metrics = await fetch(`${world.stack.api.url}/metrics`, {
+      headers: { authorization: `Bearer ${world.stack.secrets.adminToken}` },
+    });
+    assert.match(await metrics.text(), /service_events_total\{outcome="stream_full"/u);
     await passThrough(other, 1);
     assert.equal((await stateOf('away')).waiting_in_streams, accepted.length);
     const got = await away.receive(20 + accepted.length);

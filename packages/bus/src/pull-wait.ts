@@ -10,7 +10,7 @@ export type PullResult<T> = { messages: T[]; end: PullEnd };
 function faultText(what: string, code: number, description: string): string {
   const said = `${what} cannot be read: ${code} ${description}`.trim();
   if (code !== 503 && !/deleted/iu.test(description)) return said;
-  return `${said}; if JetStream runs, this consumer is missing: provision the streams again (scripts/provision.ts streams)`;
+  return `${said}; if JetStream runs, this consumer is missing: provision the streams again (node lib/provision.cjs streams)`;
 }
 
 /** One request for messages that is under way. */

@@ -21,6 +21,14 @@ test('advice fits its error, or is left out', () => {
   assert.equal(adviceFor(refusal('not confirmed'), here), undefined);
 });
 
+test('advice on events blames neither roles nor NATS', () => {
+  assert.equal(ofApi('events publish', 'forbidden', 'type: the service may not publish it.'), undefined);
+  assert.doesNotMatch(
+    ofApi('events receive', 'bus_unavailable', 'the exchange does not answer') ?? '',
+    /NATS/u,
+  );
+});
+
 test('every command that advice names exists', () => {
   const advice = ERROR_CODES.map((code) => ofApi('pillar set', code)).join('.');
   for (const [, words = ''] of advice.matchAll(/colonnade ([a-z ]+)/gu)) assert.ok(hasCommand(words), words);

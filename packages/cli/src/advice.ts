@@ -86,6 +86,9 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
 
 /** What a person can do about an error, beyond what its message says. Undefined: nothing fits. */
 export function adviceFor(error: ColonnadeError, where: Circumstances): string | undefined {
+  if (/the service may not publish it|^the stream \w+ is full for /u.test(error.message)) return undefined;
+  if (error.message.endsWith('the exchange does not answer'))
+    return 'start or restart the nats-server of the exchange; "colonnade health" shows whether it answers';
   const advice = ADVICE[error.code];
   return typeof advice === 'function' ? advice(error, where) : advice;
 }

@@ -6,7 +6,7 @@ import { makeToken, SAVE_OPTION } from './host/token-files.ts';
 import type { Session } from './session.ts';
 import { allFields, type Columns, type Field, LIMIT_OPTION, show, showList } from './terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, type SideEffect } from './terminal/losses.ts';
-import { confirm, YES_OPTION } from './terminal/prompt.ts';
+import { canAsk, confirm, YES_OPTION } from './terminal/prompt.ts';
 
 export const IF_MATCH_OPTION = {
   'if-match': {
@@ -101,9 +101,13 @@ export function apiCommand<
       const needsRecord = etag === undefined || effect !== undefined;
       const before = needsRecord ? await readTagged(api, calls, params, mayBeMissing) : undefined;
       const headers = ifMatch === undefined && etag === undefined ? {} : conditionOn(etag ?? before?.etag);
-      await confirmLoss(session.out, effect?.(before ?? {}, given, sent as Body<Name>), yes === true);
+      const tell = () =>
+        confirmLoss(session.out, effect?.(before ?? {}, given, sent as Body<Name>), yes === true);
+      if (canAsk()) await tell();
       const call = async () => {
         const answer = await api.call(calls, { params, query: asked, body: sent, headers });
+        // A request that is refused loses nothing, so a script is warned afterwards.
+        if (!canAsk()) await tell();
         return (answer ?? { [idField]: id }) as Answer<Name> & ValueObject;
       };
       if (makesToken) return await makeToken(session, save, call);

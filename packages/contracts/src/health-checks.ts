@@ -24,7 +24,13 @@ export const HEALTH_CHECKS = {
   outbox: { kind: 'stream', alert: 'EventsWait', summary: 'Events wait in the @.' },
   inbox: { kind: 'stream', alert: 'InboxFills', summary: 'The inbox of @ is nearly full.' },
   dead_letters: { kind: 'stream', alert: 'SubscriberHasDeadLetters', summary: '@ has dead letters.' },
+  webhook: { kind: 'stream', alert: 'WebhookFails', summary: 'The webhook of @ gets no events.' },
   hook: { kind: 'hook', alert: 'HookFails', summary: 'A hook of @ failed.' },
+  failed_events: {
+    kind: 'hook',
+    alert: 'EventHooksFail',
+    summary: 'Events are @, because their hooks failed.',
+  },
   generation: { kind: 'generation', alert: 'GenerationFails', summary: 'The @ generation failed.' },
   own_certificate: {
     kind: 'certificate',
@@ -45,3 +51,9 @@ export type HealthCheckName = keyof typeof HEALTH_CHECKS;
 /** What `health`, `status` and `doctor` advise when NATS stores nothing. */
 export const RESTART_NATS =
   'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
+
+/** How to make a stream larger, in each kind of installation. */
+export function adviseMoreSpace(stream: 'events' | 'audit'): string {
+  const setting = `${stream.toUpperCase()}_MAX_MIB for "colonnade start" or "node lib/provision.cjs streams"`;
+  return `For more space, raise ${setting}, or streams.${stream}_mib in colonnade.yaml.`;
+}

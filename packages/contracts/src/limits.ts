@@ -94,6 +94,8 @@ export const LIMITS = {
   freeDiskBytes: 2 * 1024 ** 3,
   /** Age of the last backup at which `colonnade health` and `doctor` warn. A weekly job may be a day late. */
   backupAgeMs: 8 * 86_400_000,
+  /** Time for which a webhook fails or is paused before `colonnade health` warns. */
+  healthWebhookMs: 300_000,
   /** Latest runs of each event in which `colonnade health` looks for a failed hook. */
   healthHookRuns: 50,
   /** Differences shown between two values. */

@@ -18,8 +18,10 @@ export const zVitals = z.object({
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
   /** The streams that left its last message unanswered, and when it sent that message. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
+  /** Of hook-runner: the events of services whose hooks have failed, and have not succeeded since. */
+  failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
 });
 export type Vitals = z.infer<typeof zVitals>;
 
 /** The part of the vitals that a service hands to the bus. */
-export type OwnVitals = Partial<Pick<Vitals, 'disks' | 'certificates' | 'master_tokens'>>;
+export type OwnVitals = Partial<Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'failed_events'>>;

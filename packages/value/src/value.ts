@@ -55,7 +55,7 @@ export function checkText(text: string): string {
 
 /** Returns the integer if it fits signed 64 bits; throws `number_range` otherwise. */
 export function checkInteger(integer: bigint): bigint {
-  if (!fitsInt64(integer)) throw new ValueError('number_range', 'an integer past 64 bits');
+  if (!fitsInt64(integer)) throw new ValueError('number_range', 'an integer past signed 64 bits');
   return integer;
 }
 

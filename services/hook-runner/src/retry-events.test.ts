@@ -92,6 +92,7 @@ async function startWorld() {
       }
     },
     askAgain: () => retryAsAsked(store.retries, { seq: 7 }),
+    count: () => store.retries.count(),
     forget: () => store.retries.forgetBefore(nowMs),
     repair: () => writeFile(path.join(dir, 'up'), ''),
     out: async () => (await readFile(path.join(dir, 'out'), 'utf8')).trim().split('\n').join(' '),
@@ -144,10 +145,13 @@ test('on a full disk a due retry cannot be postponed, and the job pauses all the
 
 test('an admin can retry a dead letter that the stream no longer has, and a letter says that it succeeded', async () => {
   await using world = await startWorld();
+  assert.deepEqual(world.count(), { waiting: 1, given_up: 0 });
   await world.pass(DAY_MS);
+  assert.deepEqual(world.count(), { waiting: 0, given_up: 1 });
   await world.repair();
   world.askAgain();
   await world.pass(1);
+  assert.deepEqual(world.count(), { waiting: 0, given_up: 0 });
   const { detail, seq, subject } = decode(zDeadLetter, world.letters[1]?.payload ?? '');
   assert.deepEqual([detail, seq, subject], [HOOKS_SUCCEEDED, 7, 'x']);
   assert.throws(world.askAgain, { code: 'not_found' });

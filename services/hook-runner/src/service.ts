@@ -22,6 +22,7 @@ import { type LeaderParts, leaderJobs, leadJob } from './jobs.ts';
 import { prepareFolders } from './prepare-folders.ts';
 import { retryRoute } from './retry-events.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
+import type { EventRetries } from './store/event-retries.ts';
 import type { RunStore } from './store/run-store.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
@@ -114,7 +115,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
     retryRoute(retries),
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),
   ];
-  await using _served = await serve(bus, routes, config.stateDir, telemetry);
+  await using _served = await serve(bus, routes, config.stateDir, telemetry, retries);
   await untilAborted(stop.taking);
   // Requests are answered until the last hook has ended.
   await jobs[Symbol.asyncDispose]();
@@ -125,9 +126,11 @@ function serve(
   routes: readonly Route[],
   stateDir: string,
   telemetry: Telemetry,
+  retries: Pick<EventRetries, 'count'>,
 ): Promise<ServedService> {
   const description = 'Compiles policies, and runs the executables of hooks.d.';
-  const readVitals = createVitalsReader({ folders: [stateDir] });
+  const readOfHost = createVitalsReader({ folders: [stateDir] });
+  const readVitals = async () => ({ ...(await readOfHost()), failed_events: retries.count() });
   return bus.serve(
     { name: 'hook-runner', version: '0.1.0', description, readVitals, onHandled: telemetry.handled },
     routes,

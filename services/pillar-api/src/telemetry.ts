@@ -63,7 +63,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     suppressedUnrecorded(e: { total: number; error: unknown }): void {
       logger.error({ total: e.total, err: e.error }, 'no audit record of the denials beyond the limit');
     },
-    serviceEvent(outcome: 'stored' | 'duplicate' | DeadLetterReason): void {
+    serviceEvent(outcome: 'stored' | 'duplicate' | 'stream_full' | DeadLetterReason): void {
       ofServices.inc({ outcome });
     },
     inventoryFailed(outcome: 'told' | 'suppressed'): void {

@@ -439,7 +439,7 @@ describe('services outside', () => {
     const refused = await publish(token, event);
     assertProblem(refused, 503, 'bus_unavailable');
     assert.ok(refused.headers.get('retry-after'));
-    assert.match(String(plain(refused).detail), /is full for shop: .*provision\.ts streams/u);
+    assert.match(String(plain(refused).detail), /is full for shop: .*provision\.cjs streams/u);
     assert.equal(await copies(), 0);
     // The estate's own events and everything else go on.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };

@@ -53,7 +53,10 @@ export const EVENTS = [
     args: { number: { help: 'number of the event, as "events dead" or "events list" shows it' } },
     examples: [['events retry-hooks 17', 'after you have fixed the hook']],
     calls: 'POST /events/:number/retry-hooks',
-    idField: 'number',
+    async shows(session, _, { args: { number } }) {
+      await show(session, { number }, allFields);
+      session.out.note('the hooks are queued; "colonnade hooks history external-event" shows how they end');
+    },
   }),
   apiCommand('events discard', {
     summary: "delete a subscriber's dead letters",

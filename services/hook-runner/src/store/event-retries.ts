@@ -20,6 +20,7 @@ export type EventRetries = {
   giveUp(run: string): void;
   /** The event with this number in the stream, whether it waits or was given up. */
   find(seq: number): FailedEvent | undefined;
+  count(): { waiting: number; given_up: number };
   /** Forgets the events that were given up, and first failed before this time. */
   forgetBefore(ms: number): void;
 };
@@ -30,11 +31,12 @@ const MOST_WAITING = 10_000;
 const NEVER = Number.MAX_SAFE_INTEGER;
 
 export function createEventRetries(db: Database, write: Write, nowMs: () => number): EventRetries {
+  const countDue = (is: '<' | '=') =>
+    db.get<{ n: number }>(`SELECT count(*) AS n FROM retries WHERE due_ms ${is} ?`, NEVER)?.n ?? 0;
   return {
     add: ({ run, subject, seq, payload }, inMs) =>
       write(() => {
-        const waiting =
-          db.get<{ n: number }>('SELECT count(*) AS n FROM retries WHERE due_ms < ?', NEVER)?.n ?? 0;
+        const waiting = countDue('<');
         if (waiting >= MOST_WAITING) {
           throw new ColonnadeError('unavailable', `${waiting} events wait for their hooks already`);
         }
@@ -72,6 +74,7 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
         'SELECT run, subject, seq, payload FROM retries WHERE seq = ? ORDER BY rowid DESC',
         seq,
       ),
+    count: () => ({ waiting: countDue('<'), given_up: countDue('=') }),
     forgetBefore: (ms) =>
       write(() => db.run('DELETE FROM retries WHERE due_ms = ? AND since_ms < ?', NEVER, ms)),
   };

@@ -12,7 +12,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
 import type { Events } from '../telemetry.ts';
 import { type Finding, unanswering } from './finding.ts';
-import { findHookProblems } from './hook-problems.ts';
+import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeDisks } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
@@ -48,13 +48,13 @@ export function createExaminer(parts: Parts): Examine {
     const survey = await ask('NATS', askBus());
     const runs = (service: string) => survey?.services.some(({ name }) => name === service);
     const [subscribers, ...others] = await Promise.all([
-      ask('The exchange', examineSubscribers(parts)),
+      examineSubscribers(parts),
       runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
       runs('tls-rotator') ? ask('tls-rotator', examineIngressCertificates(bus, call)) : [],
       ask('The store', examineStore(store, survey?.vitals ?? [], config.outboxMaxAgeMs)),
     ]);
-    const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers?.reached ?? [])));
-    findings.push(...[ofBus, ...others, subscribers?.findings].flatMap((some) => some ?? []));
+    const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers.reached)));
+    findings.push(...[ofBus, ...others, subscribers.findings].flatMap((some) => some ?? []));
     parts.events.examined(findings);
     return { findings, survey };
   };
@@ -87,6 +87,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
     ...judgeFill(streams, await estimateUnhandled(bus, ofServices, [...hooks, ...inboxes])),
     ...judgeCopies('NATS server', streams),
     ...judgeReaders(consumers, silent),
+    ...judgeFailedEvents(vitals),
     ...judgeDisks(vitals),
     ...judgeOwnCertificates([...vitals, notes]),
     ...judgeBackup(notes.lastBackup),

@@ -7,7 +7,9 @@ import {
   hooksList,
   LIMITS,
   plural,
+  quantity,
   VETO_EVENTS,
+  type Vitals,
   withEventId,
   type zHookRunView,
 } from '@colonnade/contracts';
@@ -41,6 +43,24 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const said = [last.status === 'failed' && outcome, `"colonnade generation get ${last.id}" says why.`];
   const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
   return [...problems, { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } }];
+}
+
+/** The events of services whose hooks have not succeeded. The success of another event does not mend them. */
+export function judgeFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>[]): Finding[] {
+  const { waiting = 0, given_up: givenUp = 0 } = vitals.find((one) => one.failed_events)?.failed_events ?? {};
+  const findings: Finding[] = [];
+  if (waiting > 0) {
+    const title = `hook-runner retries the failed hooks of ${quantity(waiting, 'event')}`;
+    const detail = '"colonnade hooks history external-event" says why they failed.';
+    findings.push({ check: 'failed_events', about: 'retried', problem: { urgency: 'soon', title, detail } });
+  }
+  if (givenUp > 0) {
+    const title = `hook-runner has given up the hooks of ${quantity(givenUp, 'event')}`;
+    const detail =
+      '"colonnade events dead" says why. Mend the hook, then run "colonnade events retry-hooks NUMBER".';
+    findings.push({ check: 'failed_events', about: 'given up', problem: { urgency: 'now', title, detail } });
+  }
+  return findings;
 }
 
 /** @param runs of one event, the newest first */

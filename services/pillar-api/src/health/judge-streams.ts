@@ -2,6 +2,7 @@ import { type ConsumerLag, findUnstored, type StreamFill } from '@colonnade/bus'
 import {
   AUDIT_DEAD_STREAM,
   AUDIT_STREAM,
+  adviseMoreSpace,
   CONSUMERS,
   EVENTS_STREAM,
   KMS_STATE_STREAM,
@@ -20,24 +21,25 @@ import { describeFill, FILLING, type Finding } from './finding.ts';
 
 /** The next message may not fit any more. */
 const FULL = 0.95;
-const PROVISION = '"colonnade deploy apply" or "node scripts/provision.ts streams"';
-const raise = (key: string, setting: string) =>
-  `Raise streams.${key} in colonnade.yaml, or ${setting} for "node scripts/provision.ts streams".`;
-const RAISE_EVENTS = raise('events_mib', 'EVENTS_MAX_MIB');
+/** One service may hold 80 % of the stream of services' events. The bytes of both sides are estimates. */
+const SHARE_OF_ONE = 0.79;
+const PROVISION = '"colonnade deploy apply" or "node lib/provision.cjs streams"';
+const RAISE_EVENTS = adviseMoreSpace('events');
 
 /** What a full stream stops, and what to do. The streams that are not here drop their oldest messages. */
 const WHEN_FULL: Readonly<Record<string, string>> = {
   [AUDIT_STREAM]: 'When it is full, changes and merges are refused. Look in the log of audit-sink.',
-  [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${raise('audit_mib', 'AUDIT_MAX_MIB')}`,
+  [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${adviseMoreSpace('audit')}`,
   [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${RAISE_EVENTS}`,
-  [SERVICE_EVENTS_STREAM]: `When it is full, services cannot publish. Let that reader catch up, or make room. ${RAISE_EVENTS}`,
+  [SERVICE_EVENTS_STREAM]: `A service that holds 80 % cannot publish. Let that reader catch up. If a subscriber is gone, run "colonnade subscription delete SERVICE". ${RAISE_EVENTS}`,
   [TASK_STATES_STREAM]:
     'When it is full, new tasks get no identity. Delete the tasks that you no longer need.',
   [KMS_STATE_STREAM]:
     'When it is full, crypto-kms cannot change its keys. Destroy key versions that no value uses.',
   [KMS_USED_STREAM]:
     'When it is full, crypto-kms refuses changes of keys and tokens. It empties by itself: slow down the program that makes so many.',
-  [SHARED_FILES_STREAM]: `When it is full, minions cannot share files. ${raise('shared_files_mib', 'SHARED_FILES_MAX_MIB')}`,
+  [SHARED_FILES_STREAM]:
+    'When it is full, minions cannot share files. Raise SHARED_FILES_MAX_MIB for "node lib/provision.cjs streams", or streams.shared_files_mib in colonnade.yaml.',
 };
 
 /** What the slowest reader of services' events has not handled. Only that takes space which cannot be freed. */
@@ -54,7 +56,8 @@ export function judgeFill(
     const isOfServices = name === SERVICE_EVENTS_STREAM;
     const used = (isOfServices ? unhandled.bytes : bytes) / maxBytes;
     const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events that wait for ${unhandled.reader}` : ''}`;
-    const problem = { urgency: used >= FULL ? 'now' : 'soon', title, detail } as const;
+    const isFull = isOfServices ? used + LIMITS.serviceEventBytes / maxBytes >= SHARE_OF_ONE : used >= FULL;
+    const problem = { urgency: isFull ? 'now' : 'soon', title, detail } as const;
     return [{ check: 'stream', about: name, used, problem: used >= FILLING ? problem : undefined }];
   });
 }

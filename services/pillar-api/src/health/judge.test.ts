@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { type ConsumerLag, findUnstored } from '@colonnade/bus';
 import type { Finding } from './finding.ts';
 import { judgeDisks } from './judge-disks.ts';
-import { judgeReaders } from './judge-streams.ts';
+import { judgeFill, judgeReaders } from './judge-streams.ts';
+import { judgeWebhook } from './judge-webhook.ts';
+import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 
 const GIB = 1024 ** 3;
 const titlesOf = (findings: readonly Finding[]) => findings.flatMap(({ problem }) => problem?.title ?? []);
@@ -35,4 +37,42 @@ test('a stream stores nothing only if it has one copy, and has stored nothing si
   const find = (copies: number, lastAtMs: number) =>
     findUnstored([{ name: 'AUDIT', copies, lastAtMs }], vitals);
   assert.deepEqual([find(1, 99), find(1, 101), find(3, 99)], [['AUDIT'], [], []]);
+});
+
+test("the stream of services' events is urgent as soon as one service may be refused", () => {
+  const judge = (used: number) =>
+    judgeFill([{ name: 'EVENTS_EXTERNAL', bytes: GIB, maxBytes: GIB }], { reader: 'a', bytes: used * GIB })[0]
+      ?.problem?.urgency;
+  assert.deepEqual([0.6, 0.75, 0.795].map(judge), [undefined, 'soon', 'now']);
+});
+
+test('a webhook is a problem when it is not allowed, or fails or pauses for long', () => {
+  const [url, now, hour] = ['https://a.example/events', Date.now(), 3_600_000];
+  const judge = (state: object, events = 1, origins = ['https://a.example']) =>
+    titlesOf(judgeWebhook('shop', { url, error: { why: '', atMs: now }, ...state }, events, origins)).join();
+  assert.match(judge({}, 0, []), /is not allowed/u);
+  assert.match(judge({ pausedUntilMs: now + hour }), /is paused until/u);
+  assert.match(judge({ failingSinceMs: now - hour }), /has failed since/u);
+  const passing = [{}, { failingSinceMs: now - 1000 }, { pausedUntilMs: now + 60_000 }];
+  assert.deepEqual(
+    [...passing.map((state) => judge(state)), judge({ failingSinceMs: now - hour }, 0)],
+    ['', '', '', ''],
+  );
+});
+
+test('while the exchange is missing or silent, all events since a subscription began wait for it', async () => {
+  const subscription = JSON.stringify({
+    wants: { events: ['pillar.*'] },
+    start: { EVENTS_EXTERNAL: { seq: 5 } },
+  });
+  const store = { listServices: async () => ({ rows: [{ id: 'billing', subscription }] }) };
+  const subscriptions = { ping: () => Promise.reject(new Error('timeout')) };
+  for (const [exchangeUrl, title] of [
+    [undefined, 'There are subscriptions, but no exchange'],
+    ['nats://exchange', 'The exchange cannot be asked'],
+  ]) {
+    const parts = { store, subscriptions, config: { exchangeUrl } } as unknown as SubscriberParts;
+    const { findings, reached } = await examineSubscribers(parts);
+    assert.deepEqual([titlesOf(findings), reached], [[title], [{ reader: 'the exchange', seq: 5 }]]);
+  }
 });

@@ -2,31 +2,55 @@ import type { Inbox } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
-import type { Subscriptions } from '../subscriptions/exchange.ts';
+import { ADD_EXCHANGE, type Subscriptions } from '../subscriptions/exchange.ts';
 import { type Position, readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
-import { describeFill, FILLING, type Finding } from './finding.ts';
+import { readWebhookState } from '../subscriptions/webhook-state.ts';
+import { describeFill, FILLING, type Finding, unanswering } from './finding.ts';
 import { judgeCopies } from './judge-streams.ts';
+import { judgeWebhook } from './judge-webhook.ts';
 import type { Reached } from './unhandled.ts';
 
 export type SubscriberParts = {
   store: EstateStore;
   subscriptions: Pick<Subscriptions, 'ping' | 'deliveryParts'>;
-  config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents'>;
+  config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents' | 'webhookOrigins'>;
 };
 
 type Seen = { findings: Finding[]; reached: Reached[] };
 type Fill = Awaited<ReturnType<Inbox['readFill']>>;
 
-/** Looks at every inbox, and changes none. @throws ColonnadeError if the exchange cannot be asked */
+const NO_EXCHANGE = unanswering(
+  'The exchange',
+  'There are subscriptions, but no exchange',
+  `No event of a service can make room. To get an exchange, ${ADD_EXCHANGE}. Otherwise run "colonnade subscription delete SERVICE".`,
+);
+const SILENT_EXCHANGE = unanswering(
+  'The exchange',
+  'The exchange cannot be asked',
+  'Subscribers get no events. Start or restart its nats-server, or look in the log of pillar-api.',
+);
+
+/** Looks at every inbox, and changes none. */
 export async function examineSubscribers({ store, subscriptions, config }: SubscriberParts): Promise<Seen> {
-  if (config.exchangeUrl !== undefined) await subscriptions.ping();
-  const exchange = subscriptions.deliveryParts()?.exchange;
-  if (exchange === undefined) return { findings: [], reached: [] };
-  const looks = Array.from((await readSubscribers(store)).values(), (subscriber) =>
-    // An inbox that is just being made or deleted cannot be read.
-    examineInbox(subscriber, exchange.inboxOf(subscriber.service), config.inboxEvents).catch(() => undefined),
+  // A store that does not answer has a finding of its own.
+  const subscribers = await readSubscribers(store).then(
+    (all) => [...all.values()],
+    () => [],
   );
-  const seen = (await Promise.all(looks)).filter((one) => one !== undefined);
+  const reached = subscribers.map((one) => unasked(one, 'the exchange'));
+  if (config.exchangeUrl === undefined)
+    return { findings: subscribers.length > 0 ? [NO_EXCHANGE] : [], reached };
+  const exchange = await subscriptions.ping().then(
+    () => subscriptions.deliveryParts()?.exchange,
+    () => undefined,
+  );
+  if (exchange === undefined) return { findings: [SILENT_EXCHANGE], reached };
+  const looks = subscribers.map(async (one): Promise<Seen> => {
+    // An inbox that is just being made or deleted cannot be read.
+    const seen = await examineInbox(one, exchange.inboxOf(one.service), config).catch(() => undefined);
+    return seen ?? { findings: [], reached: [unasked(one, `the inbox of ${one.service}`)] };
+  });
+  const seen = await Promise.all(looks);
   const copies = judgeCopies('exchange server', await exchange.listCopies().catch(() => []));
   return {
     findings: [...seen.flatMap(({ findings }) => findings), ...copies],
@@ -34,14 +58,28 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
   };
 }
 
-async function examineInbox(subscriber: Subscriber, inbox: Inbox, inboxEvents: number): Promise<Seen> {
+/** While an inbox cannot be asked, no event since the start of its subscription makes room. */
+function unasked({ start }: Subscriber, reader: string): Reached {
+  return { reader, seq: start[SERVICE_EVENTS_STREAM].seq };
+}
+
+/** Undefined for the inbox of an earlier subscription. */
+async function examineInbox(
+  subscriber: Subscriber,
+  inbox: Inbox,
+  { inboxEvents, webhookOrigins }: SubscriberParts['config'],
+): Promise<Seen | undefined> {
   const { service, id, wants, start } = subscriber;
   const [fill, kept] = await Promise.all([inbox.readFill(), inbox.readPosition()]);
-  if (fill.subscription !== id) return { findings: [], reached: [] };
+  if (fill.subscription !== id) return undefined;
+  const webhook =
+    wants.webhook === undefined
+      ? []
+      : judgeWebhook(service, await readWebhookState(inbox, wants.webhook), fill.events, webhookOrigins);
   const position: Position = { ...start, ...JSON.parse(kept ?? '{}').position };
   const reached = { reader: `the inbox of ${service}`, seq: position[SERVICE_EVENTS_STREAM].seq };
   return {
-    findings: [judgeInbox(service, fill, inboxEvents), ...judgeDeadLetters(service, fill)],
+    findings: [judgeInbox(service, fill, inboxEvents), ...judgeDeadLetters(service, fill), ...webhook],
     reached: wants.events.some((pattern) => pattern.includes(':')) ? [reached] : [],
   };
 }

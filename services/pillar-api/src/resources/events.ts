@@ -64,7 +64,9 @@ async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise
     // A hook-runner of the last release keeps no copy, and refuses a request without the event.
     if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
     const why = 'this event has expired or made room, and hook-runner has no copy';
-    throw new ColonnadeError('not_found', `${why}; its service must send it again, with a new id`, { cause });
+    const how =
+      'It keeps none once the hooks have succeeded, which "colonnade events dead" shows under RETRIED';
+    throw new ColonnadeError('not_found', `${why}. ${how}`, { cause });
   }
 }
 

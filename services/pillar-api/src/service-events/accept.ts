@@ -16,7 +16,7 @@ import type { Schemas } from '../schemas/schemas.ts';
 import type { Events } from '../telemetry.ts';
 import { deadLetterServiceEvent } from './dead-letters.ts';
 import { checkServiceEvent, type Incoming, publishServiceEvent, refusalReason } from './publish.ts';
-import type { Room } from './room.ts';
+import { NoRoom, type Room } from './room.ts';
 
 export type AcceptParts = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
@@ -81,7 +81,12 @@ export async function storeEvent(
   incoming: Incoming,
   call: Call,
 ) {
-  const stored = await publishServiceEvent(parts, { service: service.id, enrolment }, incoming, call);
+  const stored = await publishServiceEvent(parts, { service: service.id, enrolment }, incoming, call).catch(
+    (thrown) => {
+      if (thrown instanceof NoRoom) parts.events.serviceEvent('stream_full');
+      throw thrown;
+    },
+  );
   parts.events.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
   const warnings = warningsOf(incoming.event);
   return { ...stored, ...(warnings.length > 0 && { warnings }) };

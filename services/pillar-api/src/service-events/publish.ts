@@ -17,6 +17,8 @@ import type { Schemas } from '../schemas/schemas.ts';
 import { typesOf } from './own-types.ts';
 import type { Room } from './room.ts';
 
+const NAMED_TYPES = 10;
+
 /** An event that was read, and its data as JSON with the numbers that were sent. */
 export type Incoming = { event: SentEvent; dataJson: string };
 
@@ -33,11 +35,11 @@ export async function checkServiceEvent(
 ): Promise<void> {
   const own = typesOf(service).find((one) => one.type === attributes.type);
   if (own === undefined) {
-    const how = 'an admin adds it with PUT /services/{id}';
+    const how = `An admin replaces them with "colonnade service set ${service.id} --type TYPE"`;
     throw new EventRefusal(
       'type_refused',
       'forbidden',
-      `type: the service may not publish it; ${how}`,
+      `type: the service may not publish it. ${nameTypes(service)}. ${how}`,
       'type',
     );
   }
@@ -61,6 +63,12 @@ export async function checkServiceEvent(
   if (fault === undefined) return;
   const field = `data${fault.path.replaceAll('/', '.')}`;
   throw new EventRefusal('schema_refused', 'unprocessable', `${field}: ${fault.message}`, field);
+}
+
+function nameTypes(service: ServiceRecord): string {
+  const types = typesOf(service).map(({ type }) => type);
+  const more = types.length > NAMED_TYPES ? ` and ${types.length - NAMED_TYPES} more` : '';
+  return `Its types: ${types.slice(0, NAMED_TYPES).join(', ') || 'none'}${more}`;
 }
 
 /** An event that takes too long to validate is refused for good, since it would do so again. */

@@ -37,7 +37,7 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
   };
   const room = createRoom({
     bus: bus as unknown as RoomParts['bus'],
-    readInboxes: async () => [{ name: 'the subscriber billing', handledUntil: inboxUntil }],
+    readInboxes: async () => [{ why: 'billing is behind', handledUntil: inboxUntil }],
     wake: () => void world.wakes++,
     requestBudgetMs: 5000,
   });

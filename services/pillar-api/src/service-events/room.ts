@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bus, type DurableMessage, isStreamFull, type StreamSpace } from '@colonnade/bus';
 import {
+  adviseMoreSpace,
   type Call,
   ColonnadeError,
   eventNameOf,
@@ -84,7 +85,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   };
 
   const refusal = (service: string) =>
-    fullError(service, forbidden?.error.message ?? whoIsBehind(slowestReader(readers, service)));
+    new NoRoom(service, forbidden?.error.message ?? whoIsBehind(slowestReader(readers, service)));
 
   /** @param afterMs an early refusal needs a round that began after this, and made no room */
   const admit = async (service: string, bytes: number, call: Call, afterMs: number, mustLook: boolean) => {
@@ -127,7 +128,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
       bus.consumerState(serviceHooksConsumer),
       readInboxes(space),
     ]);
-    readers = [{ name: 'hook-runner', handledUntil: () => ackedSeq }, ...inboxes];
+    readers = [{ why: 'hook-runner has not taken its events yet', handledUntil: () => ackedSeq }, ...inboxes];
     try {
       const hasTrimmed = await trimHandled(bus, space, readers);
       if (hasTrimmed) forbidden = undefined;
@@ -175,13 +176,15 @@ function count(sums: Map<string, number>, service: string, bytes: number): void 
 }
 
 function whoIsBehind(reader: Reader | undefined): string {
-  return `${reader?.name ?? 'a reader'} has not taken its events yet; "colonnade health" shows why`;
+  return `${reader?.why ?? 'a reader has not taken its events yet'}; "colonnade health" shows why`;
 }
 
-function fullError(service: string, why: string): ColonnadeError {
-  const grow = 'For more space, run "node scripts/provision.ts streams" with a larger EVENTS_MAX_MIB';
-  return new ColonnadeError(
-    'bus_unavailable',
-    `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${why}. ${grow}`,
-  );
+/** The stream has no room for an event of this service. */
+export class NoRoom extends ColonnadeError {
+  constructor(service: string, why: string) {
+    super(
+      'bus_unavailable',
+      `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${why}. ${adviseMoreSpace('events')}`,
+    );
+  }
 }

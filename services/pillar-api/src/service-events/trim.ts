@@ -3,8 +3,8 @@ import { eventNameOf, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@colonn
 
 /** One who reads the events of services: the hooks, or the inbox of a subscriber. */
 export type Reader = {
-  /** For messages, such as `the subscriber billing`. */
-  name: string;
+  /** What a publisher is told if this reader is the slowest. */
+  why: string;
   /** The reader needs no event of this service up to the returned number. */
   handledUntil(service: string): number;
 };

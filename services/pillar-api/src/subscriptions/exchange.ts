@@ -42,6 +42,8 @@ type ExchangeParts = IntakeParts & {
 export type Subscriptions = ReturnType<typeof createSubscriptions>;
 
 const LOGIN_MS = 4000;
+export const ADD_EXCHANGE =
+  'use "colonnade start --exchange PORT", or set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api';
 
 /** A job connects to the exchange, so the rest of pillar-api works while it is away. @throws ColonnadeError `misconfigured` */
 export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
@@ -49,9 +51,7 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
   const link: Link = {};
   const requireAccess = () => {
     if (access !== undefined) return access;
-    const how =
-      'set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api, or use "npm start -- --exchange PORT"';
-    throw new ColonnadeError('conflict', `subscriptions need an exchange: ${how}`);
+    throw new ColonnadeError('conflict', `subscriptions need an exchange: ${ADD_EXCHANGE}`);
   };
   // It sends nothing: an exchange that hangs must not delay the probes of pillar-api.
   if (access) parts.health.addCheck('exchange', () => void connected(link), { isOptional: true });

@@ -60,12 +60,12 @@ export async function openPush(
   const post = async (event: InboxEvent, signal: AbortSignal) => {
     const refusal = await postEvent(url, secret, event.payload, signal);
     if (refusal === undefined) {
-      note({ successMs: Date.now() });
+      note({ successMs: Date.now(), failingSinceMs: undefined });
       return await inbox.acknowledge([event.receipt]);
     }
     if (signal.aborted) return;
     const { why, pauseMs } = refusal;
-    note({ error: { why, atMs: Date.now() } });
+    note({ error: { why, atMs: Date.now() }, failingSinceMs: state.failingSinceMs ?? Date.now() });
     if (pauseMs > 0) note({ pausedUntilMs: Math.max(state.pausedUntilMs ?? 0, Date.now() + pauseMs) });
     telemetry.webhookFailed(
       service,

@@ -39,6 +39,11 @@ test('an inbox that is missing, new, outdated or out of reach keeps all events s
     assert.deepEqual(await handled(readFill), [5, 5, 5]);
 });
 
+test('without an exchange, no subscriber is blamed', async () => {
+  const [reader] = await readInboxReaders(store, undefined, { createdMs: 0 } as StreamEnds);
+  assert.match(reader?.why ?? '', /^the exchange /u);
+});
+
 test('a position in an earlier stream frees no event of the present one', async () => {
   assert.deepEqual(
     await handled(async () => ({ subscription: 'now', incarnation: 'one' }), 60_000),

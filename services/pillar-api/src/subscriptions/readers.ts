@@ -5,6 +5,8 @@ import type { Reader } from '../service-events/trim.ts';
 import { lookedUntil, looksReplaced, type Progress, readProgress } from './position.ts';
 import { readSubscribers, type Subscriber } from './subscriber.ts';
 
+const UNASKED = 'the exchange does not say which events its subscribers have taken';
+
 /**
  * How far each subscriber has taken the events of services. One whose inbox is missing, or cannot be asked, still needs
  * all events since its subscription began.
@@ -18,7 +20,8 @@ export async function readInboxReaders(
 ): Promise<Reader[]> {
   const found = Array.from((await readSubscribers(store)).values(), async (subscriber) => {
     const progress = exchange && (await findProgress(exchange, subscriber).catch(() => undefined));
-    return readerOf(subscriber, progress ?? { position: subscriber.start, backlog: {} }, ends);
+    if (progress !== undefined) return readerOf(subscriber, progress, ends);
+    return { ...readerOf(subscriber, { position: subscriber.start, backlog: {} }, ends), why: UNASKED };
   });
   return await Promise.all(found);
 }
@@ -39,7 +42,7 @@ function readerOf(
   const isReplaced = looksReplaced({ createdMs, lastSeq: Number.POSITIVE_INFINITY }, progress, SOURCE);
   const patterns = [wants.events, ...(progress.backlog[SOURCE] ?? []).map((one) => one.patterns)].flat();
   return {
-    name: `the subscriber ${name}`,
+    why: `the subscriber ${name} has not taken its events yet (if it is gone: "colonnade subscription delete ${name}")`,
     handledUntil(service) {
       if (isReplaced) return 0;
       const isNamed = patterns.some((one) => one.startsWith(`${service}:`) || one.startsWith('*:'));

@@ -5,6 +5,8 @@ export type WebhookState = {
   url: string;
   error?: { why: string; atMs: number };
   successMs?: number;
+  /** The first failure since the last success. */
+  failingSinceMs?: number | undefined;
   pausedUntilMs?: number;
 };
 

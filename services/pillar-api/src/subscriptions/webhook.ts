@@ -14,8 +14,12 @@ export function checkWebhook(webhook: string, origins: readonly string[] = []): 
     throw refuse('must be an http or https URL');
   if (url.username !== '' || url.password !== '')
     throw refuse('must not hold a user or password; check the signature instead');
-  if (!origins.some((one) => new URL(one).origin === url.origin))
+  if (!isAllowedOrigin(webhook, origins))
     throw refuse("its origin is not allowed; add the scheme, host and port to pillar-api's WEBHOOK_ORIGINS");
+}
+
+export function isAllowedOrigin(webhook: string, origins: readonly string[] = []): boolean {
+  return origins.some((one) => new URL(one).origin === URL.parse(webhook)?.origin);
 }
 
 /** The secret that signs a subscriber's requests. It changes with the URL, and is stored nowhere. */

@@ -1,0 +1,36 @@
+import { LIMITS } from '@colonnade/contracts';
+import { viewTime } from '../estate/view-fields.ts';
+import { isAllowedOrigin } from '../subscriptions/webhook.ts';
+import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
+import type { Finding } from './finding.ts';
+
+/**
+ * A webhook that gets no events. Only admins may see its URL and its errors, so the problem names neither.
+ * @param events in its inbox
+ */
+export function judgeWebhook(
+  about: string,
+  state: WebhookState,
+  events: number,
+  origins: readonly string[] | undefined,
+): Finding[] {
+  const found = (what: string, detail: string): Finding[] => [
+    {
+      check: 'webhook',
+      about,
+      problem: { urgency: 'now', title: `The webhook of ${about} ${what}`, detail },
+    },
+  ];
+  const get = `"colonnade subscription get ${about}"`;
+  if (!isAllowedOrigin(state.url, origins))
+    return found('is not allowed', `Add its origin to WEBHOOK_ORIGINS of pillar-api. ${get} shows its URL.`);
+  const failedMs = state.error?.atMs ?? 0;
+  const { pausedUntilMs = 0, failingSinceMs = failedMs } = state;
+  if (isPaused(state) && pausedUntilMs - failingSinceMs >= LIMITS.healthWebhookMs)
+    return found(
+      `is paused until ${viewTime(pausedUntilMs)}`,
+      `${get} says why. "subscription set" ends the pause. If the receiver is gone, use "subscription delete".`,
+    );
+  if (events === 0 || failedMs - failingSinceMs < LIMITS.healthWebhookMs) return [];
+  return found(`has failed since ${viewTime(failingSinceMs)}`, `${get} says why.`);
+}
