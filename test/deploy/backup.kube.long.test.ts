@@ -112,7 +112,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
 
   test('a backup has every stream, and the services go on afterwards', async () => {
     await operator.refused(
-      'mkdir other; cp -r colonnade.yaml secrets other; echo x >other/secrets/root-key; colonnade backup create no --file other/colonnade.yaml',
+      'mkdir other; cp -r colonnade.yaml secrets other; openssl rand -base64 32 >other/secrets/root-key; colonnade backup create no --file other/colonnade.yaml',
       /another root key.*current-context/u,
     );
     await operator.run('colonnade backup create monday; colonnade backup verify monday');

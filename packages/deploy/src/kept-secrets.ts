@@ -29,12 +29,13 @@ export function withKeptSecrets<T>(
   const list = () => globSync('*', { cwd: secrets.path('') });
   const used = secrets.find(LIST)?.split('\n');
   const wrong = renewed.find(
-    (name) => name.endsWith('root-key') || ![...list(), ...(used ?? [])].includes(name),
+    (name) =>
+      /root-key$|^masters$|^(?:[a-z]+-)*ca\.crt$/u.test(name) || ![...list(), ...(used ?? [])].includes(name),
   );
   if (wrong !== undefined)
     throw new ColonnadeError(
       'misconfigured',
-      `--renew ${wrong}: name a file of the folder "secrets", other than the root key`,
+      `--renew ${wrong}: name a file of the folder "secrets", other than the root key and the certificate of a CA`,
     );
   const before = list();
   const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
@@ -48,7 +49,7 @@ export function withKeptSecrets<T>(
     for (const name of created) secrets.remove(name);
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was written: files that an earlier run used are missing in ${secrets.path('')}: ${replaced.join(', ')}. Bring them, or replace each with --renew NAME`,
+      `nothing was written: files that an earlier run used are missing in ${secrets.path('')}: ${replaced.join(', ')}. Bring them, or replace each with --renew NAME${renewed.length > 0 ? `. ${renewed.join(', ')}: made anew already` : ''}`,
     );
   }
   // An earlier release, or `apply`, has made this folder.

@@ -26,6 +26,8 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   }
   const { kubernetes } = site.description;
   requireKeptRootKey(site, isOurs);
+  // First, so that a first run that fails does not look like a lost key.
+  site.secrets.rootKey();
   const files = withKeptSecrets(site, renewed, () => {
     // No file needs it, but `deploy provision` does.
     if (site.isCluster) site.secrets.get('mongodb-admin');
