@@ -148,7 +148,7 @@ describe('NATS rights', () => {
     }
   });
 
-  test('only the provisioner makes consumers, and takes away only the optional one', async () => {
+  test('only the provisioner makes consumers, and takes away only optional ones', async () => {
     for (const user of BUS_USERS) {
       const connection = await bus.raw(user);
       const allowed = busRights(user).publish;

@@ -142,6 +142,15 @@ describe('the streams', () => {
     assert.deepEqual(await consumers(), ['file']);
   });
 
+  test('the reader of the second log goes only where it is said not to be', async () => {
+    const provisioner = await bus.as('provisioner');
+    await provisioner.provisionStreams({ auditCopy: true });
+    await provisioner.provisionStreams({});
+    assert.deepEqual((await consumers()).sort(), ['copy', 'file']);
+    await provisioner.provisionStreams({ auditCopy: false });
+    assert.deepEqual(await consumers(), ['file']);
+  });
+
   test('a message waits for a stream that does not answer yet', async () => {
     const sink = await bus.as('audit-sink');
     await (await manager()).streams.delete(AUDIT_ANCHOR_STREAM);

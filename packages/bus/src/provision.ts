@@ -42,6 +42,12 @@ export type ProvisioningPlan = {
 
 type Step = { changes: readonly StreamChange[]; run(manager: JetStreamManager): Promise<unknown> };
 
+/** No record is lost: the reader of the first log keeps those that it lacks. */
+const REMOVE_AUDIT_COPY: Step = {
+  changes: [{ text: `${AUDIT_STREAM} ${auditCopyConsumer.durable}: removed` }],
+  run: (manager) => manager.consumers.delete(AUDIT_STREAM, auditCopyConsumer.durable),
+};
+
 /**
  * Compares the streams and their durable consumers with what they should be, and changes nothing yet. Only the user
  * `provisioner` may.
@@ -64,6 +70,9 @@ export async function planStreams(
     if (isWanted) steps.push(stepForConsumer(consumer, there));
     else if (there !== undefined) steps.push(stepForRemoval(connection, consumer, there));
   }
+  // A cluster's backup brings this reader to a single host. Nobody reads it there, so AUDIT would fill up.
+  if (settings.auditCopy === false && present.has(AUDIT_STREAM) && (await infoOf(manager, auditCopyConsumer)))
+    steps.push(REMOVE_AUDIT_COPY);
   steps.push(stepForInterest(present.get(AUDIT_STREAM)));
   return {
     changes: steps.flatMap(({ changes }) => changes),
