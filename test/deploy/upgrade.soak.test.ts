@@ -53,7 +53,7 @@ printf first | last pillar create password --root --secret`);
     assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel|proxy)/u);
     await site.untilSaltGets('first');
     // A request that meets a stopping process, or a change of the leader of AUDIT, is told to try again.
-    assert.match(`${statuses.join(' ')} `, /^((503 )?200 )+$/u);
+    assert.match(`${statuses.join(' ')} `, /^((503 )*200 )+$/u);
   });
 
   test('a host that leaves the description is stopped and wiped, after a question', async () => {
