@@ -65,7 +65,7 @@ test('each missing file is named: a credential as lost, the others in a note', (
 
 test('each credential with another text is named, unless no host can tell', () => {
   for (const name of names.filter((one) => !/ca\.key$|\.example\.crt$|^mongodb-admin$/u.test(one))) {
-    const other = name.endsWith('.nk') ? createUserNkey().seed : 'other';
+    const other = name.endsWith('.nk') ? createUserNkey().seed : 'other'.repeat(9);
     assert.deepEqual(compareWith(name, other).changed, [name]);
   }
 });

@@ -11,7 +11,7 @@ import { installRelease, LAST_RELEASE } from '../../upgrade/release.ts';
 import { against, type Figure } from '../figure.ts';
 import { interleave } from '../measure.ts';
 
-const IDLE_MS = 15_000;
+const IDLE_MS = 10_000;
 const COMMANDS = 10;
 const EARLIER = `\`npm start\` of commit ${LAST_RELEASE}`;
 
