@@ -5,4 +5,5 @@ export * from './limits.ts';
 export * from './names.ts';
 export * from './pillarenv.ts';
 export * from './secret-order.ts';
+export * from './stored-outline.ts';
 export * from './task-states.ts';

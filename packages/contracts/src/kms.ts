@@ -42,7 +42,13 @@ export const kmsOpenForApi = defineGranted({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reveal',
-  request: z.strictObject({ grant: zGrant, context: zItemContext, enc: zStoredEnc }),
+  request: z.strictObject({
+    grant: zGrant,
+    context: zItemContext,
+    enc: zStoredEnc,
+    /** Ids of secret fields. The answer then maps only these to their values. */
+    fields: z.array(z.string().max(32)).min(1).optional(),
+  }),
   response: z.strictObject({ value: zValue }),
 });
 

@@ -8,6 +8,10 @@ export const LIMITS = {
   valueBytes: 256 * 1024,
   /** Levels of lists and objects in one pillar value. */
   valueDepth: 32,
+  /** References that follow each other. */
+  referenceChain: 32,
+  /** Data that references add to the pillar of one minion. */
+  referenceBytes: 1024 * 1024,
   /** Levels of lists and objects in any message. */
   messageDepth: 48,
   /** A pillar name, in UTF-8. */

@@ -71,6 +71,8 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
     pillarenv: string,
   ): Promise<PillarRecord | undefined>;
   listPillars(filter: PillarFilter, page: PageAsk): Promise<Page<PillarRecord>>;
+  /** The pillars with outlines, in the order of their pids. Minions' own generated values are left out. */
+  listOutlines(page: PageAsk): Promise<Page<PillarRecord>>;
   /** Root first, the collection itself last (Salt.Box: get_ancestors_ids with include_self); empty when unknown. */
   getBranch(id: string): Promise<readonly CollectionRecord[]>;
   /**

@@ -8,14 +8,18 @@ import {
   type ValueObject,
 } from '@colonnade/value';
 
+/** Says which mappings are replaced whole, like scalars. In an outline these are the markers. */
+type IsLeaf = (mapping: ValueObject) => boolean;
+const NO_LEAF: IsLeaf = () => false;
+
 /** Merges one or more values, the most general first. A key stays where it first appeared, as in Salt. */
-export function mergeValues(values: readonly Value[], strategy: MergeStrategy): Value {
+export function mergeValues(values: readonly Value[], strategy: MergeStrategy, isLeaf = NO_LEAF): Value {
   return values.reduce((below, above) => {
-    if (!combines(below, above, strategy)) return above;
+    if (!combines(below, above, strategy, isLeaf)) return above;
     if (Array.isArray(below)) return joinLists(below, above as Value[], strategy);
     const merged = new Map(entriesOf(below as ValueObject));
     for (const [key, value] of entriesOf(above as ValueObject))
-      merged.set(key, mergeValues([merged.get(key) ?? null, value], strategy));
+      merged.set(key, mergeValues([merged.get(key) ?? null, value], strategy, isLeaf));
     return objectOf(merged);
   });
 }
@@ -27,31 +31,49 @@ export type Layer<T> = { origin: T; value: Value | undefined };
  * For each innermost key of the merged value, the origins that give it. An unknown value may override or add to
  * anything below it, so it and those layers are named together under the empty path.
  */
-export function traceMerge<T>(layers: readonly Layer<T>[], strategy: MergeStrategy): Traced<T>[] {
+export function traceMerge<T>(
+  layers: readonly Layer<T>[],
+  strategy: MergeStrategy,
+  isLeaf = NO_LEAF,
+): Traced<T>[] {
   const known = layers.findLastIndex(({ value }) => value === undefined) + 1;
   const hidden = layers.slice(0, known).map(({ origin }) => origin);
   return [
     ...(known === 0 ? [] : [{ path: [], from: hidden }]),
-    ...(known === layers.length ? [] : trace(layers.slice(known), strategy, [])),
+    ...(known === layers.length ? [] : trace(layers.slice(known), strategy, isLeaf, [])),
   ];
 }
 
 type Traced<T> = { path: string[]; from: T[] };
 
-function trace<T>(layers: readonly Layer<T>[], strategy: MergeStrategy, path: string[]): Traced<T>[] {
-  const first = layers.findLastIndex(({ value }, i) => !combines(layers[i - 1]?.value, value, strategy));
+function trace<T>(
+  layers: readonly Layer<T>[],
+  strategy: MergeStrategy,
+  isLeaf: IsLeaf,
+  path: string[],
+): Traced<T>[] {
+  const first = layers.findLastIndex(
+    ({ value }, i) => !combines(layers[i - 1]?.value, value, strategy, isLeaf),
+  );
   const left = layers.slice(first);
   const members = left.flatMap(({ origin, value: mapping }) =>
-    isMapping(mapping) ? entriesOf(mapping).map(([key, value]) => ({ key, origin, value })) : [],
+    isMapping(mapping) && !isLeaf(mapping)
+      ? entriesOf(mapping).map(([key, value]) => ({ key, origin, value }))
+      : [],
   );
   if (members.length === 0) return [{ path, from: left.map(({ origin }) => origin) }];
   const byKey = Map.groupBy(members, ({ key }) => key);
-  return [...byKey].flatMap(([key, inner]) => trace(inner, strategy, [...path, key]));
+  return [...byKey].flatMap(([key, inner]) => trace(inner, strategy, isLeaf, [...path, key]));
 }
 
-function combines(below: Value | undefined, above: Value | undefined, strategy: MergeStrategy): boolean {
+function combines(
+  below: Value | undefined,
+  above: Value | undefined,
+  strategy: MergeStrategy,
+  isLeaf: IsLeaf,
+): boolean {
   if (strategy === 'whole') return false;
-  if (isMapping(below) && isMapping(above)) return true;
+  if (isMapping(below) && isMapping(above)) return !isLeaf(below) && !isLeaf(above);
   return strategy !== 'deep' && Array.isArray(below) && Array.isArray(above);
 }
 

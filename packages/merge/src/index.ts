@@ -1,6 +1,17 @@
 export { mergeValues, traceMerge } from './deep-merge.ts';
 export { PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
 export { type LayeredKey, layeredKeys, strategyOf } from './layers.ts';
+export { holdsSecrets, isHidden, isOutlined, neededKeys } from './outlines/needed.ts';
+export {
+  createResolver,
+  type Facts,
+  type Fault,
+  factsOf,
+  faultError,
+  type Resolution,
+  type Resolver,
+} from './outlines/resolve.ts';
+export { isStandIn } from './outlines/stand-ins.ts';
 export { type EstateView, type Plan, planMerge } from './plan.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { targetOfEnv } from './target.ts';

@@ -16,9 +16,10 @@ const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
 
 /**
  * The nodes of one YAML document, its scalars still text.
+ * @param hasTags the caller reads tags itself
  * @throws ValueError that says where, and never what stands there
  */
-export function parseDocumentOf(text: string): Document.Parsed {
+export function parseDocumentOf(text: string, hasTags = false): Document.Parsed {
   const refused = text.search(REFUSED_CHARACTER);
   if (refused >= 0) {
     const why = NAMED_CHARACTERS[text.charAt(refused)] ?? 'a character that has to be written as an escape';
@@ -30,8 +31,10 @@ export function parseDocumentOf(text: string): Document.Parsed {
     uniqueKeys: false,
     prettyErrors: false,
     logLevel: 'error',
+    resolveKnownTags: !hasTags,
   });
-  const [problem] = [...document.errors, ...document.warnings];
+  const warnings = document.warnings.filter(({ code }) => !hasTags || code !== 'TAG_RESOLVE_FAILED');
+  const [problem] = [...document.errors, ...warnings];
   if (problem !== undefined) {
     const code = problem.code === 'RESOURCE_EXHAUSTION' ? 'too_deep' : 'syntax';
     const slip = findPasteSlip(text);

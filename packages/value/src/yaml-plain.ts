@@ -75,6 +75,11 @@ export function resolveSaltPlain(
   return text === '=' ? DEFAULT : text;
 }
 
+/** The integer that Salt reads in a plain scalar, of any size. Undefined: it reads something else. */
+export function resolveSaltInteger(text: string): bigint | undefined {
+  return SALT_INT.test(text) ? integerOf(text) : undefined;
+}
+
 function floatOf(text: string): number {
   const [sign, digits] = splitSign(text);
   if (/^\.(?:inf|nan)$/.test(digits)) return Number.NaN;

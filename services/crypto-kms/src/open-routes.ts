@@ -16,6 +16,7 @@ import type { z } from 'zod';
 import { failure, onRecord, pillarRef, type Trail, verifyOnRecord } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkMergeScope, checkOpenContext } from './context.ts';
+import { pickFields } from './fields.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -111,7 +112,10 @@ export function openRoutes(keys: Keys, guard: GrantGuard): Route[] {
   return [
     route(kmsOpenForApi, async (message, call) => {
       const guarded = { endpoint: kmsOpenForApi, message, call, ...what(message) };
-      return { value: await guard(guarded, onRecord, () => open(message)) };
+      const { fields } = message;
+      const show = async () =>
+        fields === undefined ? open(message) : pickFields(await open(message), fields);
+      return { value: await guard(guarded, onRecord, show) };
     }),
     route(kmsVerifyForApi, async (message, call) => {
       const guarded = { endpoint: kmsVerifyForApi, message, call, verb: 'verify', ...what(message) };

@@ -8,6 +8,7 @@ import {
   hasEncMarker,
   hasNestedEncMarker,
   kmsCheck,
+  kmsFields,
   kmsReseal,
   kmsRewrap,
   kmsSeal,
@@ -20,6 +21,7 @@ import { checkValue, typeOfValue, type Value, ValueError } from '@colonnade/valu
 import { onRecord, pillarRef, type Trail } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkOpenContext, checkSealContext } from './context.ts';
+import { changeFields } from './fields.ts';
 import type { GrantGuard } from './grants.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -50,6 +52,17 @@ export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Ro
   };
   return [
     route(kmsSeal, ({ items }, call) => answer('seal', kmsSeal, call, () => sealBatch(keys, items, call))),
+    route(kmsFields, ({ items }, call) =>
+      answer('seal', kmsFields, call, async () => {
+        checkBatchBytes(items.flatMap(({ keep }) => keep ?? []));
+        await keys.prepare(items.length);
+        return answerEach(items, call, (change) => {
+          checkSealContext(change.context);
+          const { plaintext, made } = changeFields(keys, change);
+          return { enc: sealOne(keys, change.context, plaintext), made };
+        });
+      }),
+    ),
     // Says whether stored values still open at their places. Their plaintext stays here.
     route(kmsCheck, ({ items }, call) =>
       answer('check', kmsCheck, call, async () => {

@@ -6,18 +6,18 @@ import {
   type estateRegisterMinion,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
 import type { EstateView } from '@colonnade/merge';
 import {
-  type LayeredKey,
+  factsOf,
   layeredKeys,
-  mergeValues,
+  neededKeys,
   type PillarenvPolicy,
   type Plan,
   planMerge,
 } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
+import { buildPillar } from './build-pillar.ts';
 import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
@@ -66,7 +66,8 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   const { keys, ...served } = plan.fromGeneration
     ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
     : { keys: layeredKeys(plan.merged) };
-  const secrets = secretsOf(keys);
+  const needed = neededKeys(keys);
+  const secrets = secretsOf(needed);
   // A generation may hold secrets that the estate no longer has, and its record names it.
   const isBundled = secrets.length > 0 && !plan.fromGeneration;
   let opened = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
@@ -78,7 +79,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
     opened = await opening;
     await recorded;
   }
-  const pillar = buildPillar(keys, opened);
+  const { pillar } = buildPillar(needed, factsOf(request.master, request.minionId), opened);
   if (plan.fromGeneration) return { clock, pillar };
   return { clock, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
@@ -123,21 +124,6 @@ function supposeMinion(
       return { master, id, collections, registeredBy: '', tick: 0 };
     },
   };
-}
-
-function buildPillar(
-  keys: readonly LayeredKey[],
-  opened: ReadonlyMap<PillarRecord, Value>,
-): MergeAnswer['pillar'] {
-  const pillar: { [name: string]: Value } = Object.create(null);
-  const plainOf = (record: PillarRecord) => {
-    const value = record.isSecret ? opened.get(record) : record.value;
-    // This cannot happen, since every secret was opened. A pillar without it would be partial.
-    if (value === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
-    return value;
-  };
-  for (const { name, strategy, layers } of keys) pillar[name] = mergeValues(layers.map(plainOf), strategy);
-  return pillar;
 }
 
 /**

@@ -6,11 +6,11 @@ import {
   type kmsOpenForMerger,
   LIMITS,
   restoreOrder,
-  splitOrder,
+  sealedPart,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { LayeredKey } from '@colonnade/merge';
+import { holdsSecrets, type LayeredKey } from '@colonnade/merge';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 
@@ -31,7 +31,7 @@ const FRAME_BYTES = 16 * 1024;
 /** The secrets that the minion gets, and no others: what was overridden stays sealed. */
 export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] {
   const secrets: PillarRecord[] = [];
-  for (const { layers } of keys) for (const record of layers) if (record.isSecret) secrets.push(record);
+  for (const { layers } of keys) for (const record of layers) if (holdsSecrets(record)) secrets.push(record);
   return secrets;
 }
 
@@ -118,7 +118,7 @@ function makeItem(record: PillarRecord): OpenItem {
   const { tgtType, tgtId, pillarenv, name } = record;
   return {
     context: { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name },
-    enc: splitOrder(record.value).value,
+    enc: sealedPart(record.value),
   };
 }
 

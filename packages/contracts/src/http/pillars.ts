@@ -21,7 +21,10 @@ import { operation } from './operation.ts';
 export const zPillarCreate = z.strictObject({
   tgt_type: z.enum(TGT_TYPES, 'must be "root", "collection", "minion", "task" or "task_tpl"'),
   name: zPillarName,
-  value: secretField(zValue, secretIfRefused),
+  value: secretField(zValue, secretIfRefused).optional(),
+  /** In place of `value`. It may hold new secrets. */
+  outline: secretField(zValue).optional(),
+  hidden: z.boolean('must be true or false').optional(),
   is_secret: z.boolean('must be true or false').optional(),
   created_by: zUserSub.optional(),
   /** With tgt_type root. */
@@ -39,6 +42,15 @@ export type PillarCreate = z.infer<typeof zPillarCreate>;
 /** `PUT /pillars/{pid}` */
 export const zPillarUpdate = z.strictObject({ value: secretField(zValue, secretIfRefused) });
 
+/** `PUT /pillars/{pid}/outline` */
+const zOutlineUpdate = z.strictObject({
+  outline: secretField(zValue),
+  hidden: z.boolean('must be true or false').optional(),
+});
+
+/** What answers add for a pillar with an outline. Its `value` is masked, so earlier clients see a secret. */
+export const OUTLINE_FIELDS = { outline: secretField(zValue).optional(), hidden: z.boolean().optional() };
+
 /** A pillar as shown; a secret's value is SECRET_MASK. */
 export const zPillarView = z.strictObject({
   pid: z.string(),
@@ -48,6 +60,7 @@ export const zPillarView = z.strictObject({
   name: z.string(),
   value: secretField(zValue, secretIfMarked),
   is_secret: z.boolean(),
+  ...OUTLINE_FIELDS,
   created_by: z.string(),
   updated_by: z.string(),
   created_at: zTime,
@@ -74,6 +87,9 @@ export const PILLAR_OPERATIONS = [
     answer: zPillarView,
     status: 201,
     fields: {
+      outline:
+        'In place of `value`: a value with markers for secret fields, references and generated values.',
+      hidden: 'Minions get the pillar only through references. Default: `false`.',
       is_secret: 'Encrypt the value. Default: `false`.',
       created_by: 'Must be the caller.',
       pillarenv: 'Ignored: the server sets it.',
@@ -87,6 +103,10 @@ export const PILLAR_OPERATIONS = [
         body: { tgt_type: 'root', name: 'db_key', value: 's3cret', is_secret: true },
         keep: { key: 'pid', key_clock: 'clock' },
       },
+      {
+        body: { tgt_type: 'root', name: 'mail', outline: { port: 25, password: { '!secret': 'example' } } },
+        keep: { mail: 'pid' },
+      },
     ],
   }),
   operation('PUT /pillars/:pid', {
@@ -97,6 +117,19 @@ export const PILLAR_OPERATIONS = [
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$motd' }, body: { value: 'good morning' } },
+  }),
+  operation('PUT /pillars/:pid/outline', {
+    summary: 'Sets the outline of a pillar: its plain fields, secret fields, references and generated values',
+    permission: 'pillar:write',
+    scope: 'target',
+    body: zOutlineUpdate,
+    answer: zPillarView,
+    ifMatch: '/pillars/:pid',
+    fields: {
+      outline: 'The whole outline. `{"!secret": null}` keeps the secret field at its path.',
+      hidden: 'Minions get the pillar only through references. Default: as it is.',
+    },
+    example: { params: { pid: '$mail' }, body: { outline: { port: 587, password: { '!secret': null } } } },
   }),
   operation('GET /pillars/:pid', {
     summary: 'Shows one pillar. The value of a secret is `*******`',
@@ -144,7 +177,12 @@ export const REVEAL_OPERATIONS = [
     permission: 'secret:reveal',
     scope: 'target',
     idempotency: 'refused',
+    query: z.strictObject({ field: z.string().max(4096).optional() }),
     answer: zPillarReveal,
+    fields: {
+      field:
+        'For an outline, the path of the field to show. Default: all fields. References are not followed.',
+    },
     example: { params: { pid: '$key' } },
   }),
   operation('GET /pillars/:pid/type', {

@@ -55,6 +55,7 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
   inventories: { accepted: INDEX.inventoryState },
   tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
   pillars: {
+    hasOutline: INDEX.pillarOutline,
     pillarenv: INDEX.pillarEnv,
     tgtId: INDEX.pillarKey,
     ofMaster: INDEX.pillarMaster,

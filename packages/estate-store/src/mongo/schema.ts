@@ -23,6 +23,7 @@ export const INDEX = {
   version: { pid: 1, tick: 1 },
   versionEnv: { pillarenv: 1, pid: 1, tick: 1 },
   pillarMaster: { of_master: 1, pid: 1 },
+  pillarOutline: { has_outline: 1, pid: 1 },
   collectionParent: { parent_id: 1 },
   minion: { master: 1, id: 1 },
   minionCollections: { collections: 1, master: 1, id: 1 },
@@ -122,6 +123,14 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
  * program. A collection or field that is new needs no step; MongoDB makes it with the first document.
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
+
+/** The indexes that came after schema 7. Earlier programs keep them up to date without knowing them. */
+export async function addIndexes(db: Db): Promise<void> {
+  const pillars = db.collection(TABLE_NAMES.pillars);
+  const all = await pillars.indexes();
+  if (all.some(({ key }) => 'has_outline' in key)) return;
+  await pillars.createIndex(INDEX.pillarOutline, { partialFilterExpression: { has_outline: true } });
+}
 
 /**
  * `kid` of secrets that were written without one: before there was such a field, or by another program. What is purged, or

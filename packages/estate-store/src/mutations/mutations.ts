@@ -1,3 +1,4 @@
+import { hasOutline } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import { packFields } from '../records/text.ts';
 import { type CollectionMutation, collectionMutations } from './collections.ts';
@@ -25,6 +26,7 @@ export async function applyMutation(tx: Tx, mutation: PackedMutation): Promise<v
 export function packMutation(mutation: Mutation, packValue: (value: Value) => unknown): PackedMutation {
   const packed = packFields(mutation, packValue);
   if ('record' in mutation) packed.record = packFields(mutation.record, packValue);
+  if (hasOutline(pillarValueOf(mutation) ?? null)) packed.isOutline = true;
   return packed as PackedMutation;
 }
 

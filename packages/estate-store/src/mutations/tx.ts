@@ -30,9 +30,12 @@ export type Packed<M> = {
         : M[F];
 };
 
+/** What a packed value no longer shows. */
+type OfValue = { isOutline?: true };
+
 /** What applies each of these mutations. */
 export type Handlers<M extends { kind: string }> = {
-  readonly [K in M['kind']]: (tx: Tx, mutation: Packed<Extract<M, { kind: K }>>) => Promise<void>;
+  readonly [K in M['kind']]: (tx: Tx, mutation: Packed<Extract<M, { kind: K }>> & OfValue) => Promise<void>;
 };
 
 /** A pillar without what the write itself says of it. */
@@ -59,7 +62,7 @@ export type Pillars = {
   delete(pid: string): Await<Before | undefined>;
   /** With its whole history. */
   purge(pid: string): Await<Before | undefined>;
-  /** Empties the values of versions: the plain ones, or all but the one it is now. */
+  /** Empties the values of versions: the plain ones and outlines, or all but the one it is now. */
   empty(pid: string, which: 'plain' | 'earlier'): Await<void>;
   /** Whether a scope changed after a tick; undefined: nobody knows any more. */
   hasChanged(pillarenv: string, since: number): Await<boolean | undefined>;

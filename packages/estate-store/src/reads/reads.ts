@@ -1,4 +1,4 @@
-import { LIMITS } from '@colonnade/contracts';
+import { hasOutline, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, PillarFilter } from '../port.ts';
 import { type BulkReads, type PillarSearch, SEARCH_SLICE } from '../port-bulk.ts';
 import type { CollectionRecord } from '../records/records.ts';
@@ -15,7 +15,7 @@ type Reads = RecordReads &
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
     | ('readScopeHistory' | 'readScopePage' | 'findScopeChange' | 'getBranch')
-    | ('findIdempotent' | 'readOutbox' | 'getVersionBefore' | 'listDeleted')
+    | ('findIdempotent' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines')
   >;
 
 /**
@@ -32,6 +32,7 @@ export function createReads(
     findPillar: (tgtType, tgtId, name, pillarenv) =>
       read(async (rows) => (await rows.find('pillars', { where: { tgtType, tgtId, name, pillarenv } }))[0]),
     listPillars: (filter, page) => read((rows) => listPillars(rows, filter, page)),
+    listOutlines: (page) => read((rows) => listOutlines(rows, page)),
     searchPillars: (search, page) => readMoment((rows) => searchPillars(rows, search, page)),
     listVersions: (pid, page) =>
       read((rows) =>
@@ -76,6 +77,12 @@ export function createReads(
 function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, page: PageAsk) {
   const where = { ...rest, ofMaster: master, tgtType: tgtTypes };
   return readPage(rows, 'pillars', where, { ...page, after: page.after ?? '' });
+}
+
+/** On MongoDB, an earlier program leaves the index's field behind when it replaces a value. */
+async function listOutlines(rows: Rows, page: PageAsk) {
+  const found = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
+  return { ...found, rows: found.rows.filter(({ value }) => hasOutline(value)) };
 }
 
 /** Only the next slice is looked at, so that the time it takes has a bound. */

@@ -285,4 +285,10 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   'pillar_versions.key_order': 'ALTER TABLE pillar_versions ADD COLUMN key_order TEXT',
   'import_rows.key_order': 'ALTER TABLE import_rows ADD COLUMN key_order TEXT',
   'services.subscription': 'ALTER TABLE services ADD COLUMN subscription TEXT',
+  // 1 for an outline that a user wrote: see hasWrittenOutline.
+  'pillars.has_outline': `
+    ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (
+      iif(is_secret = 1 AND instr(value, '"$outline":"{\\"hidden') > 0, 1, NULL)
+    ) VIRTUAL;
+    CREATE INDEX pillars_with_outline ON pillars (has_outline, pid) WHERE has_outline IS NOT NULL`,
 };

@@ -63,6 +63,23 @@ export async function requireOn(
   throw new ColonnadeError('forbidden', why);
 }
 
+/**
+ * Whether the caller has a permission on a pillar's name wherever it stands. Without a name: on all names.
+ */
+export function holdsEverywhere(
+  { access }: { access: Access },
+  permission: Permission,
+  name?: string,
+): boolean {
+  if (access.whole.has(permission)) return true;
+  return scopedRolesWith(access, permission).some(
+    ({ tgt_types, collections, name_prefixes }) =>
+      tgt_types === undefined &&
+      collections === undefined &&
+      (name_prefixes === undefined || name_prefixes.some((prefix) => name?.startsWith(prefix) === true)),
+  );
+}
+
 /** For lists: says of each target whether the caller may do this to it, by the tree of collections as it is now. */
 export async function selectOn(
   { access }: { access: Access },

@@ -6,7 +6,7 @@ import {
   type OpenContext,
   type PillarContext,
   quantity,
-  splitOrder,
+  sealedPart,
 } from '@colonnade/contracts';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
@@ -42,7 +42,7 @@ export async function findUnopenable(
   for (const chunk of chunksOf(values)) {
     const items = chunk.map(({ context, value }) => ({
       context: toWire(context),
-      enc: splitOrder(value).value,
+      enc: sealedPart(value),
     }));
     const answer = await kms.check({ items }, call);
     checkCount(answer.items, chunk);

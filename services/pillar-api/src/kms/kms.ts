@@ -3,9 +3,11 @@ import {
   type Call,
   ColonnadeError,
   carryOrder,
+  carryOutline,
   type Endpoint,
   type ErrorCode,
   encodeTree,
+  type FieldsChange,
   type GrantedEndpoint,
   keepOrder,
   kmsCheck,
@@ -13,6 +15,7 @@ import {
   kmsDeliverTask,
   kmsDestroyKey,
   kmsEnrol,
+  kmsFields,
   kmsHasBootstrap,
   kmsIssueMaster,
   kmsIssueTask,
@@ -37,11 +40,11 @@ import {
   kmsVerifyForApi,
   type PillarContext,
   restoreOrder,
-  splitOrder,
+  sealedPart,
   type Ungranted,
   zEnc,
 } from '@colonnade/contracts';
-import type { Value } from '@colonnade/value';
+import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import { checkCount, requireOpening, toWire } from './kms-check.ts';
@@ -51,6 +54,7 @@ type Granter = Pick<Principal, 'granted'>;
 
 /** A sealed value that is to stand somewhere else. */
 export type Relocation = { from: PillarContext; to: PillarContext; value: Value };
+export type PlacedChange = Omit<FieldsChange, 'context'> & { context: PillarContext };
 type Resealed = { ok: true; result: Value } | { ok: false; error: { code: ErrorCode; message: string } };
 
 /** crypto-kms as pillar-api uses it. No answer within the call's time is `kms_unavailable`. */
@@ -100,26 +104,62 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       return sealed.map(({ value }, i) => keepOrder(value, values[i]?.value ?? null));
     },
     async open(by: Granter, context: PillarContext, stored: Value, call: Call): Promise<Value> {
-      const asked = { context: toWire(context), enc: splitOrder(stored).value };
+      const asked = { context: toWire(context), enc: sealedPart(stored) };
       return restoreOrder((await askFor(by, kmsOpenForApi, asked, call)).value, stored);
     },
+    /** The values of some secret fields of an outline, by their ids. */
+    async openFields(
+      by: Granter,
+      pillar: PillarContext & { value: Value },
+      ids: readonly string[],
+      call: Call,
+    ) {
+      const asked = { context: toWire(pillar), enc: sealedPart(pillar.value), fields: [...ids] };
+      return (await askFor(by, kmsOpenForApi, asked, call)).value as ValueObject;
+    },
+    /**
+     * Changes the secret fields of outlines.
+     * @returns for each change the new `$enc`, checked to open, and what was generated
+     * @throws as seal, for one of them
+     */
+    async changeFields(
+      changes: readonly PlacedChange[],
+      call: Call,
+    ): Promise<{ enc: Value; made: Value[] }[]> {
+      const asked = changes.map((change) => ({ ...change, context: toWire(change.context) }));
+      const { items } = await ask(kmsFields, { items: asked }, call);
+      checkCount(items, changes);
+      const done = items.map((item) => {
+        if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
+        return { enc: encodeTree(zEnc, item.result.enc), made: item.result.made };
+      });
+      const sealed = done.map(({ enc }, i) => ({
+        context: changes[i]?.context as PillarContext,
+        value: enc,
+      }));
+      await requireOpening({ check }, sealed, call);
+      return done;
+    },
     async verify(by: Granter, context: PillarContext, enc: Value, call: Call): Promise<void> {
-      await askFor(by, kmsVerifyForApi, { context: toWire(context), enc: splitOrder(enc).value }, call);
+      await askFor(by, kmsVerifyForApi, { context: toWire(context), enc: sealedPart(enc) }, call);
     },
     /** As sealAll, but each of them has its own error. */
     async reseal(by: Granter, moves: readonly Relocation[], call: Call): Promise<Resealed[]> {
       const asked = moves.map(({ from, to, value }) => ({
         from: toWire(from),
         to: toWire(to),
-        enc: splitOrder(value).value,
+        enc: sealedPart(value),
       }));
       const { items } = await askFor(by, kmsReseal, { items: asked }, call);
       checkCount(items, moves);
-      const done = items.map((item, i) =>
-        item.ok
-          ? { ok: true as const, result: carryOrder(encodeTree(zEnc, item.result), moves[i]?.value ?? null) }
-          : item,
-      );
+      const done = items.map((item, i) => {
+        if (!item.ok) return item;
+        const before = moves[i]?.value ?? null;
+        return {
+          ok: true as const,
+          result: carryOutline(carryOrder(encodeTree(zEnc, item.result), before), before),
+        };
+      });
       const sealed = done.flatMap((item, i) =>
         item.ok ? [{ context: moves[i]?.to as PillarContext, value: item.result }] : [],
       );

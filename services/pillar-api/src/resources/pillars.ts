@@ -2,22 +2,27 @@ import { randomUUID } from 'node:crypto';
 import {
   ColonnadeError,
   checkMergeOptions,
+  hasOutline,
   isSaltControlName,
   type PillarCreate,
+  readOutline,
 } from '@colonnade/contracts';
 import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { claimsToDefine } from '@colonnade/policies';
 import { fromPlain, typeOfValue, type Value } from '@colonnade/value';
+import { GENERATED_PREFIX, outlineOf } from '@colonnade/value/outline';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
-import { shownValue } from '../estate/view-fields.ts';
+import { shownContent } from '../estate/view-fields.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { recordsOf, type Write } from '../http/records.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
 import { checkDefinition, refuseSecretDefinition } from '../policies/check-definition.ts';
+import { revealField } from '../secrets/outlines/reveal.ts';
+import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
 import { findTypes } from '../secrets/types.ts';
@@ -31,7 +36,7 @@ export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): read
     implement('POST /pillars', async (input) => {
       const { principal, body, conditions } = input;
       checkCreatedBy(body, principal);
-      requireNamePermission(principal, body.name);
+      requireNewName(principal, body.name);
       const { replayed, view } = await idempotency.once(
         input,
         'POST /pillars',
@@ -54,11 +59,30 @@ export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): read
     implement(
       'PUT /pillars/:pid',
       pillars.change(async (pillar, { principal, body: { value } }) => {
+        refuseOutline(pillar);
         if (pillar.isSecret) throw secretImmutable(pillar);
         checkOpenValue(value);
         if ([pillar.value, value].some((one) => claimsToDefine(pillar.name, one)))
           await checkDefinition({ store: estate.store, schemas, principal }, { ...pillar, value });
         return withValue(pillar, value, false);
+      }),
+    ),
+    implement(
+      'PUT /pillars/:pid/outline',
+      pillars.change(async (pillar, input) => {
+        const { value, isSecret, purgesHistory } = await prepareOutline(
+          kms,
+          input,
+          pillar,
+          pillar,
+          input.body,
+        );
+        if (!isSecret && [pillar.value, value].some((one) => claimsToDefine(pillar.name, one)))
+          await checkDefinition(
+            { store: estate.store, schemas, principal: input.principal },
+            { ...pillar, value, isSecret },
+          );
+        return withValue(pillar, value, isSecret, purgesHistory);
       }),
     ),
     implement('GET /pillars/:pid', pillars.get),
@@ -79,19 +103,27 @@ export function pillarsOf(estate: Estate) {
     find: ({ pid }: { pid: string }) => estate.store.getPillar(pid),
     view: viewPillar,
     target: (pillar) => pillar,
-    checkChange: (principal, { name }) => requireNamePermission(principal, name),
-    large: { cursorOf: ({ pid }) => pid, shown: shownValue },
+    checkChange(principal, pillar) {
+      requireNamePermission(principal, pillar.name);
+      refuseGenerated(pillar);
+    },
+    large: { cursorOf: ({ pid }) => pid, shown: shownContent },
   });
 }
 
 /** The same pillar with another value, sealed or plain, and what is written for that. */
-function withValue(pillar: PillarRecord, value: Value, isSecret: boolean): Write & { record: PillarRecord } {
+function withValue(
+  pillar: PillarRecord,
+  value: Value,
+  isSecret: boolean,
+  purgesHistory = false,
+): Write & { record: PillarRecord } {
   const { pid, tick: expectTick } = pillar;
   const record = { ...pillar, value, isSecret };
   checkMergeOptions(record);
   return {
     record,
-    mutations: [{ kind: 'pillar.update', pid, expectTick, value, isSecret }],
+    mutations: [{ kind: 'pillar.update', pid, expectTick, value, isSecret, purgesHistory }],
     events: [pillarEvent('pillar.updated', record)],
   };
 }
@@ -105,11 +137,31 @@ async function newPillar(
   const context = { ...target, name: body.name };
   await requireOn(input.principal, 'pillar:write', context);
   await requireListed(estate.store, body.env);
+  const sent = contentOf(body);
+  const deps = { store: estate.store, schemas, principal: input.principal };
+  if ('outline' in sent) {
+    const { value, isSecret } = await prepareOutline(kms, input, context, undefined, sent);
+    if (!isSecret) await checkDefinition(deps, { name: body.name, value, isSecret });
+    return { pid: randomUUID(), ...context, value, isSecret };
+  }
   const isSecret = body.is_secret ?? false;
-  if (!isSecret) checkOpenValue(body.value);
-  await checkDefinition({ store: estate.store, schemas, principal: input.principal }, { ...body, isSecret });
-  const value = isSecret ? await sealForStore(kms, input, context, body.value) : body.value;
+  if (!isSecret) checkOpenValue(sent.value);
+  await checkDefinition(deps, { name: body.name, value: sent.value, isSecret });
+  const value = isSecret ? await sealForStore(kms, input, context, sent.value) : sent.value;
   return { pid: randomUUID(), ...context, value, isSecret };
+}
+
+/** A hidden value is stored as an outline. @throws ColonnadeError `unprocessable` */
+function contentOf(body: PillarCreate): { value: Value } | { outline: Value; hidden?: boolean | undefined } {
+  const { value, outline, hidden, is_secret: isSecret } = body;
+  const refuse = (field: string, why: string) =>
+    new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+  if (outline !== undefined && value !== undefined) throw refuse('outline', 'send either value or outline');
+  if (isSecret && (outline !== undefined || hidden))
+    throw refuse('is_secret', 'does not go with outline or hidden; mark the secret fields with "!secret"');
+  if (outline !== undefined) return { outline, hidden };
+  if (value === undefined) throw refuse('value', 'is missing');
+  return hidden ? { outline: outlineOf(value), hidden } : { value };
 }
 
 /** Names the pillar that is there already: the list does not show those of collections. */
@@ -143,6 +195,32 @@ export function requireNamePermission(principal: Principal, name: string): void 
   if (isSaltControlName(name)) requirePermission(principal.permissions, 'pillar:salt-control');
 }
 
+/** For a name that a user gives to a pillar. @throws ColonnadeError `forbidden` | `unprocessable` */
+export function requireNewName(principal: Principal, name: string): void {
+  requireNamePermission(principal, name);
+  if (!name.startsWith(GENERATED_PREFIX)) return;
+  const why = `name: names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate makes`;
+  throw new ColonnadeError('unprocessable', why, { field: 'name' });
+}
+
+/** @throws ColonnadeError `conflict` for a minion's own generated value */
+export function refuseGenerated({ value }: Pick<PillarRecord, 'value'>): void {
+  if (readOutline(value)?.generated !== true) return;
+  throw new ColonnadeError(
+    'conflict',
+    'only Colonnade writes this pillar: rotate or change the pillar with its recipe',
+  );
+}
+
+/** The routes for whole values would lose the outline. @throws ColonnadeError `conflict` */
+function refuseOutline({ pid, value }: PillarRecord): void {
+  if (!hasOutline(value)) return;
+  throw new ColonnadeError(
+    'conflict',
+    `this pillar has an outline: PUT /pillars/${pid}/outline changes its fields`,
+  );
+}
+
 /** As in Salt.Box, the value of a sealed pillar is never updated. */
 function secretImmutable({ pid }: PillarRecord): ColonnadeError {
   const how = `POST /pillars/${pid}/replace replaces it`;
@@ -159,6 +237,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
     implement(
       'POST /pillars/:pid/seal',
       pillars.change(async (pillar, { call }) => {
+        refuseOutline(pillar);
         if (pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is a secret already');
         if (claimsToDefine(pillar.name, pillar.value)) refuseSecretDefinition(pillar.name);
         return withValue(pillar, await kms.seal(pillar, pillar.value, call), true);
@@ -169,6 +248,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       requirePermission(input.principal.permissions, 'pillar:write');
       const unseal = pillars.change(async (pillar, { principal }: typeof input) => {
         await requireOn(principal, 'secret:reveal', pillar);
+        refuseOutline(pillar);
         if (!pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is not a secret');
         const value = await openStored(kms, input, pillar);
         checkOpenValue(value);
@@ -181,6 +261,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
     implement(
       'POST /pillars/:pid/replace',
       pillars.change(async (pillar, input) => {
+        refuseOutline(pillar);
         if (!pillar.isSecret) {
           const how = `PUT /pillars/${pillar.pid} changes its value, POST /pillars/${pillar.pid}/seal makes it a secret`;
           throw new ColonnadeError('conflict', `this pillar is not a secret: ${how}`);
@@ -191,6 +272,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
     implement('GET /pillars/:pid/type', async (input) => {
       const pillar = await pillars.find(input);
       if (!pillar.isSecret) return { body: { type: typeOfValue(pillar.value) } };
+      if (hasOutline(pillar.value)) return { body: { type: null } };
       const [type = null] = await findTypes(kms, [{ context: pillar, value: pillar.value }], input.call);
       return { body: { type } };
     }),
@@ -202,6 +284,17 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
         throw new ColonnadeError(
           'conflict',
           `this pillar is not a secret: GET /pillars/${pid} shows its value`,
+        );
+      const { field } = input.query;
+      const outline = readOutline(pillar.value);
+      if (outline !== undefined) {
+        const { value } = await revealField(kms, input, pillar, outline, field ?? '');
+        return { body: { pid, name, value, clock } };
+      }
+      if (field !== undefined)
+        throw new ColonnadeError(
+          'conflict',
+          'this pillar is encrypted as a whole: reveal it without a field',
         );
       return { body: { pid, name, value: await openStored(kms, input, pillar), clock } };
     }),

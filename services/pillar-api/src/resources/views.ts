@@ -30,7 +30,7 @@ import {
 import { parseValue } from '@colonnade/value';
 import type { z } from 'zod';
 import { kindOf } from '../auth/revocations.ts';
-import { serveField, shownValue, viewOptionalTime, viewTime } from '../estate/view-fields.ts';
+import { outlineFields, serveField, shownValue, viewOptionalTime, viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
 import { typesOf } from '../service-events/own-types.ts';
@@ -48,6 +48,7 @@ export function viewPillar(pillar: PillarRecord, incarnation: string): PillarVie
     name: pillar.name,
     value: shownValue(pillar),
     is_secret: pillar.isSecret,
+    ...outlineFields(pillar),
     created_by: pillar.createdBy,
     updated_by: pillar.updatedBy,
     created_at: viewTime(pillar.createdAtMs),

@@ -1,4 +1,4 @@
-import { type Call, ColonnadeError, remainingMs, restartCall, splitOrder } from '@colonnade/contracts';
+import { type Call, ColonnadeError, remainingMs, restartCall, sealedPart } from '@colonnade/contracts';
 import type { ValueType } from '@colonnade/value';
 import type { Kms } from '../kms/kms.ts';
 import { chunksOf, type Sealed, toWire } from '../kms/kms-check.ts';
@@ -18,7 +18,7 @@ export async function findTypes(
     for (const chunk of chunksOf(secrets)) {
       const items = chunk.map(({ context, value }) => ({
         context: toWire(context),
-        enc: splitOrder(value).value,
+        enc: sealedPart(value),
       }));
       const answer = await kms.types({ items }, brief);
       types.push(...answer.items.map((item) => (item.ok ? item.result : undefined)));

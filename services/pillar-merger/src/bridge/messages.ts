@@ -123,6 +123,7 @@ const MAX_MESSAGE = 470;
 const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
   bus_unavailable: 'unavailable',
   redis_unavailable: 'unavailable',
+  value_invalid: 'bad_request',
   rate_limited: 'overloaded',
   misconfigured: 'unavailable',
   key_not_configured: 'kms_refused',

@@ -1,0 +1,35 @@
+import { FIELD_ID } from '@colonnade/value/outline';
+import { z } from 'zod';
+import { zValue } from './codec.ts';
+import { zEnc } from './enc.ts';
+import { batchOf, defineEndpoint, itemResult, subjectOf } from './endpoints.ts';
+import { zOpenContext } from './kms.ts';
+import { zRecipe } from './recipes.ts';
+
+const zFieldId = z.string().regex(FIELD_ID);
+
+/**
+ * Changes the secret fields of outlines. Each item gets a new `$enc` for the same place, with the fields that it keeps,
+ * sets and generates. No plaintext leaves crypto-kms, so it needs no grant.
+ */
+export const kmsFields = defineEndpoint({
+  subject: subjectOf('kms', 'fields.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    items: batchOf(
+      z.strictObject({
+        context: zOpenContext,
+        /** The stored `$enc`, and the ids of its fields that stay. */
+        keep: z.strictObject({ enc: zValue, ids: z.array(zFieldId).min(1) }).optional(),
+        set: z.array(z.strictObject({ id: zFieldId, value: zValue })),
+        generate: z.array(zRecipe),
+      }),
+    ),
+  }),
+  response: z.strictObject({
+    /** `made` has an outline for each recipe: its public parts plain, its private parts `!sealed`. */
+    items: z.array(itemResult(z.strictObject({ enc: zEnc, made: z.array(zValue) }))),
+  }),
+});
+export type FieldsChange = z.output<typeof kmsFields.request>['items'][number];

@@ -1,0 +1,48 @@
+import { z } from 'zod';
+import { int } from './codec.ts';
+
+/** What a `!generate` asks for. */
+
+const DURATION = /^([1-9][0-9]{0,5})([smhd])$/u;
+const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+
+const zDuration = z.string().regex(DURATION, 'must be a number and one of s, m, h and d, such as 90d');
+
+/** The milliseconds of a recipe's `every` or `valid`. */
+export function durationMs(duration: string): number {
+  const [, count, unit] = DURATION.exec(duration) ?? [];
+  return Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
+}
+
+const COMMON = {
+  /** Each minion gets a value of its own. */
+  per: z.literal('minion').optional(),
+  /** The minion gets `{current, previous}`. */
+  previous: z.boolean().optional(),
+  /** Rotates the value on this schedule. */
+  every: zDuration.optional(),
+};
+
+export const zRecipe = z.discriminatedUnion(
+  'type',
+  [
+    z.strictObject({ type: z.literal('password'), length: int({ min: 16, max: 128 }).optional(), ...COMMON }),
+    z.strictObject({ type: z.literal('ssh-key'), ...COMMON }),
+    z.strictObject({
+      type: z.literal('certificate'),
+      ca: z.string().min(1).max(128),
+      /** They may hold facts, such as `${colonnade:host}`. Default: the minion's id. */
+      names: z.array(z.string().min(1).max(253)).min(1).max(64).optional(),
+      valid: zDuration.optional(),
+      ...COMMON,
+    }),
+  ],
+  'must be password, ssh-key or certificate',
+);
+export type Recipe = z.output<typeof zRecipe>;
+
+/** The parts of what each type makes. A password is one private text. */
+export const GENERATED_PARTS = {
+  'ssh-key': { private: 'private', public: 'public' },
+  certificate: { key: 'private', cert: 'public', ca: 'public' },
+} as const;

@@ -1,0 +1,111 @@
+import {
+  isMapping,
+  objectOf,
+  orderedText,
+  parseValue,
+  type Value,
+  ValueError,
+  type ValueObject,
+} from '@colonnade/value';
+import { checkOutline, generatedNameOf, markersIn, referencesOf, sealedIn } from '@colonnade/value/outline';
+import { ENC_MARKER, hasEncMarker } from './enc.ts';
+import { ColonnadeError } from './errors.ts';
+import { LIMITS } from './limits.ts';
+
+/**
+ * A pillar with an outline is stored as a secret: `{"$enc": …, "$outline": "…"}`. `$enc` maps the ids of its secret
+ * fields to their values, or holds null. `$outline` is JSON text, because stores sort the keys of a sealed value.
+ * crypto-kms opens nothing that stands beside `$enc`, so a merger that knows no outlines refuses the pillar.
+ */
+const OUTLINE_MEMBER = '$outline';
+
+export type Outline = {
+  value: Value;
+  /** It reaches minions only through references. */
+  hidden: boolean;
+  /** It is a minion's own generated value, in a pillar `generated/ID`. */
+  generated?: boolean;
+};
+
+export type StoredOutline = Outline & {
+  /** Its `!sealed` markers, also those of generated values. */
+  sealed: readonly { id: string; marker: ValueObject }[];
+  /** The names of the pillars that its markers draw on. */
+  refersTo: ReadonlySet<string>;
+};
+
+export function hasOutline(stored: Value): boolean {
+  return isMapping(stored) && Object.hasOwn(stored, OUTLINE_MEMBER) && Object.hasOwn(stored, ENC_MARKER);
+}
+
+/** Whether it has an outline that a user wrote. The stores have an index of these. */
+export function hasWrittenOutline(stored: Value): boolean {
+  return hasOutline(stored) && String((stored as ValueObject)[OUTLINE_MEMBER]).startsWith('{"hidden"');
+}
+
+/** Whether a pillar is encrypted as a whole, with its keys. */
+export function isWholeSecret(pillar: { value: Value; isSecret: boolean }): boolean {
+  return pillar.isSecret && !hasOutline(pillar.value);
+}
+
+/** The stored value of an outline. @param sealed `{"$enc": …}`; anything beside it is left out */
+export function joinOutline(sealed: Value, { value, hidden, generated }: Outline): Value {
+  const head = `${generated ? '"generated":true,' : ''}"hidden":${hidden}`;
+  return objectOf([
+    [ENC_MARKER, (sealed as ValueObject)[ENC_MARKER] ?? null],
+    [OUTLINE_MEMBER, `{${head},"value":${orderedText(value)}}`],
+  ]);
+}
+
+/** A value that was sealed again, with the outline that it had before, if any. */
+export function carryOutline(resealed: Value, before: Value): Value {
+  if (!hasOutline(before)) return resealed;
+  return objectOf([
+    ...Object.entries(resealed as ValueObject),
+    [OUTLINE_MEMBER, (before as ValueObject)[OUTLINE_MEMBER] ?? null],
+  ]);
+}
+
+/** What crypto-kms takes of a stored value: `$enc`, without an outline or an order of keys. */
+export function sealedPart(stored: Value): Value {
+  if (!hasEncMarker(stored)) return stored;
+  const members = Object.entries(stored as ValueObject);
+  return objectOf(members.filter(([key]) => key !== OUTLINE_MEMBER && key !== '$order'));
+}
+
+/** Stored values do not change, so each is read once. */
+const known = new WeakMap<object, StoredOutline>();
+
+/**
+ * The outline of a stored value. Undefined: it is plain, or a whole secret.
+ * @throws ColonnadeError `value_invalid`: it is damaged, or has a marker of a later release
+ */
+export function readOutline(stored: Value): StoredOutline | undefined {
+  if (!hasOutline(stored)) return undefined;
+  const object = stored as ValueObject;
+  const outline = known.get(object) ?? parseOutline(String(object[OUTLINE_MEMBER]));
+  known.set(object, outline);
+  return outline;
+}
+
+function parseOutline(text: string): StoredOutline {
+  try {
+    const { value, hidden, generated } = (parseValue(text) ?? {}) as ValueObject;
+    if (value === undefined || typeof hidden !== 'boolean')
+      throw new ValueError('syntax', 'a field is missing');
+    checkOutline(value, LIMITS.valueDepth);
+    const names = markersIn(value).flatMap(({ tag, marker }) =>
+      tag === '!generate' ? (generatedNameOf(marker) ?? []) : referencesOf(marker).map(({ name }) => name),
+    );
+    return {
+      value,
+      hidden,
+      generated: generated === true,
+      sealed: sealedIn(value),
+      refersTo: new Set(names),
+    };
+  } catch (cause) {
+    if (!(cause instanceof ValueError)) throw cause;
+    throw new ColonnadeError('value_invalid', `a stored outline cannot be read: ${cause.message}`, { cause });
+  }
+}

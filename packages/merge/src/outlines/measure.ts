@@ -1,0 +1,52 @@
+import type { Value } from '@colonnade/value';
+import { contentOf, isScalarTag, tagOf } from '@colonnade/value/outline';
+
+/** What the resolver must know of a part of an outline before it copies that part. */
+export type Measure = {
+  /** About the length of its JSON. */
+  bytes: number;
+  depth: number;
+  /** It has no marker to resolve. */
+  isLiteral: boolean;
+  /** It has a doubled `!`, a number key, bytes or a large integer. */
+  isTagged: boolean;
+};
+
+const SCALAR: Measure = { bytes: 8, depth: 0, isLiteral: true, isTagged: false };
+const UNRESOLVED: Measure = { ...SCALAR, isLiteral: false };
+
+/** Stored values do not change, so each list and mapping is measured once. */
+const measured = new WeakMap<object, Measure>();
+
+export function measure(value: Value): Measure {
+  if (typeof value === 'string') return { ...SCALAR, bytes: Buffer.byteLength(value) + 2 };
+  if (typeof value !== 'object' || value === null) return SCALAR;
+  const tag = tagOf(value);
+  if (tag !== undefined && !Array.isArray(value))
+    return isScalarTag(tag) ? { ...measure(contentOf(value)), isTagged: true } : UNRESOLVED;
+  let known = measured.get(value);
+  if (known === undefined) {
+    known = measureContainer(
+      Array.isArray(value) ? [] : Object.keys(value),
+      Object.values(value).map(measure),
+    );
+    measured.set(value, known);
+  }
+  return known;
+}
+
+/** The measure of a list or mapping, from its keys and the measures of its members. */
+export function measureContainer(keys: readonly string[], members: readonly Measure[]): Measure {
+  const whole = { bytes: 2, depth: 1, isLiteral: true, isTagged: false };
+  for (const key of keys) {
+    whole.bytes += key.length + 3;
+    whole.isTagged ||= key.startsWith('!');
+  }
+  for (const { bytes, depth, isLiteral, isTagged } of members) {
+    whole.bytes += bytes + 1;
+    whole.depth = Math.max(whole.depth, depth + 1);
+    whole.isLiteral &&= isLiteral;
+    whole.isTagged ||= isTagged;
+  }
+  return whole;
+}

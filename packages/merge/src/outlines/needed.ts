@@ -1,0 +1,34 @@
+import { hasOutline, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import type { LayeredKey } from '../layers.ts';
+
+/** Whether a layer of a name has an outline. Other names are merged without the resolver. */
+export function isOutlined({ layers }: LayeredKey): boolean {
+  return layers.some(({ isSecret, value }) => isSecret && hasOutline(value));
+}
+
+/** A name is hidden if any layer that counts is hidden. */
+export function isHidden({ layers }: LayeredKey): boolean {
+  return layers.some(({ isSecret, value }) => isSecret && readOutline(value)?.hidden === true);
+}
+
+/** Whether crypto-kms must open a record. An outline without secret fields needs no key. */
+export function holdsSecrets({ isSecret, value }: Pick<PillarRecord, 'isSecret' | 'value'>): boolean {
+  return isSecret && readOutline(value)?.sealed.length !== 0;
+}
+
+/** The keys without the hidden names that no delivered name refers to, directly or through others. */
+export function neededKeys(keys: readonly LayeredKey[]): readonly LayeredKey[] {
+  const unneeded = new Map(keys.filter(isHidden).map((key) => [key.name, key]));
+  if (unneeded.size === 0) return keys;
+  const needed = keys.filter((key) => unneeded.get(key.name) !== key);
+  // The loop also visits what it appends.
+  for (const { layers } of needed) {
+    for (const name of layers.flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])])) {
+      const key = unneeded.get(name);
+      if (key !== undefined) needed.push(key);
+      unneeded.delete(name);
+    }
+  }
+  return needed;
+}

@@ -1,0 +1,398 @@
+import { ColonnadeError, ENC_MARKER, isWholeSecret, LIMITS, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { kindOf } from '@colonnade/policies/kinds';
+import { isMapping, keysOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
+import {
+  contentOf,
+  findStep,
+  generatedNameOf,
+  isMarker,
+  madeBy,
+  markersIn,
+  memberOf,
+  outlineOf,
+  parseReference,
+  parseText,
+  plainOf,
+  type Reference,
+  type Step,
+  showPath,
+  stateOf,
+  tagOf,
+} from '@colonnade/value/outline';
+import { mergeValues } from '../deep-merge.ts';
+import type { LayeredKey } from '../layers.ts';
+import { type Measure, measure, measureContainer } from './measure.ts';
+import { isStandIn, standInFor, supposeMade } from './stand-ins.ts';
+
+/** The name under which references find the facts. */
+export const FACTS_NAME = 'colonnade';
+
+/** What `colonnade:minion`, `colonnade:host` and `colonnade:master` give. */
+export type Facts = { minion: string; host: string; master: string };
+
+export function factsOf(master: string, minion: string): Facts {
+  return { minion, host: minion.split('.', 1)[0] ?? minion, master };
+}
+
+export type ResolveOptions = {
+  facts: Facts;
+  /** The plaintext of each needed record that holds secrets. Without it, secrets become stand-ins. */
+  opened?: ReadonlyMap<PillarRecord, Value> | undefined;
+  /** Takes generated values for each minion as made, without reading them. Only without `opened`. */
+  supposesGenerated?: boolean;
+  /** After so many faults, markers are left as null. Default: 1. */
+  mostFaults?: number;
+};
+
+/** The resolved value of one name. */
+export type Resolution = {
+  /** A marker with a fault gives null. */
+  value: Value;
+  /** It holds a secret, or a stand-in for one. */
+  isSecret: boolean;
+  /** It has number keys, bytes or large integers. `value` is then an outline, with these as its only markers. */
+  isMarked: boolean;
+};
+
+/** A marker that cannot be resolved. It names paths, never values. */
+export type Fault = {
+  name: string;
+  path: readonly Step[];
+  reason: string;
+  /** The minion's own generated value is not made yet. */
+  lacksGenerated: boolean;
+};
+
+export type Resolver = {
+  /** Merges the layers of a name that `find` knows, and resolves its markers. */
+  resolve(name: string): Resolution;
+  /** The faults of the names that were resolved so far. */
+  faults: readonly Fault[];
+};
+
+/** The error of a merge with this fault. */
+export function faultError({ name, path, reason }: Fault): ColonnadeError {
+  return new ColonnadeError('value_invalid', `${showPath(path, name)}: ${reason}`);
+}
+
+/** A part of an outline with its markers resolved. */
+type Resolved = Measure & {
+  value: Value;
+  /** The bytes that references put into it. */
+  added: number;
+  /** The most references that follow each other in it. */
+  chain: number;
+  isSecret: boolean;
+};
+
+/** A part of a merged outline. All of a name is secret if a whole secret is among its layers. */
+type Place = { node: Value; isSecret: boolean; chain: number };
+
+/** It is no Error, because a stack trace would cost more than the resolving. */
+class Unresolvable {
+  readonly reason: string;
+  readonly lacksGenerated: boolean;
+
+  constructor(reason: string, lacksGenerated = false) {
+    this.reason = reason;
+    this.lacksGenerated = lacksGenerated;
+  }
+}
+
+const TOO_LONG = `more than ${LIMITS.referenceChain} references follow each other`;
+const TOO_LARGE = `references add more than ${LIMITS.referenceBytes} bytes to the minion's pillar`;
+const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
+const NOTHING = literal(null);
+
+/**
+ * Resolves the outlines of one minion. Each marker is resolved once, and sizes are counted before anything is copied.
+ * @param find the layers of a name, also of a hidden one
+ */
+export function createResolver(
+  find: (name: string) => LayeredKey | undefined,
+  options: ResolveOptions,
+): Resolver {
+  const { facts, opened, mostFaults = 1 } = options;
+  const faults: Fault[] = [];
+  const merged = new Map<string, Place | undefined>();
+  const owners = new Map<ValueObject, PillarRecord>();
+  const resolved = new Map<Value, Resolved>();
+  const underWay = new Set<ValueObject>();
+  let addedBytes = 0;
+
+  function mergedName(name: string): Place | undefined {
+    if (!merged.has(name)) {
+      const key = name === FACTS_NAME ? undefined : find(name);
+      const node = name === FACTS_NAME ? facts : key && mergeLayers(key);
+      const isSecret = key?.layers.some(isWholeSecret) === true;
+      merged.set(name, node === undefined ? undefined : { node, isSecret, chain: 0 });
+    }
+    return merged.get(name);
+  }
+
+  /** Without plaintext, whole secrets are left out. `blindName` stands in for the name then. */
+  function mergeLayers({ layers, strategy }: LayeredKey): Value {
+    const values = layers.flatMap((layer) => {
+      if (!layer.isSecret) return [outlineOfPlain(layer.value)];
+      const outline = readOutline(layer.value);
+      if (outline === undefined) return opened === undefined ? [] : [outlineOf(plaintextOf(layer))];
+      for (const { marker } of outline.sealed) owners.set(marker, layer);
+      return [outline.value];
+    });
+    return values.length === 0 ? null : mergeValues(values, strategy, isMarker);
+  }
+
+  function plaintextOf(record: PillarRecord | undefined): Value {
+    const plaintext = record && opened?.get(record);
+    if (plaintext === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
+    return plaintext;
+  }
+
+  /** The stand-in for a name with a whole secret, or for a path in it. Nobody knows what that secret overrides. */
+  function blindName({ name, keys }: Reference, known: Value): ValueObject {
+    const ciphertexts = (find(name)?.layers ?? [])
+      .filter(isWholeSecret)
+      .map(
+        ({ value }) =>
+          ((value as ValueObject | null)?.[ENC_MARKER] as ValueObject | undefined)?.ct_b64 ?? null,
+      );
+    return standInFor([ciphertexts, known, [...keys]]);
+  }
+
+  function resolveNode(node: Value): Resolved {
+    if (typeof node !== 'object' || node === null) return literal(node);
+    let done = resolved.get(node);
+    if (done === undefined) {
+      done = build(node, resolveMarker);
+      resolved.set(node, done);
+    }
+    return done;
+  }
+
+  function resolveMarker(marker: ValueObject): Resolved {
+    const known = resolved.get(marker);
+    if (known !== undefined) return known;
+    if (underWay.has(marker)) throw new Unresolvable('its references form a cycle');
+    // A generated value, and the secret field in it, may end the longest chain.
+    if (underWay.size > LIMITS.referenceChain + 2) throw new Unresolvable(TOO_LONG);
+    underWay.add(marker);
+    try {
+      const done = evaluate(marker);
+      if (done.chain > LIMITS.referenceChain) throw new Unresolvable(TOO_LONG);
+      if (done.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+      resolved.set(marker, done);
+      return done;
+    } finally {
+      underWay.delete(marker);
+    }
+  }
+
+  function evaluate(marker: ValueObject): Resolved {
+    const tag = tagOf(marker);
+    if (tag === '!sealed' || tag === '!secret') return { ...literal(openField(marker)), isSecret: true };
+    if (tag === '!generate') return resolveNode(generated(marker));
+    const isText = tag === '!text' || tag === '!secret-text';
+    const pieces = piecesOf(marker, isText).map((piece) => {
+      if (typeof piece === 'string') return literal(piece);
+      const target = follow(piece);
+      if (target.isSecret && (tag === '!ref' || tag === '!text'))
+        throw new Unresolvable(
+          `${show(piece)} holds a secret, so use !secret-${tag.slice(1)} instead of ${tag}`,
+        );
+      if (isText && !isStandIn(target.value) && textOf(target.value) === undefined)
+        throw new Unresolvable(`${show(piece)} is neither text nor an integer, so ${tag} cannot fill it in`);
+      return { ...target, added: target.bytes, chain: target.chain + 1 };
+    });
+    return isText ? joinText(pieces) : (pieces[0] as Resolved);
+  }
+
+  function openField(marker: ValueObject): Value {
+    if (opened === undefined) return standInFor(tagOf(marker) === '!sealed' ? marker : 'not saved');
+    const fields = tagOf(marker) === '!sealed' ? plaintextOf(owners.get(marker)) : null;
+    const value = isMapping(fields) ? fields[contentOf(marker) as string] : undefined;
+    if (value === undefined) throw new Unresolvable('its secret field is not stored; set it again');
+    return value;
+  }
+
+  function generated(marker: ValueObject): Value {
+    const name = generatedNameOf(marker);
+    if (name !== undefined && options.supposesGenerated) return supposeMade(marker);
+    if (name === undefined) {
+      const made = madeBy(marker) ?? (opened === undefined ? supposeMade(marker) : undefined);
+      if (made === undefined) throw new Unresolvable('its generated value is not stored; rotate it');
+      return made;
+    }
+    const isOurs = find(name)?.layers.every(({ value }) => readOutline(value)?.generated);
+    const own = isOurs ? mergedName(name)?.node : undefined;
+    const made = isMarker(own) ? madeBy(marker, stateOf(own)) : undefined;
+    if (made === undefined) throw new Unresolvable("the minion's own generated value is not made yet", true);
+    return made;
+  }
+
+  /** The resolved target of a reference. */
+  function follow(reference: Reference): Resolved {
+    const { node, isSecret, chain } = locate(reference);
+    const target = resolveNode(node);
+    return { ...target, isSecret: isSecret || target.isSecret, chain: Math.max(chain, target.chain) };
+  }
+
+  function locate(reference: Reference): Place {
+    const { name, keys } = reference;
+    if (kindOf(name) !== undefined) throw new Unresolvable(`${show(reference)} is a policy definition`);
+    let place = mergedName(name);
+    if (place === undefined) throw missing(reference);
+    if (place.isSecret && opened === undefined)
+      return { ...place, node: blindName(reference, stampedPart(place.node)) };
+    for (const key of keys) {
+      place = enter(place);
+      if (isStandIn(place.node)) return { ...place, node: standInFor([place.node, key]) };
+      if (Array.isArray(place.node)) throw new Unresolvable(`${show(reference)} leads into a list`);
+      const step = findStep(place.node, key);
+      if (step === undefined) throw missing(reference);
+      place = { ...place, node: memberOf(place.node, step) };
+    }
+    return place;
+  }
+
+  /** What the other layers add to the stamp of a whole secret. Their faults may lie under what the secret overrides. */
+  function stampedPart(node: Value): Value {
+    return build(node, (marker) => {
+      try {
+        return resolveMarker(marker);
+      } catch (thrown) {
+        if (thrown instanceof Unresolvable && !thrown.lacksGenerated) return NOTHING;
+        throw thrown;
+      }
+    }).value;
+  }
+
+  /** Goes on from a marker to the part that it stands for. A reference on the way must itself be valid. */
+  function enter(place: Place): Place {
+    const { node } = place;
+    if (!isMarker(node)) return place;
+    const tag = tagOf(node);
+    if (tag === '!generate') return { ...place, node: generated(node) };
+    if (tag !== '!ref' && tag !== '!secret-ref') return place;
+    const { chain } = resolveMarker(node);
+    const target = locate(piecesOf(node, false)[0] as Reference);
+    const isSecret = place.isSecret || target.isSecret;
+    return enter({ node: target.node, isSecret, chain: Math.max(place.chain, chain) });
+  }
+
+  function resolve(name: string): Resolution {
+    const { node = null, isSecret = false } = mergedName(name) ?? {};
+    const isBlind = isSecret && opened === undefined;
+    let paths: Map<ValueObject, readonly Step[]> | undefined;
+    const whole = build(node, (marker) => {
+      if (faults.length >= mostFaults) return NOTHING;
+      try {
+        const done = resolveMarker(marker);
+        addedBytes += done.added;
+        if (addedBytes > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+        return done;
+      } catch (thrown) {
+        if (!(thrown instanceof Unresolvable)) throw thrown;
+        if (isBlind && !thrown.lacksGenerated && !isAboveSecrets(find(name), marker)) return NOTHING;
+        paths ??= new Map(markersIn(node).map((found) => [found.marker, found.path]));
+        faults.push({ name, path: paths.get(marker) ?? [], ...thrown });
+        return NOTHING;
+      }
+    });
+    if (isBlind) return { value: blindName({ name, keys: [] }, whole.value), isSecret, isMarked: false };
+    if (whole.depth > LIMITS.valueDepth) {
+      faults.push({ name, path: [], reason: TOO_DEEP, lacksGenerated: false });
+      return { value: null, isSecret, isMarked: false };
+    }
+    const plain = whole.isTagged ? plainOf(whole.value) : whole.value;
+    return {
+      value: plain === undefined ? whole.value : plain,
+      isSecret: isSecret || whole.isSecret,
+      isMarked: plain === undefined,
+    };
+  }
+
+  return { resolve, faults };
+}
+
+/** Whether a marker comes from a layer that no whole secret can override. */
+function isAboveSecrets(key: LayeredKey | undefined, marker: ValueObject): boolean {
+  const layers = key?.layers ?? [];
+  return layers
+    .slice(layers.findLastIndex(isWholeSecret) + 1)
+    .some(({ value }) =>
+      markersIn(readOutline(value)?.value ?? null).some((found) => found.marker === marker),
+    );
+}
+
+function literal(value: Value): Resolved {
+  const { bytes, depth, isTagged } = measure(value);
+  return { value, bytes, depth, isTagged, isLiteral: true, added: 0, chain: 0, isSecret: false };
+}
+
+/** Replaces the markers of a part. Parts without markers stay the same objects. */
+function build(node: Value, resolveMarker: (marker: ValueObject) => Resolved): Resolved {
+  if (typeof node !== 'object' || node === null || measure(node).isLiteral) return literal(node);
+  if (isMarker(node)) return resolveMarker(node);
+  const keys = Array.isArray(node) ? [] : keysOf(node);
+  const members = (Array.isArray(node) ? node : keys.map((key) => memberOf(node, key))).map((member) =>
+    build(member, resolveMarker),
+  );
+  const values = members.map(({ value }) => value);
+  const value = Array.isArray(node) ? values : objectOf(keys.map((key, i) => [key, values[i] as Value]));
+  return { ...measureContainer(keys, members), ...sumUp(members), value };
+}
+
+function sumUp(parts: readonly Resolved[]): Pick<Resolved, 'added' | 'chain' | 'isSecret'> {
+  const sum = { added: 0, chain: 0, isSecret: false };
+  for (const { added, chain, isSecret } of parts) {
+    sum.added += added;
+    sum.chain = Math.max(sum.chain, chain);
+    sum.isSecret ||= isSecret;
+  }
+  return sum;
+}
+
+function joinText(pieces: readonly Resolved[]): Resolved {
+  const sum = sumUp(pieces);
+  if (sum.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+  const values = pieces.map(({ value }) => value);
+  const value = values.some(isStandIn) ? standInFor(values) : values.map(textOf).join('');
+  return { ...literal(value), ...sum };
+}
+
+/** Undefined: a text cannot take this value. */
+function textOf(value: Value): string | undefined {
+  if (typeof value === 'string' || typeof value === 'bigint') return String(value);
+  return isMarker(value) && tagOf(value) === '!int' ? String(contentOf(value)) : undefined;
+}
+
+/** Stored markers do not change, so each is parsed once. */
+const parsed = new WeakMap<ValueObject, readonly (string | Reference)[]>();
+
+function piecesOf(marker: ValueObject, isText: boolean): readonly (string | Reference)[] {
+  let pieces = parsed.get(marker);
+  if (pieces === undefined) {
+    const written = contentOf(marker) as string;
+    pieces = isText ? parseText(written) : [parseReference(written)];
+    parsed.set(marker, pieces);
+  }
+  return pieces;
+}
+
+const outlines = new WeakMap<object, Value>();
+
+function outlineOfPlain(stored: Value): Value {
+  if (typeof stored !== 'object' || stored === null) return stored;
+  const outline = outlines.get(stored) ?? outlineOf(stored);
+  outlines.set(stored, outline);
+  return outline;
+}
+
+function missing(reference: Reference): Unresolvable {
+  return new Unresolvable(`the minion has no ${show(reference)}`);
+}
+
+function show({ name, keys }: Reference): string {
+  return showPath(keys, name);
+}

@@ -1,0 +1,83 @@
+import { ValueError } from '../errors.ts';
+import { fitsInt64, isMapping, type Value, type ValueObject } from '../value.ts';
+import { referencesOf } from './fields.ts';
+import { FIELD_ID, isScalarTag, isTag, readInteger, readKey, TAGS, type Tag, tagOf } from './markers.ts';
+import { type Step, showPath } from './paths.ts';
+
+const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/u;
+
+/**
+ * Checks the markers and keys of an outline. A marker counts as a scalar for the depth. Recipes are checked elsewhere.
+ * @throws ValueError that names the path, and never a value
+ */
+export function checkOutline(outline: Value, maxDepth: number): void {
+  const path: Step[] = [];
+  const visit = (step: Step, value: Value): void => {
+    path.push(step);
+    check(value);
+    path.pop();
+  };
+  const check = (value: Value): void => {
+    if (typeof value !== 'object' || value === null) return;
+    const tag = Array.isArray(value) ? undefined : Object.keys(value).find(isTag);
+    const fault =
+      tag === undefined ? faultOfContainer(value) : faultOfMarker(value as ValueObject, tag, path);
+    if (fault !== undefined) throw new ValueError('syntax', `${showPath(path)}: ${fault}`);
+    if (tag !== undefined) return;
+    if (path.length >= maxDepth) throw new ValueError('too_deep', `nested deeper than ${maxDepth}`);
+    for (const [step, member] of Array.isArray(value) ? value.entries() : Object.entries(value))
+      visit(step, member);
+  };
+  check(outline);
+}
+
+function faultOfContainer(container: Value[] | ValueObject): string | undefined {
+  if (Array.isArray(container) || Object.keys(container).every((key) => readKey(key) !== undefined))
+    return undefined;
+  return `a key begins with "!" and is none of ${TAGS.join(', ')}; double the "!" of an ordinary key`;
+}
+
+function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): string | undefined {
+  if (Object.keys(marker).length > 1) return `${tag} must be the only key of its mapping`;
+  const content = marker[tag] as Value;
+  switch (tag) {
+    case '!secret':
+      if (typeof content !== 'object' || content === null) return undefined;
+      return isScalarTag(tagOf(content))
+        ? faultOfMarker(content as ValueObject, tagOf(content) as Tag, path)
+        : '!secret takes one text, number or boolean; mark each field of a mapping or list';
+    case '!sealed':
+      return typeof content === 'string' && FIELD_ID.test(content)
+        ? undefined
+        : '!sealed takes the id of a stored secret field; write a new secret with !secret';
+    case '!generate':
+      if (!isMapping(content)) return '!generate takes a recipe, such as {type: password}';
+      return path.some((step) => typeof step === 'number')
+        ? '!generate cannot stand in a list; generate the value in a mapping, and refer to it with !secret-ref'
+        : undefined;
+    case '!binary':
+      return typeof content === 'string' && content.length % 4 === 0 && BASE64.test(content)
+        ? undefined
+        : '!binary takes standard base64';
+    case '!int': {
+      const integer = typeof content === 'string' ? readInteger(content) : undefined;
+      return integer === undefined || fitsInt64(integer)
+        ? '!int takes the digits of an integer from 2^63 to 2^64-1, as text'
+        : undefined;
+    }
+    default:
+      return faultOfReference(marker, tag);
+  }
+}
+
+function faultOfReference(marker: ValueObject, tag: Tag): string | undefined {
+  if (typeof marker[tag] !== 'string')
+    return `${tag} takes ${tag.endsWith('ref') ? 'a path such as db:host' : 'text'}`;
+  try {
+    referencesOf(marker);
+    return undefined;
+  } catch (thrown) {
+    if (thrown instanceof ValueError) return thrown.message;
+    throw thrown;
+  }
+}

@@ -1,0 +1,102 @@
+import { ValueError } from '../errors.ts';
+import { entriesOf, objectOf } from '../order.ts';
+import { isMapping, type Value, type ValueObject } from '../value.ts';
+import { contentOf, isMarker, isReferenceTag, isScalarTag, markerOf, type Tag, tagOf } from './markers.ts';
+import { findStep, parseReference, parseText, type Reference, type Step, showPath } from './paths.ts';
+
+/** A marker and its place in an outline. */
+export type Found = { path: readonly Step[]; tag: Tag; marker: ValueObject };
+
+/** The markers of an outline in their order, without those inside markers. */
+export function markersIn(outline: Value): Found[] {
+  const found: Found[] = [];
+  mapMarkers(outline, (one) => {
+    found.push(one);
+    return one.marker;
+  });
+  return found;
+}
+
+/** The outline with each marker replaced. What does not change stays the same object. */
+export function mapMarkers(outline: Value, replace: (found: Found) => Value): Value {
+  const path: Step[] = [];
+  const visit = (step: Step, value: Value): Value => {
+    path.push(step);
+    const mapped = map(value);
+    path.pop();
+    return mapped;
+  };
+  const map = (value: Value): Value => {
+    if (typeof value !== 'object' || value === null) return value;
+    if (Array.isArray(value)) {
+      const items = value.map((item, i) => visit(i, item));
+      return items.every((item, i) => item === value[i]) ? value : items;
+    }
+    const tag = tagOf(value);
+    if (tag !== undefined) return replace({ path: [...path], tag, marker: value });
+    const members = entriesOf(value).map(([key, member]) => [key, visit(key, member)] as const);
+    return members.every(([key, member]) => value[key] === member) ? value : objectOf(members);
+  };
+  return map(outline);
+}
+
+/** What a reference marker refers to. Other markers refer to nothing. @throws ValueError */
+export function referencesOf(marker: ValueObject): Reference[] {
+  const tag = tagOf(marker);
+  if (!isReferenceTag(tag)) return [];
+  const written = contentOf(marker) as string;
+  if (tag === '!ref' || tag === '!secret-ref') return [parseReference(written)];
+  return parseText(written).filter((piece) => typeof piece !== 'string');
+}
+
+/** The field at a parsed path. Undefined: there is none. A path does not lead into a marker. */
+export function findField(
+  outline: Value,
+  keys: readonly string[],
+): { path: Step[]; value: Value } | undefined {
+  const path: Step[] = [];
+  let value = outline;
+  for (const key of keys) {
+    const step = findStep(value, key);
+    if (step === undefined) return undefined;
+    path.push(step);
+    value = memberOf(value, step);
+  }
+  return { path, value };
+}
+
+/** A member that `findStep` has found. */
+export function memberOf(container: Value, step: Step): Value {
+  return (container as Record<Step, Value>)[step] as Value;
+}
+
+/**
+ * The outline with a field set. Missing mappings on the way are created.
+ * @throws ValueError if the path leads through something that is no mapping, or past the end of a list
+ */
+export function setField(outline: Value, keys: readonly string[], field: Value): Value {
+  const set = (container: Value, depth: number): Value => {
+    const key = keys[depth];
+    if (key === undefined) return field;
+    const step = findStep(container, key);
+    const member = step === undefined ? objectOf([]) : memberOf(container, step);
+    if (Array.isArray(container) && typeof step === 'number')
+      return container.with(step, set(member, depth + 1));
+    if (isMapping(container) && !isMarker(container))
+      return objectOf([...entriesOf(container), [String(step ?? key), set(member, depth + 1)]]);
+    const what = Array.isArray(container)
+      ? `a list without the position ${showPath([key])}; positions count from 0`
+      : `${isMarker(container) ? `a ${tagOf(container)}` : 'no mapping'}, so it has no fields`;
+    throw new ValueError('syntax', `${showPath(keys.slice(0, depth))} is ${what}`);
+  };
+  return set(outline, 0);
+}
+
+/** The outline with each plain scalar as a new secret field. Nulls and other markers stay. */
+export function sealScalars(outline: Value): Value {
+  if (outline === null) return null;
+  if (typeof outline !== 'object' || isScalarTag(tagOf(outline))) return markerOf('!secret', outline);
+  if (Array.isArray(outline)) return outline.map(sealScalars);
+  if (isMarker(outline)) return outline;
+  return objectOf(entriesOf(outline).map(([key, value]) => [key, sealScalars(value)]));
+}

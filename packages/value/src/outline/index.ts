@@ -1,0 +1,48 @@
+// Outlines. This part also runs in a browser.
+export { checkOutline } from './check.ts';
+export {
+  type Found,
+  findField,
+  mapMarkers,
+  markersIn,
+  memberOf,
+  referencesOf,
+  sealScalars,
+  setField,
+} from './fields.ts';
+export {
+  GENERATED_PREFIX,
+  generatedNameOf,
+  madeBy,
+  recipeOf,
+  sealedIn,
+  stateOf,
+  withoutState,
+  withState,
+} from './generated.ts';
+export {
+  contentOf,
+  FIELD_ID,
+  isMarker,
+  isReferenceTag,
+  isScalarTag,
+  markerOf,
+  outlineOf,
+  plainOf,
+  type ReferenceTag,
+  readKey,
+  type Tag,
+  tagOf,
+  writeKey,
+} from './markers.ts';
+export {
+  findStep,
+  parsePath,
+  parseReference,
+  parseText,
+  type Reference,
+  type Step,
+  showPath,
+  writePath,
+  writeReference,
+} from './paths.ts';

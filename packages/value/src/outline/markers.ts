@@ -1,0 +1,105 @@
+import { entriesOf, objectOf } from '../order.ts';
+import { isMapping, type Value, type ValueObject } from '../value.ts';
+
+/**
+ * An outline is a value in which markers stand for secrets, references and generated values. A marker is a mapping
+ * whose only key is its tag. An ordinary key that begins with `!` doubles it, and the number key 80 is `!int 80`.
+ */
+
+export const REFERENCE_TAGS = ['!ref', '!text', '!secret-ref', '!secret-text'] as const;
+export type ReferenceTag = (typeof REFERENCE_TAGS)[number];
+
+/** Scalars that JSON lacks: bytes in base64, and the digits of an integer from 2^63 to 2^64-1. */
+export const SCALAR_TAGS = ['!binary', '!int'] as const;
+
+export const TAGS = ['!secret', '!sealed', '!generate', ...REFERENCE_TAGS, ...SCALAR_TAGS] as const;
+export type Tag = (typeof TAGS)[number];
+
+/** The id of a secret field, and of a recipe. */
+export const FIELD_ID = /^[0-9a-f]{12}$/u;
+
+const NUMBER_KEY = '!int ';
+const KNOWN_TAGS: ReadonlySet<string> = new Set(TAGS);
+
+/** The tag of a marker. Undefined for every other value. */
+export function tagOf(value: Value | undefined): Tag | undefined {
+  if (!isMapping(value)) return undefined;
+  // A checked outline has nothing beside a tag, so the first key decides.
+  for (const key in value) return isTag(key) ? key : undefined;
+  return undefined;
+}
+
+export function isTag(key: string): key is Tag {
+  return KNOWN_TAGS.has(key);
+}
+
+export function isMarker(value: Value | undefined): value is ValueObject {
+  return tagOf(value) !== undefined;
+}
+
+export function isReferenceTag(tag: Tag | undefined): tag is ReferenceTag {
+  return REFERENCE_TAGS.some((one) => one === tag);
+}
+
+export function isScalarTag(tag: Tag | undefined): boolean {
+  return tag === '!binary' || tag === '!int';
+}
+
+export function markerOf(tag: Tag, content: Value): ValueObject {
+  return objectOf([[tag, content]]);
+}
+
+/** What stands behind the tag of a marker. */
+export function contentOf(marker: ValueObject): Value {
+  return marker[tagOf(marker) ?? ''] ?? null;
+}
+
+/** The key of an outline for a text or a number. */
+export function writeKey(key: string | bigint): string {
+  if (typeof key === 'bigint') return `${NUMBER_KEY}${key}`;
+  return key.startsWith('!') ? `!${key}` : key;
+}
+
+/** The text or number that a key of an outline stands for. Undefined: it is a tag, or is not allowed. */
+export function readKey(key: string): string | bigint | undefined {
+  if (!key.startsWith('!')) return key;
+  if (key.startsWith('!!')) return key.slice(1);
+  return key.startsWith(NUMBER_KEY) ? readInteger(key.slice(NUMBER_KEY.length)) : undefined;
+}
+
+/** The integer that Salt can deliver and that these digits spell, without a plus or leading zeros. */
+export function readInteger(digits: string): bigint | undefined {
+  if (!/^(?:0|-?[1-9][0-9]{0,19})$/u.test(digits)) return undefined;
+  const integer = BigInt(digits);
+  return integer >= -(2n ** 63n) && integer < 2n ** 64n ? integer : undefined;
+}
+
+/** The outline of a plain value. It is the same object unless a key begins with `!`. */
+export function outlineOf(plain: Value): Value {
+  if (typeof plain !== 'object' || plain === null) return plain;
+  if (Array.isArray(plain)) {
+    const items = plain.map(outlineOf);
+    return items.every((item, i) => item === plain[i]) ? plain : items;
+  }
+  const members = entriesOf(plain).map(([key, value]) => [writeKey(key), outlineOf(value)] as const);
+  return members.every(([key, value]) => !key.startsWith('!') && plain[key] === value)
+    ? plain
+    : objectOf(members);
+}
+
+/** The plain value of an outline. Undefined: it has a marker or a number key. */
+export function plainOf(outline: Value): Value | undefined {
+  if (typeof outline !== 'object' || outline === null) return outline;
+  if (Array.isArray(outline)) {
+    const items = outline.map(plainOf);
+    return items.includes(undefined) ? undefined : (items as Value[]);
+  }
+  const members: [string, Value][] = [];
+  for (const [written, member] of entriesOf(outline)) {
+    const key = readKey(written);
+    const value = typeof key === 'string' ? plainOf(member) : undefined;
+    if (value === undefined) return undefined;
+    members.push([key as string, value]);
+  }
+  return objectOf(members);
+}

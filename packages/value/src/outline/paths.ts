@@ -1,0 +1,106 @@
+import { ValueError } from '../errors.ts';
+import { escapeInvisible } from '../invisible.ts';
+import { isMapping, type Value } from '../value.ts';
+import { isMarker, readInteger, readKey, writeKey } from './markers.ts';
+
+/**
+ * A path joins keys with colons, as in Salt. `6379` is a number key or a list position, and `'6379'` is a text key.
+ * A backslash escapes `:`, `\`, `'` and `}`.
+ */
+
+/** A key of an outline, or a list position. */
+export type Step = string | number;
+
+/** A pillar's name, and keys of an outline below it. */
+export type Reference = { name: string; keys: readonly string[] };
+
+const PART = /((?:[^:\\]|\\[:\\'}])*)(:|$)/uy;
+const QUOTED = /^'(-?[0-9]*)'$/u;
+
+/** The keys of a field's path. The empty path is the whole value. @throws ValueError */
+export function parsePath(path: string): string[] {
+  return path === '' ? [] : splitPath(path).map(keyOfPart);
+}
+
+/** @throws ValueError */
+export function parseReference(path: string): Reference {
+  const [name = '', ...keys] = splitPath(path);
+  return { name: unescapePart(name), keys: keys.map(keyOfPart) };
+}
+
+function splitPath(path: string): string[] {
+  const parts: string[] = [];
+  PART.lastIndex = 0;
+  for (;;) {
+    const [, part, end] = PART.exec(path) ?? [];
+    if (part === undefined)
+      throw new ValueError('syntax', "a backslash in a path may only escape : \\ ' or }");
+    if (part === '') throw new ValueError('syntax', "a path has an empty part; write an empty key as ''");
+    parts.push(part);
+    if (end === '') return parts;
+  }
+}
+
+function keyOfPart(part: string): string {
+  return writeKey(readInteger(part) ?? QUOTED.exec(part)?.[1] ?? unescapePart(part));
+}
+
+function unescapePart(part: string): string {
+  return part.replaceAll(/\\(.)/gu, '$1');
+}
+
+/** The path as people write it. */
+export function writePath(steps: readonly Step[]): string {
+  return steps.map(writeStep).join(':');
+}
+
+/** The path of a field in a pillar, as a reference has it. */
+export function writeReference(name: string, steps: readonly Step[] = []): string {
+  return [escapePart(name), ...steps.map(writeStep)].join(':');
+}
+
+/** A path for a message. */
+export function showPath(steps: readonly Step[], name?: string): string {
+  const path = name === undefined ? writePath(steps) : writeReference(name, steps);
+  return path === ''
+    ? 'the value'
+    : escapeInvisible(path.length > 200 ? `${path.slice(0, 200).toWellFormed()}…` : path);
+}
+
+function writeStep(step: Step): string {
+  const key = typeof step === 'number' ? step : (readKey(step) ?? step);
+  if (typeof key !== 'string') return String(key);
+  if (key === '' || readInteger(key) !== undefined) return `'${key}'`;
+  return QUOTED.test(key) ? `\\${key}` : escapePart(key);
+}
+
+function escapePart(text: string): string {
+  return text.replaceAll(/[:\\}]/gu, '\\$&');
+}
+
+/**
+ * The member that a key of a path names. A number also names a text key of the same digits if there is no such number
+ * key, because JSON has only text keys.
+ */
+export function findStep(container: Value, key: string): Step | undefined {
+  const read = readKey(key);
+  if (Array.isArray(container))
+    return typeof read === 'bigint' && read >= 0n && read < container.length ? Number(read) : undefined;
+  if (!isMapping(container) || isMarker(container)) return undefined;
+  if (Object.hasOwn(container, key)) return key;
+  return typeof read === 'bigint' && Object.hasOwn(container, String(read)) ? String(read) : undefined;
+}
+
+const PLACEHOLDER = /\$\$\{|\$\{((?:[^}\\]|\\.)*)(\}?)/gsu;
+
+/** The pieces of a `!text`: literal text, and a reference for each `${PATH}`. `$${` gives `${`. @throws ValueError */
+export function parseText(text: string): (string | Reference)[] {
+  const pieces: (string | Reference)[] = [];
+  let end = 0;
+  for (const { 0: found, 1: path, 2: brace, index } of text.matchAll(PLACEHOLDER)) {
+    if (brace === '') throw new ValueError('syntax', 'a "${" is not closed; write "$${" to keep it as text');
+    pieces.push(text.slice(end, index), path === undefined ? '${' : parseReference(path));
+    end = index + found.length;
+  }
+  return [...pieces, text.slice(end)].filter((piece) => piece !== '');
+}

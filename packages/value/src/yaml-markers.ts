@@ -1,0 +1,31 @@
+import { ValueError } from './errors.ts';
+import { objectOf } from './order.ts';
+import { isTag, markerOf, REFERENCE_TAGS } from './outline/markers.ts';
+import { isMapping, type Value } from './value.ts';
+
+/** The markers that YAML's tags stand for. */
+
+export const BINARY_TAG = 'tag:yaml.org,2002:binary';
+
+/** The marker of a scalar with a tag. `text` is null for an empty `!secret`. @throws ValueError */
+export function readTaggedScalar(tag: string, text: string | null): Value {
+  if (tag === BINARY_TAG) return markerOf('!binary', (text ?? '').replaceAll(/\s/gu, ''));
+  if (!isTag(tag)) throw unknownTag();
+  return markerOf(tag, tag === '!generate' ? objectOf([['type', text]]) : text);
+}
+
+/** The marker of a mapping or list with a tag. `!secret {value: 5}` is a secret that is no text. @throws ValueError */
+export function readTaggedCollection(tag: string, collection: Value): Value {
+  if (!isTag(tag)) throw unknownTag();
+  if (tag === '!generate') return markerOf(tag, collection);
+  if (tag !== '!secret') throw new ValueError('syntax', `${tag} takes text: put what follows it in quotes`);
+  if (isMapping(collection) && Object.keys(collection).join() === 'value')
+    return markerOf(tag, collection.value ?? null);
+  throw new ValueError('syntax', '!secret takes one text: quote it, or mark each field of a mapping or list');
+}
+
+/** It does not repeat the tag, which may be a password that begins with `!`. */
+function unknownTag(): ValueError {
+  const known = ['!secret', '!sealed', ...REFERENCE_TAGS, '!generate', '!!binary'].join(', ');
+  return new ValueError('syntax', `a tag that is none of ${known}; quote a text that begins with "!"`);
+}

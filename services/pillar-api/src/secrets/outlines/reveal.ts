@@ -1,0 +1,65 @@
+import { type Call, ColonnadeError, type Outline, type PillarContext } from '@colonnade/contracts';
+import { type Value, ValueError } from '@colonnade/value';
+import {
+  contentOf,
+  findField,
+  madeBy,
+  mapMarkers,
+  markersIn,
+  parsePath,
+  plainOf,
+  sealedIn,
+  showPath,
+} from '@colonnade/value/outline';
+import type { Principal } from '../../auth/authenticate.ts';
+import type { Kms } from '../../kms/kms.ts';
+
+/**
+ * A field of an outline with the secrets in it opened, and the ids of these. References stay as markers. A field
+ * without markers or number keys is given as a plain value.
+ * @param field a path; empty for the whole outline
+ * @throws ColonnadeError `unprocessable` | `conflict`: it holds no secret field | of crypto-kms
+ */
+export async function revealField(
+  kms: Pick<Kms, 'openFields'>,
+  { principal, call }: { principal: Principal; call: Call },
+  pillar: PillarContext & { value: Value },
+  outline: Outline,
+  field: string,
+): Promise<{ value: Value; ids: string[] }> {
+  const delivered = mapMarkers(
+    outline.value,
+    ({ tag, marker }) => (tag === '!generate' && madeBy(marker)) || marker,
+  );
+  const keys = readFieldPath(field);
+  const found = findField(delivered, keys);
+  if (found === undefined)
+    throw new ColonnadeError('unprocessable', `field: the pillar has no field ${showPath(keys)}`, {
+      field: 'field',
+    });
+  const ids = [...new Set(sealedIn(found.value).map(({ id }) => id))];
+  if (ids.length === 0) throw new ColonnadeError('conflict', `${showPath(keys)} ${whyNoSecret(found.value)}`);
+  const opened = await kms.openFields(principal, pillar, ids, call);
+  const filled = mapMarkers(found.value, ({ tag, marker }) =>
+    tag === '!sealed' ? (opened[contentOf(marker) as string] ?? null) : marker,
+  );
+  return { value: plainOf(filled) ?? filled, ids };
+}
+
+/** @throws ColonnadeError `unprocessable` */
+export function readFieldPath(field: string): string[] {
+  try {
+    return parsePath(field);
+  } catch (thrown) {
+    if (!(thrown instanceof ValueError)) throw thrown;
+    throw new ColonnadeError('unprocessable', `field: ${thrown.message}`, { field: 'field' });
+  }
+}
+
+function whyNoSecret(field: Value): string {
+  const tags = new Set(markersIn(field).map(({ tag }) => tag));
+  if (tags.has('!generate')) return "is generated for each minion: reveal a minion's own value";
+  if (tags.has('!secret-ref') || tags.has('!secret-text'))
+    return 'only refers to a secret: reveal its target';
+  return 'holds no secret field, so reading the pillar shows it';
+}

@@ -1,0 +1,115 @@
+import {
+  type Call,
+  isWholeSecret,
+  joinOutline,
+  type PillarContext,
+  readOutline,
+  sealedPart,
+} from '@colonnade/contracts';
+import { canonicalText, entriesOf, objectOf, type Value } from '@colonnade/value';
+import {
+  isMarker,
+  isScalarTag,
+  mapMarkers,
+  outlineOf,
+  plainOf,
+  recipeOf,
+  sealedIn,
+  stateOf,
+  tagOf,
+  withState,
+} from '@colonnade/value/outline';
+import type { Principal } from '../../auth/authenticate.ts';
+import { requireOn } from '../../auth/rights.ts';
+import type { Kms } from '../../kms/kms.ts';
+import { checkOpenValue } from '../pillar-value.ts';
+import { checkSent, checkStoredSize, type OutlinePlan, planOutline, requireOutlinePlace } from './plan.ts';
+import { requireOutlineRights } from './rights.ts';
+
+type Stored = { value: Value; isSecret: boolean };
+
+export type OutlineWrite = Stored & {
+  /** A new secret field was plain in the last version, so the history must lose its values. */
+  purgesHistory: boolean;
+};
+
+/**
+ * What to store for an outline that a client sent. A visible outline without markers becomes a plain value.
+ * A change of plain fields does not need crypto-kms.
+ * @param stored the pillar's present value; undefined: it is new
+ * @throws ColonnadeError `value_invalid` | `unprocessable` | `forbidden` | of crypto-kms
+ */
+export async function prepareOutline(
+  kms: Pick<Kms, 'changeFields'>,
+  { principal, call }: { principal: Principal; call: Call },
+  place: PillarContext,
+  stored: Stored | undefined,
+  sent: { outline: Value; hidden?: boolean | undefined },
+): Promise<OutlineWrite> {
+  checkSent(sent.outline);
+  // This ends a whole secret, as `unseal` does.
+  if (stored !== undefined && isWholeSecret(stored)) await requireOn(principal, 'secret:reveal', place);
+  const before = stored && readOutline(stored.value);
+  const hidden = sent.hidden ?? before?.hidden ?? false;
+  const plan = planOutline(sent.outline, before?.value ?? null);
+  const newIds = new Set(plan.set.map(({ id }) => id));
+  await requireOutlineRights(principal, place, { before, after: { value: plan.outline, hidden }, newIds });
+
+  const plain = hidden ? undefined : plainOf(plan.outline);
+  if (plain !== undefined) {
+    checkOpenValue(plain);
+    return { value: plain, isSecret: false, purgesHistory: false };
+  }
+  requireOutlinePlace(place);
+  const { enc, outline } = await sealFields(kms, place, before && stored?.value, plan, call);
+  const value = joinOutline(enc, { value: outline, hidden });
+  checkStoredSize(value);
+  return { value, isSecret: true, purgesHistory: wasPlain(plan.set, stored) };
+}
+
+/** The `$enc` of a plan, and its outline with what was generated. @param stored a value with an outline */
+async function sealFields(
+  kms: Pick<Kms, 'changeFields'>,
+  context: PillarContext,
+  stored: Value | undefined,
+  { outline, set, generate }: OutlinePlan,
+  call: Call,
+): Promise<{ enc: Value; outline: Value }> {
+  const storedIds = new Set(readOutline(stored ?? null)?.sealed.map(({ id }) => id));
+  const ids = [...new Set(sealedIn(outline).map(({ id }) => id))].filter((id) => storedIds.has(id));
+  const isSame = set.length === 0 && generate.length === 0 && ids.length === storedIds.size;
+  if (stored !== undefined && isSame) return { enc: stored, outline };
+  const keep = ids.length === 0 ? undefined : { enc: sealedPart(stored ?? null), ids };
+  const recipes = generate.map(({ recipe }) => recipe);
+  const [{ enc = null, made = [] } = {}] = await kms.changeFields(
+    [{ context, keep, set, generate: recipes }],
+    call,
+  );
+  const results = new Map(generate.map(({ marker }, i) => [marker, made[i] ?? null]));
+  const madeAt = new Date().toISOString();
+  const filled = mapMarkers(outline, ({ marker }) => {
+    const current = results.get(marker);
+    if (current === undefined) return marker;
+    const state = entriesOf(stateOf(marker) ?? {});
+    return withState(recipeOf(marker), objectOf([...state, ['made_at', madeAt], ['current', current]]));
+  });
+  return { enc, outline: filled };
+}
+
+/** Whether a new secret equals a plain value of the last version. */
+export function wasPlain(set: OutlinePlan['set'], stored: Stored | undefined): boolean {
+  if (stored === undefined || set.length === 0 || isWholeSecret(stored)) return false;
+  const readable = new Set(scalarsOf(readOutline(stored.value)?.value ?? outlineOf(stored.value)));
+  return set.some(({ value }) => readable.has(textOf(value)));
+}
+
+function scalarsOf(outline: Value): string[] {
+  if (typeof outline !== 'object' || outline === null || isScalarTag(tagOf(outline)))
+    return [textOf(outline)];
+  return isMarker(outline) ? [] : Object.values(outline).flatMap(scalarsOf);
+}
+
+/** YAML's `!secret 1234` is text, and the plain field was a number. */
+function textOf(scalar: Value): string {
+  return typeof scalar === 'string' ? scalar : canonicalText(scalar);
+}

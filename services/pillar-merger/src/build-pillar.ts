@@ -1,0 +1,50 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import {
+  createResolver,
+  type Facts,
+  faultError,
+  isHidden,
+  isOutlined,
+  type LayeredKey,
+  mergeValues,
+  type Resolver,
+} from '@colonnade/merge';
+import type { Value, ValueObject } from '@colonnade/value';
+
+/**
+ * A minion's pillar from its keys and their opened secrets. `marked` names the values that are outlines, because they
+ * have number keys, bytes or large integers.
+ * @throws ColonnadeError `value_invalid` for a marker that cannot be resolved
+ */
+export function buildPillar(
+  keys: readonly LayeredKey[],
+  facts: Facts,
+  opened: ReadonlyMap<PillarRecord, Value>,
+): { pillar: ValueObject; marked: string[] } {
+  const pillar: ValueObject = Object.create(null);
+  const marked: string[] = [];
+  const plainOf = (record: PillarRecord) => {
+    const value = record.isSecret ? opened.get(record) : record.value;
+    // This cannot happen, since every secret was opened. A pillar without it would be partial.
+    if (value === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
+    return value;
+  };
+  let resolver: Resolver | undefined;
+  for (const key of keys) {
+    if (!isOutlined(key)) pillar[key.name] = mergeValues(key.layers.map(plainOf), key.strategy);
+    else if (!isHidden(key)) {
+      resolver ??= createResolver(finderOf(keys), { facts, opened });
+      const { value, isMarked } = resolver.resolve(key.name);
+      if (resolver.faults[0] !== undefined) throw faultError(resolver.faults[0]);
+      pillar[key.name] = value;
+      if (isMarked) marked.push(key.name);
+    }
+  }
+  return { pillar, marked };
+}
+
+function finderOf(keys: readonly LayeredKey[]): (name: string) => LayeredKey | undefined {
+  const byName = new Map(keys.map((key) => [key.name, key]));
+  return (name) => byName.get(name);
+}
