@@ -47,7 +47,7 @@ export const PILLAR_VALUES = [
       const value = await readValue(out, options, { isSecret, mayBeEmpty: !isSecret });
       return { ...target, name, value, is_secret: isSecret };
     },
-    async shows(session, pillar, _given, { value, is_secret }) {
+    async shows(session, pillar, _given, { value = null, is_secret }) {
       await show(session, pillar, pillarFields);
       if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
     },

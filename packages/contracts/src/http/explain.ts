@@ -9,7 +9,7 @@ import { zExplainedPolicies } from '../policies.ts';
 import { secretField, secretIfMarked, zTime, zTimeAsked } from './common.ts';
 import { zPast, zTickText } from './history.ts';
 import { operation } from './operation.ts';
-import { zPillarCreate } from './pillars.ts';
+import { OUTLINE_FIELDS, zPillarCreate } from './pillars.ts';
 
 const zAsked = z.strictObject({
   master: zMasterId,
@@ -34,7 +34,31 @@ const zOriginThen = zOrigin.extend({
   at: zTime.optional(),
   is_secret: z.boolean().optional(),
   value: secretField(zValue, secretIfMarked).optional(),
+  ...OUTLINE_FIELDS,
 });
+
+/** One innermost field of a key that has an outline. */
+const zExplainedField = z.strictObject({
+  /** Its path below the key, as commands take it. Empty: the whole value. */
+  path: z.string(),
+  /** What the minion gets, in the form of an outline. Each secret is `*******`. Null with `fault`. */
+  value: zValue,
+  is_secret: z.boolean(),
+  /** The environments that give it. */
+  from: z.array(z.string()),
+  /** Its marker as written, if it has one. A secret field is `!sealed`, and an unsaved one an empty `!secret`. */
+  marker: zValue.optional(),
+  /** With `marker`, if it is saved: its pillar, and its path in that pillar. */
+  pid: z.string().optional(),
+  field: z.string().optional(),
+  /** The targets of a reference, and the environments that give each. A fact has none. */
+  refers_to: z
+    .array(z.strictObject({ name: z.string(), path: z.string(), from: z.array(z.string()) }))
+    .optional(),
+  /** Why it cannot be resolved. */
+  fault: z.string().optional(),
+});
+export type ExplainedField = z.infer<typeof zExplainedField>;
 
 /** `GET /explain` and `POST /explain/preview`: what the merger says, and of the past what pillar-api adds. */
 export const zExplained = zExplanation.extend({
@@ -56,6 +80,10 @@ export const zExplained = zExplanation.extend({
       paths: secretField(
         z.array(z.strictObject({ path: z.array(z.string()), from: z.array(z.string()) })),
       ).optional(),
+      /** If a layer has an outline: the minion gets the key only through references. */
+      hidden: z.boolean().optional(),
+      /** If a layer has an outline, unless values are omitted. `value` is then masked, for earlier clients. */
+      fields: secretField(z.array(zExplainedField)).optional(),
     }),
   ),
 });
@@ -76,6 +104,8 @@ const zPreviewChange = z.strictObject({
   }).shape,
   /** The new value of a plain pillar. Without is_secret the stored pillar decides, so the value is never recorded. */
   value: secretField(zValue.optional()),
+  /** In place of `value`, as in `PUT /pillars/:pid/outline`. */
+  ...OUTLINE_FIELDS,
   /** Left out: what the pillar is, else false. */
   is_secret: z.boolean('must be true or false').optional(),
 });
@@ -118,7 +148,7 @@ export const EXPLAIN_OPERATIONS = [
     answer: zExplained,
     fields: {
       changes:
-        'Unsaved changes: `op` (`set` or `delete`), a target and a name as in `POST /pillars`, `value`, `is_secret`.',
+        'Unsaved changes: `op` (`set` or `delete`), a target and a name as in `POST /pillars`, `value` or `outline`, `hidden`, `is_secret`.',
       minion_id: 'The minion to explain.',
       pillarenv: 'As in `GET /explain`.',
       collections: 'Collections of the minion, instead of its present ones.',

@@ -4,7 +4,7 @@ import { LIMITS } from '../limits.ts';
 import { zPillarName, zTgtType } from '../names.ts';
 import { pageOf, secretField, secretIfMarked, zCursor, zPageQuery, zTime, zTimeAsked } from './common.ts';
 import { operation } from './operation.ts';
-import { zPillarCreate, zPillarView } from './pillars.ts';
+import { OUTLINE_FIELDS, zPillarCreate, zPillarView } from './pillars.ts';
 
 const MAX_TICK = Number.MAX_SAFE_INTEGER;
 const zTick = int({ min: 1, max: MAX_TICK });
@@ -41,6 +41,7 @@ export const zPillarVersion = z.strictObject({
   name: z.string(),
   value: secretField(zValue, secretIfMarked),
   is_secret: z.boolean(),
+  ...OUTLINE_FIELDS,
   /** Its value is gone for good, and shown as null. */
   purged: z.boolean(),
   by: z.string(),
@@ -49,7 +50,7 @@ export const zPillarVersion = z.strictObject({
 });
 export const zPillarVersions = pageOf(zPillarVersion);
 
-const zVersionMeta = zPillarVersion.omit({ value: true });
+const zVersionMeta = zPillarVersion.omit({ value: true, outline: true });
 
 export const zPillarDiff = z.strictObject({
   pid: z.string(),
@@ -57,7 +58,7 @@ export const zPillarDiff = z.strictObject({
   to: zVersionMeta,
   /** Whether the value changed. For a secret: whether it was sealed anew. Null: unknown, because a value was purged. */
   value_changed: z.boolean().nullable(),
-  /** Never of a secret. */
+  /** Never of a whole secret. If a version has `hidden`, they compare outlines: another id is another secret. */
   changes: z.array(zChange),
   /** There are more than are shown. */
   changes_more: z.boolean(),

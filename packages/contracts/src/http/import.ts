@@ -88,7 +88,10 @@ export const zTaskRecord = z.strictObject({
 /** A service and its event types. Its hosts must enrol again, since their credentials are not exported. */
 export const zServiceRecord = zServiceCreate.extend({ kind: z.literal('service') });
 
-/** As in `POST /pillars`. A secret is plain and is sealed on its way in, or comes as it was exported, `$enc`. */
+/**
+ * As in `POST /pillars`. A secret is plain and is sealed on its way in, or comes as it was exported, `$enc`. An exported
+ * outline has its `$enc` as `value`.
+ */
 export const zPillarRecord = zPillarCreate.omit({ created_by: true }).extend({
   kind: z.literal('pillar'),
   /** With tgt_type task_tpl: whose defaults; the caller's, when it is left out. */
