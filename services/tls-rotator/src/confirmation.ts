@@ -1,5 +1,6 @@
 import { CONFIRM } from './kube/client.ts';
 import { type PassDeps, syncJobFor } from './pass.ts';
+import { confirmCommand } from './remedies.ts';
 import { findLoss, isFingerprintOf, type Leaf, readLeaf } from './rules/replacement.ts';
 import { readSource, type SourceResult } from './source.ts';
 import type { IngressTls, Spec } from './spec.ts';
@@ -8,6 +9,7 @@ import type { Status } from './status.ts';
 /**
  * Reads the source. A new certificate that clients of the present one may refuse is refused, until a person confirms it.
  * `status.source` names the last certificate that passed, so a target that somebody changes later holds up nothing.
+ * A target that comes later is checked by itself, in the sync.
  * A source that is not valid yet is compared at once, so that the person can act before it is needed.
  * @throws ColonnadeError as `readSource` and `syncJobFor`
  */
@@ -38,7 +40,7 @@ export async function readConfirmedSource(
   if (loss === undefined) return judgeWait(found, present);
   const mismatch =
     given === undefined ? '' : ` The annotation ${CONFIRM} is not this certificate's fingerprint.`;
-  const confirm = `kubectl annotate ingresstls ${name} ${CONFIRM}=${leafFingerprint} --overwrite`;
+  const confirm = confirmCommand(name, leafFingerprint);
   const message = `${loss}. Nothing is written.${mismatch} Correct the source, or confirm it: ${confirm}`;
   return { ok: false, reason: 'SourceUnconfirmed', message };
 }

@@ -1,8 +1,10 @@
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import { type KubeClient, RETRY } from './kube/client.ts';
+import { CONFIRM, type KubeClient, RETRY } from './kube/client.ts';
 import type { NodeRoller } from './nodes/plan-node.ts';
 import { isBegun } from './nodes/status-rows.ts';
 import type { Recorder } from './record/recorder.ts';
+import { confirmCommand } from './remedies.ts';
+import { findLoss, isFingerprintOf, readLeaf } from './rules/replacement.ts';
 import { ownerOf, selectNamespaces } from './secrets/selection.ts';
 import type { SecretSync, SyncJob } from './secrets/sync.ts';
 import type { Prover } from './served/prover.ts';
@@ -121,11 +123,23 @@ export async function syncJobFor(
       const owner = ownerOf(claims, secretName, namespace, labels.get(namespace));
       return owner === ingress.metadata.name ? undefined : owner;
     },
+    whyKeep: guardHosts(ingress, source),
     retry: ingress.metadata.annotations?.[RETRY],
     targets: {
       get: (namespace) => secrets.get(`${namespace}/${secretName}`),
       note: (secret) => secrets.note(secret),
     },
+  };
+}
+
+/** Undefined for a source that a person has confirmed. */
+function guardHosts({ metadata: { name, annotations } }: IngressTls, { facts }: Source): SyncJob['whyKeep'] {
+  const next = readLeaf(facts.crt);
+  if (next === undefined || isFingerprintOf(annotations?.[CONFIRM] ?? '', next.fingerprint)) return undefined;
+  const remedy = `Exclude the namespace, correct the source, or confirm it: ${confirmCommand(name, next.fingerprint)}`;
+  return (present) => {
+    const loss = findLoss([present], next);
+    return loss && `${loss}. This Secret is not written. ${remedy}`;
   };
 }
 

@@ -1,4 +1,4 @@
-import { RETRY } from './kube/client.ts';
+import { CONFIRM, RETRY } from './kube/client.ts';
 import type { IngressTls, Spec } from './spec.ts';
 import type { ConditionType, Verdict } from './status.ts';
 
@@ -18,6 +18,11 @@ export function withRemedy(verdicts: Verdicts, ingress: IngressTls, namespace: s
   const { reason } = Degraded.reason === 'TargetsNotEqual' ? SecretsSynced : Degraded;
   const message = `${Degraded.message?.slice(0, MAX_CAUSE)}. ${remedyFor(reason, ingress, namespace)}`;
   return { ...verdicts, Degraded: { ...Degraded, message } };
+}
+
+/** The command with which a person accepts a certificate that some clients may refuse. */
+export function confirmCommand(name: string, fingerprint: string): string {
+  return `kubectl annotate ingresstls ${name} ${CONFIRM}=${fingerprint} --overwrite`;
 }
 
 function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, namespace: string): string {

@@ -99,6 +99,7 @@ function secretsVerdict({ refused, paused, source, nodes, secrets, denied }: Dra
   const { failed, contested, conflict } = secrets.counts;
   const [first] = secrets.failures;
   const message = first === undefined ? '' : `${first.namespace}: ${first.reason}`;
+  if (secrets.needsConfirmation) return { status: 'False', reason: 'SourceUnconfirmed', message };
   if (failed > 0) return { status: 'False', reason: 'TargetsFailed', message };
   if (contested > 0) return { status: 'False', reason: 'Contested', message };
   if (conflict > 0) return { status: 'False', reason: 'Conflict', message };
@@ -138,7 +139,7 @@ function degradedVerdict(
   if (counts !== undefined && counts.failed + counts.contested + counts.conflict > 0)
     return {
       status: 'True',
-      reason: 'TargetsNotEqual',
+      reason: secrets?.needsConfirmation ? 'SourceUnconfirmed' : 'TargetsNotEqual',
       message: `${secrets?.failures[0]?.namespace}: ${secrets?.failures[0]?.reason}`,
     };
   if (unserved !== undefined) return unserved;

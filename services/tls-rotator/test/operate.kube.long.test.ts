@@ -163,6 +163,19 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await untilHolds(early.cert);
   });
 
+  test('a namespace that becomes a target later keeps its other hosts until the source is confirmed', async () => {
+    const own = makeCa(kube.dir, 'own').issue('blog', { names: ['DNS:blog.test'] });
+    await cluster.secret('blog', { 'tls.crt': own.cert, 'tls.key': own.key });
+    await cluster.change('common', { namespaces: ['blog', 'shop'] });
+    const message = await degraded('SourceUnconfirmed', /^blog: .* does not name blog\.test,/u);
+    await cluster.until('common', 'Ready', 'False SourceUnconfirmed');
+    assert.equal((await cluster.textsOf('blog'))?.['tls.crt'], own.cert);
+    await follow(message);
+    await ready();
+    assert.deepEqual(await cluster.textsOf('blog'), await cluster.textsOf('shop'));
+    await cluster.remove(cluster.secretPath('blog'));
+  });
+
   test('exclusions and labels decide where the key goes', async () => {
     await shell(
       `kubectl patch ingresstls common --type=merge -p '${blocksAfter('## Choose namespaces')[0]}'`,

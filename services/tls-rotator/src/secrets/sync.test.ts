@@ -109,3 +109,17 @@ test('a deletion and two changes are a contest', async () => {
   change('a');
   assert.equal((await sync.run(job)).counts.contested, 1);
 });
+
+test('a new target keeps a certificate that the source must not replace, and a known target does not', async () => {
+  const { client, job, views } = clusterOf({ known: 'kubernetes.io/tls', late: 'kubernetes.io/tls' });
+  const sync = createSecretSync(client, WATCHER, 1);
+  await sync.run({ ...job, selection: { ...job.selection, targets: ['known'] } });
+  const leaf = { fingerprint: 'f', hosts: ['wiki.test'], isSelfSigned: false, notAfterMs: 0 };
+  for (const [namespace, view] of views) views.set(namespace, { ...view, hash: 'other', leaf });
+  const guarded: SyncJob = { ...job, whyKeep: ({ hosts }) => `drops ${hosts}` };
+  assert.deepEqual(sync.plan(guarded).changes, [{ namespace: 'known', does: 'update' }]);
+  const { written, failures } = await sync.run(guarded);
+  assert.deepEqual(written, [{ namespace: 'known', outcome: 'updated' }]);
+  assert.deepEqual(failures, [{ namespace: 'late', reason: 'drops wiki.test' }]);
+  assert.deepEqual((await sync.run(job)).written, [{ namespace: 'late', outcome: 'updated' }]);
+});

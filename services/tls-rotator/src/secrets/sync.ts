@@ -1,5 +1,6 @@
 import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
 import type { KubeClient, Secret } from '../kube/client.ts';
+import type { Leaf } from '../rules/replacement.ts';
 import { type Contest, isContested, NO_CONTEST, noteFight, type Selection } from './selection.ts';
 import {
   dataHash,
@@ -24,8 +25,10 @@ export type Counts = Record<(typeof COUNTED)[number], number>;
 export type Failure = { namespace: string; reason: string };
 export type SyncResult = {
   counts: Counts;
-  /** The first twenty: failed targets, then contested ones, then conflicts. */
+  /** The first twenty: unconfirmed targets, then failed ones, then contested ones, then conflicts. */
   failures: readonly Failure[];
+  /** Whether a target waits for a person's confirmation. It counts as failed. */
+  needsConfirmation?: boolean;
   /** When the next target that failed or is contested is tried again, milliseconds since 1970. */
   retryAtMs: number | undefined;
   written: readonly { namespace: string; outcome: 'updated' | 'created' }[];
@@ -42,6 +45,8 @@ export type SyncJob = {
   selection: Selection;
   /** The older IngressTLS that manages this target, if there is one. Then the target is left alone. */
   rivalIn: (namespace: string) => string | undefined;
+  /** Why the source must not replace this certificate in a new target. */
+  whyKeep?: ((present: Leaf) => string | undefined) | undefined;
   /** The annotation `retry`. A new value ends the pauses of failed and contested targets. */
   retry?: string | undefined;
   targets: { get(namespace: string): TargetView | undefined; note(secret: Secret): void };
@@ -72,7 +77,8 @@ type Tally = ReturnType<typeof createTally>;
 
 function createTally(job: SyncJob) {
   const counts = Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
-  const failures: Record<'failed' | 'contested' | 'conflict', Failure[]> = {
+  const failures: Record<'unconfirmed' | 'failed' | 'contested' | 'conflict', Failure[]> = {
+    unconfirmed: [],
     failed: [],
     contested: [],
     conflict: [],
@@ -82,7 +88,7 @@ function createTally(job: SyncJob) {
   // A namespace that is named and not there has no Secret either.
   counts.missing += job.selection.absent.length;
   const fail = (kind: keyof typeof failures, namespace: string, reason: string) => {
-    counts[kind] += 1;
+    counts[kind === 'unconfirmed' ? 'failed' : kind] += 1;
     failures[kind].push({ namespace, reason });
   };
   const shown = () =>
@@ -111,12 +117,14 @@ function createTally(job: SyncJob) {
         `contested: ${who} keeps changing it; the next try is at ${new Date(untilMs).toISOString()}`,
       );
     },
+    unconfirmed: (namespace: string, reason: string) => fail('unconfirmed', namespace, reason),
     conflict(namespace: string, rival: string) {
       fail('conflict', namespace, `the older IngressTLS ${rival} manages this Secret`);
     },
     result: (): SyncResult => ({
       counts,
       failures: shown(),
+      needsConfirmation: failures.unconfirmed.length > 0,
       retryAtMs,
       written,
       otherType: otherTypeOf(job),
@@ -138,6 +146,11 @@ type SyncPlan = {
   failures: readonly Failure[];
 };
 
+/** A target that has held our certificate is not new: what another program puts there is replaced. */
+function whyKeep(job: SyncJob, mine: Memory | undefined, seen: TargetView | undefined): string | undefined {
+  return mine?.written === undefined && seen?.leaf !== undefined ? job.whyKeep?.(seen.leaf) : undefined;
+}
+
 /** Whether a target of ours needs no write, or must have none now; then it is counted. */
 function isSettled(
   job: SyncJob,
@@ -147,7 +160,9 @@ function isSettled(
   const seen = job.targets.get(namespace);
   const contest = mine?.contests[seen === undefined ? 'deleted' : 'changed'];
   const failure = mine?.failure;
-  if (seen?.hash === wanted) tally.count('unchanged');
+  const kept = seen?.hash === wanted ? undefined : whyKeep(job, mine, seen);
+  if (kept !== undefined) tally.unconfirmed(namespace, kept);
+  else if (seen?.hash === wanted) tally.count('unchanged');
   // A new source is no part of the fight.
   else if (contest !== undefined && mine?.written === wanted && isContested(contest, Date.now()))
     tally.contested(namespace, contest.backOffUntilMs);
@@ -259,7 +274,15 @@ async function writeOne(client: KubeClient, job: SyncJob, watcher: SyncWatcher, 
   const { namespace, wanted, mine, tally } = one;
   const { secretName, createIfMissing, data, owner } = job;
   const seen = job.targets.get(namespace);
-  const result = await writeTarget(client, { namespace, secretName, data, seen, createIfMissing, owner });
+  const result = await writeTarget(client, {
+    namespace,
+    secretName,
+    data,
+    seen,
+    createIfMissing,
+    owner,
+    whyKeep: (found) => whyKeep(job, mine, found),
+  });
   if (result.outcome === 'failed') {
     const tries = (mine.failure?.wanted === wanted ? mine.failure.tries : 0) + 1;
     const retryAtMs = Date.now() + backoffMs(tries, RETRY);

@@ -77,6 +77,8 @@ type WriteJob = {
   createIfMissing: boolean;
   /** UID of the IngressTLS. */
   owner: string;
+  /** Why the Secret that is there must stay. */
+  whyKeep?(seen: TargetView | undefined): string | undefined;
 };
 
 export type WriteResult =
@@ -98,6 +100,8 @@ export async function writeTarget(client: KubeClient, job: WriteJob): Promise<Wr
   for (let tries = 1; ; tries += 1) {
     if (seen?.hash === wanted) return { outcome: 'unchanged' };
     if (seen?.immutable) return { outcome: 'failed', reason: immutableReason(job.namespace, job.secretName) };
+    const kept = job.whyKeep?.(seen);
+    if (kept !== undefined) return { outcome: 'failed', reason: kept };
     if (seen === undefined && !job.createIfMissing) return { outcome: 'missing' };
     try {
       return seen === undefined ? await create(client, job) : await patch(client, job, seen);
