@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
@@ -7,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
 import { connectExchange } from '@colonnade/bus';
 import { serviceEventSubject } from '@colonnade/contracts';
 import { jetstream, jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
@@ -14,6 +16,7 @@ import { connect, headers, nkeyAuthenticator } from '@nats-io/transport-node';
 import { CloudEvent, HTTP } from 'cloudevents';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Webhook } from 'standardwebhooks';
+import { programOf } from '../../packages/service-kit/src/programs.ts';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { eventually } from './patience.ts';
 import { type Host, outsideOf } from './world.ts';
@@ -512,6 +515,19 @@ test("an admin has the hooks of a service's event run again, also when the strea
     return answer.status === 404 && answer;
   });
   assert.match(gone.detail, /expired or made room/u);
+  const { nats, secrets, dir } = world.stack;
+  const env = {
+    HOME: dir,
+    COLONNADE_NATS_URL: nats.url,
+    COLONNADE_NATS_NKEY_FILE: secrets.busNkeyFiles.operator,
+  };
+  const dead = [programOf('colonnade'), 'events', 'dead', '--service', 'hooked', '--json'];
+  const { stdout } = await promisify(execFile)(process.execPath, dead, { env });
+  const letters = stdout.trim().split('\n');
+  assert.ok(
+    letters.every((line) => JSON.parse(line).retried_at),
+    stdout,
+  );
 });
 
 test('a scope includes a deleted collection, but not one with the same id elsewhere', async () => {

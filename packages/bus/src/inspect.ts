@@ -8,6 +8,7 @@ import {
   decode,
   type Endpoint,
   type EVENTS_DEAD_STREAM,
+  HEADER_HOOKS_SUCCEEDED,
   POSSIBLE_CONSUMERS,
   POSSIBLE_STREAMS,
   zAuditAnchor,
@@ -76,6 +77,8 @@ export type StoredDeadLetter = {
   of: string;
   /** RFC 3339. */
   storedAt: string;
+  /** The letter reports no failure: the hooks of its event have succeeded at last. */
+  hooksSucceeded: boolean;
 };
 
 /** What an operator may look at: services, streams, consumers, the anchors of the audit log and its dead letters. Changes nothing. */
@@ -251,11 +254,12 @@ async function* readDeadLetters(
   connection: NatsConnection,
   stream: DeadLetterStream,
 ): AsyncGenerator<StoredDeadLetter> {
-  for await (const { data, subject, time } of readStream(connection, stream)) {
+  for await (const { data, subject, time, header } of readStream(connection, stream)) {
     yield {
       letter: decode(zDeadLetter, data),
       of: subject.split('.').at(-1) ?? '',
       storedAt: time.toISOString(),
+      hooksSucceeded: header.has(HEADER_HOOKS_SUCCEEDED),
     };
   }
 }

@@ -10,6 +10,7 @@ export type DurableMessage = {
   /** `Nats-Msg-Id`: the same for every try of one message, different for every two messages. */
   msgId: string;
   payload: Uint8Array;
+  headers?: Readonly<Record<string, string>>;
   /**
    * Only for a sender that may have lost an acknowledgement and sends again (the outbox relay). For everyone else a
    * duplicate means that a message id was used twice, so that this message was dropped.
@@ -34,6 +35,7 @@ export async function publishDurable(
     );
   }
   const head = tracedHeaders();
+  for (const [name, value] of Object.entries(message.headers ?? {})) head.set(name, value);
   const { ack, isRepeated } = await publishWithin(stream, message, head, remainingMs(call));
   if (ack.duplicate && !isRepeated && message.allowDuplicate !== true) {
     throw new ColonnadeError(

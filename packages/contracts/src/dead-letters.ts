@@ -35,5 +35,8 @@ export const zDeadLetter = z.strictObject({
 });
 export type DeadLetter = z.infer<typeof zDeadLetter>;
 
-/** The `detail` of a letter which says that the hooks of an earlier `hook_failed` with the same `seq` have succeeded. */
-export const HOOKS_SUCCEEDED = 'the hooks succeeded when they were run again';
+/**
+ * A letter with this header says that the hooks of an earlier `hook_failed` with the same `seq` have succeeded. It is no
+ * field of the letter, because the command of the last release refuses unknown fields.
+ */
+export const HEADER_HOOKS_SUCCEEDED = 'Colonnade-Hooks-Succeeded';

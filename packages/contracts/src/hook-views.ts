@@ -100,6 +100,8 @@ export const zHookRunView = z.strictObject({
   run: z.string(),
   event: z.string(),
   subject: z.string(),
+  /** The id that a service gave its event. */
+  event_id: z.string().optional(),
   begun_at: zTime,
   /** Null: under way. */
   ended_at: zTime.nullable(),
@@ -115,19 +117,7 @@ export const zHookRunView = z.strictObject({
   /** Hooks that were not run, because one before them stopped the run. */
   not_run: z.array(z.string()),
 });
-/** `event_id` is the id that a service gave its event. */
-export const zHookRunPage = pageOf(zHookRunView.extend({ event_id: z.string().optional() }));
-
-/** In the subject of a run, hook-runner puts the id of a service's event after this. No subject of an event holds it. */
-export const BEFORE_EVENT_ID = '\t';
-
-/** A run as hook-runner reports it, with the id of a service's event taken out of its subject. */
-export function withEventId<Run extends { event: string; subject: string }>(
-  run: Run,
-): Run & { event_id?: string } {
-  const [subject = '', id] = run.subject.split(BEFORE_EVENT_ID);
-  return run.event === 'external-event' && id !== undefined ? { ...run, subject, event_id: id } : run;
-}
+export const zHookRunPage = pageOf(zHookRunView);
 
 /** During an upgrade, a hook-runner of the last release answers without these fields. */
 const zReportedRun = zHookRunView.extend({
@@ -144,7 +134,12 @@ export const hooksHistory = defineEndpoint({
   subject: subjectOf('hooks', 'history'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: z.strictObject({ event: zHookEventName.optional(), ...zPage }),
+  /** Runs have `event_id` only with `event_ids`, because a pillar-api of the last release refuses that field. */
+  request: z.strictObject({
+    event: zHookEventName.optional(),
+    event_ids: z.literal(true).optional(),
+    ...zPage,
+  }),
   /** Newest first. */
   response: z.strictObject({ runs: z.array(zReportedRun), next: z.string().optional() }),
 });

@@ -1,5 +1,4 @@
 import {
-  BEFORE_EVENT_ID,
   type CloudEvent,
   ColonnadeError,
   EVENT_DATA,
@@ -17,8 +16,8 @@ export type PlannedRun = {
   id: string;
   event: HookEventName;
   subject: string;
-  /** The subject in the history, where it says more. */
-  shownSubject?: string;
+  /** The id that a service gave its event. */
+  eventId?: string;
   /** The minion it is about: some parameters are for the runner to fill. */
   minion?: { master: string; id: string };
   parameters: Readonly<Record<string, string>>;
@@ -78,7 +77,7 @@ export function planExternalRun(event: CloudEvent, payload: Uint8Array): Planned
     id: `event:${eventMsgId(event)}`,
     event: 'external-event',
     subject,
-    shownSubject: `${subject}${BEFORE_EVENT_ID}${event.id}`,
+    eventId: event.id,
     parameters: {
       ...parameters,
       COLONNADE_EVENT_SOURCE: event.source,

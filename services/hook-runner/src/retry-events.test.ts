@@ -11,7 +11,7 @@ import {
   encode,
   encodeText,
   eventMsgId,
-  HOOKS_SUCCEEDED,
+  HEADER_HOOKS_SUCCEEDED,
   zCloudEvent,
   zDeadLetter,
 } from '@colonnade/contracts';
@@ -152,8 +152,12 @@ test('an admin can retry a dead letter that the stream no longer has, and a lett
   world.askAgain();
   await world.pass(1);
   assert.deepEqual(world.count(), { waiting: 0, given_up: 0 });
-  const { detail, seq, subject } = decode(zDeadLetter, world.letters[1]?.payload ?? '');
-  assert.deepEqual([detail, seq, subject], [HOOKS_SUCCEEDED, 7, 'x']);
+  const { seq, subject } = decode(zDeadLetter, world.letters[1]?.payload ?? '');
+  assert.deepEqual([seq, subject], [7, 'x']);
+  assert.deepEqual(
+    world.letters.map(({ headers }) => headers),
+    [{}, { [HEADER_HOOKS_SUCCEEDED]: 'true' }],
+  );
   assert.throws(world.askAgain, { code: 'not_found' });
 });
 

@@ -6,7 +6,7 @@ import {
   decode,
   encode,
   eventsDeadSubject,
-  HOOKS_SUCCEEDED,
+  HEADER_HOOKS_SUCCEEDED,
   hooksRetry,
   serviceOfSource,
   startCall,
@@ -26,8 +26,6 @@ import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 5000;
 const DETAIL_CHARACTERS = 512;
-/** Ends the stored subject of an event that an admin has asked for. No subject of NATS has a blank. */
-const BY_ADMIN = ' again';
 
 type Deps = {
   bus: Pick<Bus, 'publishDurable'>;
@@ -73,8 +71,8 @@ export function retryAsAsked(
   if (found === undefined) throw new ColonnadeError('not_found', 'hook-runner has no copy of this event');
   const { subject, payload } = found;
   const { id: run } = planExternalRun(decode(zServiceEvent, payload), payload);
-  retries.add({ run, subject: `${subject.replace(BY_ADMIN, '')}${BY_ADMIN}`, seq, payload }, 0);
-  retries.postpone(run, 1, 0);
+  retries.add({ run, subject, seq, payload }, 0);
+  retries.noteAsked(run);
 }
 
 async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: AbortSignal): Promise<void> {
@@ -83,7 +81,7 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
   try {
     const result = await runner.run({ ...planExternalRun(event, one.payload), isRetry: true }, false, signal);
     if (result.status !== 'error') {
-      if (one.subject.endsWith(BY_ADMIN)) await publishLetter(one, event, HOOKS_SUCCEEDED, deps.bus);
+      if (one.isAsked) await publishLetter(one, event, undefined, deps.bus);
       return retries.drop(one.run);
     }
     if (one.ageMs < forMs) {
@@ -99,27 +97,32 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
   }
 }
 
-/** The letter says which event it was. It leaves out the data, which may hold secrets. @throws ColonnadeError `bus_unavailable` */
+/**
+ * The letter says which event it was. It leaves out the data, which may hold secrets.
+ * @param failure undefined if the hooks have succeeded at last
+ * @throws ColonnadeError `bus_unavailable`
+ */
 async function publishLetter(
   { run, subject, seq }: WaitingEvent,
   event: CloudEvent,
-  detail: string,
+  failure: string | undefined,
   bus: Deps['bus'],
 ): Promise<void> {
   const { id, type, subject: about, time } = event;
   const letter = {
     reason: 'hook_failed' as const,
-    detail: clipText(detail, DETAIL_CHARACTERS),
+    detail: clipText(failure ?? 'the hooks succeeded when they were run again', DETAIL_CHARACTERS),
     seq,
-    subject: subject.replace(BY_ADMIN, ''),
+    subject,
     payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
   };
   const service = serviceOfSource(event.source) ?? '-';
   await bus.publishDurable(
     {
       subject: eventsDeadSubject(service),
-      msgId: `${detail === HOOKS_SUCCEEDED ? 'succeeded' : 'dead'}:${run}`,
+      msgId: `${failure === undefined ? 'succeeded' : 'dead'}:${run}`,
       allowDuplicate: true,
+      headers: failure === undefined ? { [HEADER_HOOKS_SUCCEEDED]: 'true' } : {},
       payload: encode(zDeadLetter, letter),
     },
     startCall(BUDGET_MS),

@@ -46,8 +46,8 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
         () => true,
       ),
     async run(planned, unknownStops, signal) {
-      const { id, event, subject, shownSubject = subject } = planned;
-      const recorded = { id, event, subject: shownSubject };
+      const { id, event, subject, eventId } = planned;
+      const recorded = { id, event, subject, eventId };
       const inventory = await placeInventory(config, planned);
       const result = await runHooks(
         {

@@ -1,6 +1,5 @@
 import { readEvent } from '@colonnade/audit-log';
 import type { StoredDeadLetter } from '@colonnade/bus';
-import { HOOKS_SUCCEEDED } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -69,10 +68,11 @@ export const DEAD_LETTERS = [
 
 /** A letter which says that hooks have succeeded is no row. It marks the earlier letters of its event. */
 async function showServiceLetters(session: Session, letters: readonly StoredDeadLetter[]): Promise<void> {
-  const isMark = ({ letter }: StoredDeadLetter) => letter.detail === HOOKS_SUCCEEDED;
   const rows = letters.flatMap((one, at) => {
-    if (isMark(one)) return [];
-    const mark = letters.slice(at).find((later) => isMark(later) && later.letter.seq === one.letter.seq);
+    if (one.hooksSucceeded) return [];
+    const mark = letters
+      .slice(at)
+      .find((later) => later.hooksSucceeded && later.letter.seq === one.letter.seq);
     return [
       { time: one.storedAt, service: one.of, ...one.letter, ...(mark && { retried_at: mark.storedAt }) },
     ];

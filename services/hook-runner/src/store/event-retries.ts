@@ -4,8 +4,14 @@ import type { Database, Write } from './database.ts';
 /** A message of the stream whose hooks failed. */
 export type FailedEvent = { run: string; subject: string; seq: number; payload: Uint8Array };
 
-/** @property tries how often its hooks have failed @property ageMs since they first did */
-export type WaitingEvent = FailedEvent & { tries: number; ageMs: number };
+export type WaitingEvent = FailedEvent & {
+  /** How often its hooks have failed. */
+  tries: number;
+  /** Since they first failed. */
+  ageMs: number;
+  /** 1 if an admin has asked for the retry. */
+  isAsked: 0 | 1;
+};
 
 /** Events that come again. The stream need not keep them waiting, so others go past them. */
 export type EventRetries = {
@@ -15,6 +21,8 @@ export type EventRetries = {
   due(limit: number): readonly WaitingEvent[];
   /** It comes again after that. */
   postpone(run: string, tries: number, inMs: number): void;
+  /** An admin wants it to come at once, with the pauses of a first failure. */
+  noteAsked(run: string): void;
   drop(run: string): void;
   /** It comes no more, but `find` still has it: the stream may remove it to make room. The oldest of too many go. */
   giveUp(run: string): void;
@@ -48,7 +56,7 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
       }),
     due: (limit) =>
       db.all<WaitingEvent>(
-        `SELECT run, subject, seq, payload, tries, ?1 - since_ms AS ageMs FROM retries
+        `SELECT run, subject, seq, payload, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
          WHERE due_ms <= ?1 ORDER BY due_ms, rowid LIMIT ?2`,
         ...[nowMs(), limit],
       ),
@@ -57,6 +65,14 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
         db.run(
           'UPDATE retries SET tries = ?, due_ms = ? WHERE run = ?',
           ...[tries, Math.ceil(nowMs() + inMs), run],
+        ),
+      ),
+    noteAsked: (run) =>
+      write(() =>
+        db.run(
+          'UPDATE retries SET is_asked = 1, tries = 1, due_ms = ? WHERE run = ?',
+          Math.ceil(nowMs()),
+          run,
         ),
       ),
     drop: (run) => write(() => db.run('DELETE FROM retries WHERE run = ?', run)),

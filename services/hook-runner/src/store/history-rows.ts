@@ -10,6 +10,14 @@ const COLUMNS: Readonly<Record<string, string>> = {
   refreshes: 'generation, outcome, at_ms',
   retries: 'run, subject, seq, payload, tries, since_ms, due_ms',
 };
+/**
+ * A copied row is an array of the values above, and the last release refuses a longer one. So later columns are named
+ * properties of that array, which it ignores.
+ */
+const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
+  runs: ['event_id'],
+  retries: ['is_asked'],
+};
 const TABLES = Object.keys(COLUMNS);
 
 /** The payload of a deleted row. */
@@ -23,8 +31,11 @@ type Write = (work: () => void) => void;
 /** The history row by row, for its copy. The table `uncopied` notes each change in the transaction that makes it. */
 export function createHistoryRows(db: Database, write: Write) {
   const read = (table: string, id: number): HistoryRow => {
-    const row = db.get<object>(`SELECT ${COLUMNS[table]} FROM ${table} WHERE rowid = ?`, id);
-    return { table, id, payload: row ? serialize(Object.values(row)) : DELETED };
+    const row = db.get<Record<string, unknown>>(`SELECT * FROM ${table} WHERE rowid = ?`, id);
+    if (row === undefined) return { table, id, payload: DELETED };
+    const values = (COLUMNS[table] ?? '').split(', ').map((column) => row[column]);
+    const named = Object.fromEntries((NAMED_COLUMNS[table] ?? []).map((column) => [column, row[column]]));
+    return { table, id, payload: serialize(Object.assign(values, named)) };
   };
   return {
     /** Notes changes from now on. A file without a copy so far first takes the rows of `readCopy`. */
@@ -72,8 +83,13 @@ async function join(db: Database, write: Write, copy: AsyncIterable<readonly His
 function insert(db: Database, rows: readonly HistoryRow[]): void {
   for (const { table, id, payload } of rows) {
     if (DELETED.equals(payload) || !TABLES.includes(table)) continue;
-    const values: SQLInputValue[] = [id, ...deserialize(payload)];
+    const row = deserialize(payload);
+    const named = (NAMED_COLUMNS[table] ?? []).filter((column) => column in row);
+    const values: SQLInputValue[] = [id, ...row, ...named.map((column) => row[column])];
     const marks = values.map(() => '?').join();
-    db.run(`INSERT OR IGNORE INTO ${table} (rowid, ${COLUMNS[table]}) VALUES (${marks})`, ...values);
+    db.run(
+      `INSERT OR IGNORE INTO ${table} (${['rowid', COLUMNS[table], ...named].join()}) VALUES (${marks})`,
+      ...values,
+    );
   }
 }

@@ -12,7 +12,7 @@ import { createEventRetries, type EventRetries } from './event-retries.ts';
 import { createGenerationStore, type GenerationStore } from './generation-store.ts';
 import { createHistoryRows, type HistoryRows } from './history-rows.ts';
 
-export type RunId = { id: string; event: string; subject: string };
+export type RunId = { id: string; event: string; subject: string; eventId?: string | undefined };
 
 /** A run as the history shows it; without a status it is under way. */
 export type RunRecord = RunId & {
@@ -60,6 +60,7 @@ type RunRow = {
   id: string;
   event: string;
   subject: string;
+  event_id: string | null;
   begun_ms: number;
   ended_ms: number | null;
   status: RunResult['status'] | null;
@@ -95,12 +96,13 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       }
       work();
     }, durability);
-  const begin = ({ id, event, subject }: RunId) =>
+  const begin = ({ id, event, subject, eventId }: RunId) =>
     db.run(
-      'INSERT OR IGNORE INTO runs (id, event, subject, begun_ms) VALUES (?, ?, ?, ?)',
+      'INSERT OR IGNORE INTO runs (id, event, subject, event_id, begun_ms) VALUES (?, ?, ?, ?, ?)',
       id,
       event,
       subject,
+      eventId ?? null,
       nowMs(),
     );
   const put = (run: RunId, hook: string, result: HookResult | undefined) => {
@@ -132,6 +134,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     id: row.id,
     event: row.event,
     subject: row.subject,
+    eventId: row.event_id ?? undefined,
     begunMs: row.begun_ms,
     endedMs: row.ended_ms ?? undefined,
     status: row.status ?? undefined,

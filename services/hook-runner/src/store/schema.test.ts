@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
+import { deserialize } from 'node:v8';
 import { tempDir } from '../../../../test/support/temp.ts';
+import { viewRuns } from '../views/history.ts';
+import type { HistoryRow } from './history-rows.ts';
 import { openRunStore } from './run-store.ts';
 import { MIGRATIONS } from './schema.ts';
 
@@ -42,4 +45,26 @@ test('a file of the first released version opens with all that is in it', async 
   assert.equal(run?.results[0]?.reason, 'exit code 1');
   assert.deepEqual(store.generations.find(AT)?.updated, ['east/a']);
   assert.deepEqual([...store.generations.digests()], [['east/a', 'digest']]);
+});
+
+test('later columns are copied and shown, and the last release meets neither', async () => {
+  await using dir = await tempDir('schema');
+  using store = openRunStore(path.join(dir.path, 'first.sqlite'));
+  await store.rows.track(async function* () {});
+  const run = { id: 'r', event: 'external-event', subject: 'shop/1', eventId: 'e-1' };
+  store.end(run, { status: 'error', notRun: [], fault: undefined });
+  store.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}') }, 0);
+  store.retries.noteAsked('r');
+  const copy: HistoryRow[] = [];
+  await store.rows.sendChanged(10, async (rows) => copy.push(...rows));
+  const widths = copy.map(({ table, payload }) => [table, [...deserialize(payload)].length]);
+  assert.deepEqual(Object.fromEntries(widths), { runs: 8, retries: 7 });
+  using next = openRunStore(path.join(dir.path, 'next.sqlite'));
+  await next.rows.track(async function* () {
+    yield copy;
+  });
+  assert.equal(next.retries.due(1)[0]?.isAsked, 1);
+  const [shown] = viewRuns({ limit: 1, event_ids: true }, next).runs;
+  assert.deepEqual([shown?.subject, shown?.event_id], ['shop/1', 'e-1']);
+  assert.equal('event_id' in (viewRuns({ limit: 1 }, next).runs[0] ?? assert.fail()), false);
 });

@@ -75,4 +75,9 @@ export const MIGRATIONS: readonly string[] = [
   ALTER TABLE touches ADD COLUMN cause TEXT;
   CREATE TABLE unpublished (generation TEXT NOT NULL PRIMARY KEY REFERENCES generations (id) ON DELETE CASCADE) STRICT;
   `,
+  // event_id: the id that a service gave its event. is_asked: an admin has asked for this retry.
+  `
+  ALTER TABLE runs ADD COLUMN event_id TEXT;
+  ALTER TABLE retries ADD COLUMN is_asked INTEGER NOT NULL DEFAULT 0;
+  `,
 ];

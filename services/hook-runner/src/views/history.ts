@@ -18,13 +18,16 @@ const REASON_CHARACTERS = 600;
 
 /** @throws ColonnadeError `bad_request`, `unavailable` */
 export function viewRuns(
-  { event, limit, after }: z.output<typeof hooksHistory.request>,
+  { event, limit, after, event_ids: withIds }: z.output<typeof hooksHistory.request>,
   store: Pick<RunStore, 'history'>,
 ): z.output<typeof hooksHistory.response> {
   const known = event === undefined ? undefined : eventNamed(event);
   const rows = store.history(limit + 1, known, placeOf(after));
   // At least one run is shown, or a caller who pages would never get past it.
-  const runs = fitting(rows.slice(0, limit).map(viewRun), 1);
+  const runs = fitting(
+    rows.slice(0, limit).map((row) => viewRun(row, withIds ? row.eventId : undefined)),
+    1,
+  );
   const last = rows[runs.length - 1];
   const next = rows.length > runs.length && last !== undefined ? { next: String(last.place) } : {};
   return { runs, ...next };
@@ -40,11 +43,15 @@ function placeOf(after: string | undefined): number | undefined {
   );
 }
 
-function viewRun({ id, event, subject, begunMs, endedMs, status, fault, results, notRun }: RunRecord) {
+function viewRun(
+  { id, event, subject, begunMs, endedMs, status, fault, results, notRun }: RunRecord,
+  eventId: string | undefined,
+) {
   return {
     run: id,
     event,
     subject,
+    ...(eventId === undefined ? {} : { event_id: eventId }),
     begun_at: new Date(begunMs).toISOString(),
     ended_at: endedMs === undefined ? null : new Date(endedMs).toISOString(),
     status: status ?? null,

@@ -10,7 +10,6 @@ import {
   quantity,
   VETO_EVENTS,
   type Vitals,
-  withEventId,
   type zHookRunView,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
@@ -34,7 +33,7 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const histories = await Promise.all(
     used.map(({ event }) => bus.request(hooksHistory, { event, limit: LIMITS.healthHookRuns }, call)),
   );
-  const problems = histories.flatMap(({ runs }) => judgeRuns(runs.map(withEventId)));
+  const problems = histories.flatMap(({ runs }) => judgeRuns(runs));
   const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
   if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return problems;
   const behind = plural(last.failed_count, 'One minion keeps its', `${last.failed_count} minions keep their`);

@@ -9,7 +9,6 @@ import {
   hooksProgress,
   hooksTry,
   toColonnadeError,
-  withEventId,
 } from '@colonnade/contracts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
@@ -52,8 +51,14 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     }),
     implement('GET /hooks/runs', async ({ query: { event, ...page }, call }) => {
       const asked = { ...pageOf(page), ...(event === undefined ? {} : { event }) };
-      const { runs, next } = await bus.request(hooksHistory, asked, call);
-      return { body: { items: runs.map(withEventId), next_cursor: writeCursor(next) } };
+      const { runs, next } = await bus
+        .request(hooksHistory, { ...asked, event_ids: true }, call)
+        .catch((thrown) => {
+          // A hook-runner of the last release does not know `event_ids`.
+          if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+          return bus.request(hooksHistory, asked, call);
+        });
+      return { body: { items: runs, next_cursor: writeCursor(next) } };
     }),
     // The caller chooses what the hooks are told, so running them is a permission of its own.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
