@@ -6,10 +6,10 @@ import { moveToFolder, moveToStream } from '../packages/keyring/src/index.ts';
 import { readKmsConfig } from '../services/crypto-kms/src/config.ts';
 import { replicaOptionsOf } from '../services/crypto-kms/src/state/configured-state.ts';
 
-const usage = `node scripts/kms-state.ts COMMAND
+const usage = `node lib/kms-state.cjs COMMAND
 
 Stop every crypto-kms first. Run this as the user of crypto-kms, with its settings.
-The stream must exist: KMS_STATE=stream node scripts/provision.ts streams
+The stream must exist: KMS_STATE=stream node lib/provision.cjs streams
 
   new                  begins an empty state in the stream, for a new installation
   to-stream            moves the state of KMS_STATE_DIR into the stream, or restores the stream from the copy there
@@ -17,7 +17,7 @@ The stream must exist: KMS_STATE=stream node scripts/provision.ts streams
   to-folder FOLDER     moves the state of the stream into a new folder
 
 Example
-  set -a; . /etc/colonnade/crypto-kms.env; node scripts/kms-state.ts to-stream
+  set -a; . /etc/colonnade/crypto-kms.env; node lib/kms-state.cjs to-stream
 
 Exit codes: 0 done, 1 failed, 2 unknown command or option
 `;

@@ -16,7 +16,7 @@ import {
   wholeNumber,
 } from '../packages/service-kit/src/index.ts';
 
-const usage = `node scripts/provision.ts COMMAND
+const usage = `node lib/provision.cjs COMMAND
 
   streams              makes or updates the NATS streams and their consumers, as the user "provisioner"
                        environment: NATS_URL, NATS_NKEY_SEED_FILE (or NATS_NKEY_SEED), NATS_CA_FILE,
@@ -39,8 +39,8 @@ const usage = `node scripts/provision.ts COMMAND
 
 Examples
   NATS_URL=tls://nats.example:4222 NATS_NKEY_SEED_FILE=/etc/colonnade/nats-provisioner.nk NATS_CA_FILE=/etc/colonnade/ca.crt \\
-    node scripts/provision.ts streams
-  REDIS_PASSWORD_FILE=/etc/colonnade/redis-merger node scripts/provision.ts redis-merger-acl >> users.acl
+    node lib/provision.cjs streams
+  REDIS_PASSWORD_FILE=/etc/colonnade/redis-merger node lib/provision.cjs redis-merger-acl >> users.acl
 
 Exit codes: 0 done, 1 failed, 2 unknown command or option
 `;

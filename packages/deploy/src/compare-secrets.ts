@@ -12,7 +12,7 @@ export type Comparison = {
   /** The hosts hold another text. */
   changed: string[];
   /** Missing too, but the installation runs without them. With each, what follows. */
-  notes: string[];
+  notes: { name: string; outcome: string }[];
 };
 
 const isLeafCertificate = (name: string) => name.endsWith('.crt') && !isAuthority(name);
@@ -25,9 +25,8 @@ export function heldCredentials(site: Installation, installed: readonly Installe
     .filter(({ name }) => site.description.exchange || name !== 'exchange-key');
 }
 
-export function compareSecrets(site: Installation, installed: readonly Installed[]): Comparison {
+export function compareSecrets(site: Installation, held: readonly Credential[]): Comparison {
   const { secrets } = site;
-  const held = heldCredentials(site, installed);
   const namesOf = (found: readonly Credential[]) => [...new Set(found.map(({ name }) => name))].sort();
   const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
   // `checkMastersKept` knows which masters are deleted. The old root key is removed on purpose.
@@ -35,8 +34,7 @@ export function compareSecrets(site: Installation, installed: readonly Installed
     name.startsWith('masters/') || name === 'old-root-key' || isLeafCertificate(name);
   const differs = ({ name, fits }: Credential) =>
     secrets.has(name) && !isLeafCertificate(name) && !fits(secrets.get(name));
-  const lacks = (name: string, why: string) =>
-    secrets.has(name) ? [] : `${secrets.path(name)} is missing: ${why}`;
+  const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
   const masters = globSync('masters/*/users.acl', { cwd: secrets.path('') }).map((file) =>
     String(file.split('/')[1]),
   );

@@ -3,7 +3,7 @@ import { globSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
 import { isAuthority } from './credentials.ts';
 import type { Installation } from './installation.ts';
-import { renewSecrets } from './plan.ts';
+import { renewSecrets, requireRenewable } from './renew.ts';
 
 /** The names of the files, one in each line. */
 const LIST = '.used';
@@ -28,16 +28,8 @@ export function withKeptSecrets<T>(
 ): T {
   const list = () => globSync('*', { cwd: secrets.path('') });
   const used = secrets.find(LIST)?.split('\n');
-  const wrong = renewed.find(
-    (name) =>
-      /root-key$|^masters$|^(?:[a-z]+-)*ca\.crt$/u.test(name) || ![...list(), ...(used ?? [])].includes(name),
-  );
-  if (wrong !== undefined)
-    throw new ColonnadeError(
-      'misconfigured',
-      `--renew ${wrong}: name a file of the folder "secrets", other than the root key and the certificate of a CA`,
-    );
   const before = list();
+  requireRenewable(secrets, renewed, [...before, ...(used ?? [])]);
   const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
   renewSecrets(secrets, renewed);
   const made = make();

@@ -3,8 +3,9 @@ import { ColonnadeError, masterAclRules, masterRedisUser, type zMasterCreated } 
 import type { z } from 'zod';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { BRIDGE, redisUsers } from './config/redis.ts';
+import type { Credential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
-import { type Installed, readInstalled } from './hosts/installed.ts';
+import { readInstalled } from './hosts/installed.ts';
 import { addressesOf, hostsOf, type Installation, instancesOf } from './installation.ts';
 import { retry } from './retry.ts';
 import { callApi, findApi, listApi } from './servers/http.ts';
@@ -41,9 +42,9 @@ export async function addMaster(site: Installation, id: string): Promise<string>
 
 /** Every Redis is about to get all users of this folder. @throws ColonnadeError `misconfigured` if that changes another user */
 async function checkUsersKept(site: Installation, id: string): Promise<void> {
-  const installed = await readInstalled(site, hostsOf(site, 'redis'));
-  await checkMastersKept(site, installed);
-  const others = compareSecrets(site, installed).changed.filter(
+  const held = heldCredentials(site, await readInstalled(site, hostsOf(site, 'redis')));
+  await checkMastersKept(site, held);
+  const others = compareSecrets(site, held).changed.filter(
     (name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name) && !name.startsWith(`masters/${id}/`),
   );
   if (others.length === 0) return;
@@ -101,8 +102,8 @@ export function listMastersToRenew(
 }
 
 /** @throws ColonnadeError `misconfigured` if this copy of the secrets would take its Redis user from a registered master */
-export async function checkMastersKept(site: Installation, installed: readonly Installed[]): Promise<void> {
-  const dropped = heldCredentials(site, installed).flatMap(({ name }) =>
+export async function checkMastersKept(site: Installation, held: readonly Credential[]): Promise<void> {
+  const dropped = held.flatMap(({ name }) =>
     site.secrets.has(name) ? [] : (/^masters\/([^/]+)/u.exec(name)?.[1] ?? []),
   );
   if (dropped.length === 0) return;

@@ -2,18 +2,17 @@
 
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
-import { renewAuthority } from './certificates.ts';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/host-names.ts';
-import { isAuthority } from './credentials.ts';
 import { wantedOf } from './hosts/install.ts';
 import { droppedHosts, type Installed, readInstalled } from './hosts/installed.ts';
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
 import { checkMastersKept } from './masters.ts';
+import { renewSecrets, requireRenewable } from './renew.ts';
 import { scratch } from './scratch.ts';
-import { openSecrets, type Secrets } from './secrets.ts';
+import { openSecrets } from './secrets.ts';
 
 export type Plan = {
   release: Release;
@@ -45,9 +44,13 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
   keepKnownAddresses(site, installed);
-  const held = heldCredentials(site, installed).map(({ name }) => name);
-  for (const name of renewed) requireRenewable(site, name, held, renewed);
-  const { lost, changed, notes } = compareSecrets(site, installed);
+  const held = heldCredentials(site, installed);
+  requireRenewable(
+    site.secrets,
+    renewed,
+    held.map(({ name }) => name),
+  );
+  const { lost, changed, notes } = compareSecrets(site, held);
   const missing = lost.filter((name) => !renewed.includes(name));
   if (missing.length > 0) {
     throw new ColonnadeError(
@@ -55,38 +58,11 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
       `nothing was changed: the hosts use files that are missing in ${site.secrets.path('')}: ${missing.join(', ')}. Bring them, or run "colonnade deploy recover"`,
     );
   }
-  for (const note of notes)
-    if (!renewed.some((name) => note.startsWith(`${site.secrets.path(name)} `))) site.say(note);
-  await checkMastersKept(site, installed);
+  for (const { name, outcome } of notes)
+    if (!renewed.includes(name)) site.say(`${site.secrets.path(name)} is missing: ${outcome}`);
+  await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
   return { release, installed, renewed, replaced, dropped: droppedHosts(site, installed) };
-}
-
-function requireRenewable(
-  { secrets }: Installation,
-  name: string,
-  held: readonly string[],
-  renewed: readonly string[],
-): void {
-  const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
-  if (name.endsWith('root-key'))
-    throw refuse('a new root key opens no secret. docs/keys.md says how to change it');
-  if (name.startsWith('masters/')) throw refuse('"colonnade deploy master" writes the files of a master');
-  if (isAuthority(name) && name.endsWith('.crt'))
-    throw refuse(`renew ${name.replace(/crt$/u, 'key')} instead`);
-  const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
-  if (/\.(?:key|crt)$/u.test(name) && !isAuthority(name) && !secrets.has(signer) && !renewed.includes(signer))
-    throw refuse(`${signer} is not there, so no certificate can be issued`);
-  if (!held.includes(isAuthority(name) ? name.replace(/key$/u, 'crt') : name))
-    throw refuse('no host uses such a file. Give its name in the folder "secrets", such as redis-merger');
-}
-
-/** Removes the files to renew. Whatever needs one next creates it. */
-export function renewSecrets(secrets: Secrets, names: readonly string[]): void {
-  for (const name of names) {
-    if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
-    else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
-  }
 }
 
 /** What a person must agree to. Undefined: the plan replaces no credential, and drops no host. */

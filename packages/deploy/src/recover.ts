@@ -14,8 +14,7 @@ export async function recoverSecrets(
 ): Promise<{ recovered: string[]; lost: string[]; changed: string[] }> {
   requireHosts(site);
   const { secrets } = site;
-  const installed = await readInstalled(site);
-  const held = heldCredentials(site, installed);
+  const held = heldCredentials(site, await readInstalled(site));
   const rootKeys = held.filter(({ name }) => name === 'root-key');
   if (rootKeys.length === 0)
     throw new ColonnadeError(
@@ -34,6 +33,6 @@ export async function recoverSecrets(
     secrets.put(name, text);
     recovered.push(name);
   }
-  const { lost, changed } = compareSecrets(site, installed);
+  const { lost, changed } = compareSecrets(site, held);
   return { recovered: recovered.sort(), lost: [...lost, ...lostAuthorityKeys(site, held)], changed };
 }

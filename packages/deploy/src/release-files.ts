@@ -23,6 +23,11 @@ export function packageFiles(): string[] {
     .sort();
 }
 
+/** The files that can change what a process does. The manual is not among them. */
+export function workingFiles(): string[] {
+  return packageFiles().filter((file) => !file.startsWith('docs/') && !file.endsWith('.md'));
+}
+
 /** Writes a release into a new folder. Each program also starts by the path of its source, as in a checkout. */
 export function writeRelease(folder: string): void {
   for (const file of packageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));

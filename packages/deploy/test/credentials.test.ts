@@ -10,7 +10,7 @@ import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
 import { filesOf } from '../src/config/files.ts';
 import { droppedHosts, type Installed } from '../src/hosts/installed.ts';
 import { instancesOf, openInstallation } from '../src/installation.ts';
-import { renewSecrets } from '../src/plan.ts';
+import { renewSecrets, requireRenewable } from '../src/renew.ts';
 
 const dir = await tempDir('credentials');
 after(() => dir[Symbol.asyncDispose]());
@@ -34,6 +34,7 @@ const installed: Installed[] = instancesOf(site).map((one) => ({
   files: filesOf(site, one),
   started: '',
 }));
+const held = heldCredentials(site, installed);
 const names = readdirSync(secrets.path('')).filter((name) => name !== '.gitignore');
 const NOTHING = { lost: [], changed: [], notes: [] };
 
@@ -43,22 +44,22 @@ function compareWith(name: string, text?: string) {
   renameSync(secrets.path(name), kept);
   try {
     if (text !== undefined) secrets.put(name, text);
-    return compareSecrets(site, installed);
+    return compareSecrets(site, held);
   } finally {
     renameSync(kept, secrets.path(name));
   }
 }
 
 test('each missing file is named: a credential as lost, the others in a note', () => {
-  assert.deepEqual(compareSecrets(site, installed), NOTHING);
+  assert.deepEqual(compareSecrets(site, held), NOTHING);
   assert.ok(names.length > 60);
   for (const name of names) {
     const { lost, notes } = compareWith(name);
     const canGoOn = /ca\.key$|\.example\.crt$/u.test(name);
     assert.deepEqual(lost, canGoOn ? [] : [name]);
     assert.deepEqual(
-      notes.map((note) => note.split(' ')[0]),
-      canGoOn ? [secrets.path(name)] : [],
+      notes.map((note) => note.name),
+      canGoOn ? [name] : [],
     );
   }
 });
@@ -71,10 +72,10 @@ test('each credential with another text is named, unless no host can tell', () =
 });
 
 test('the hosts give back every file as it was, except the keys of the operator and the CAs', () => {
-  const held = heldCredentials(site, installed).filter(({ text }) => text !== undefined);
-  for (const { name, text } of held) assert.equal(text, secrets.get(name), name);
+  const whole = held.filter(({ text }) => text !== undefined);
+  for (const { name, text } of whole) assert.equal(text, secrets.get(name), name);
   assert.deepEqual(
-    names.filter((name) => !held.some((one) => one.name === name)),
+    names.filter((name) => !whole.some((one) => one.name === name)),
     [
       'backup.nk',
       'ca.key',
@@ -92,6 +93,22 @@ test('the hosts give back every file as it was, except the keys of the operator 
 test('the proxies tell which host the description has dropped', () => {
   assert.deepEqual(droppedHosts(site, installed), []);
   assert.deepEqual(droppedHosts(open('a.example, b.example, c.example'), installed), ['d.example']);
+});
+
+test('a file that cannot be renewed is refused with the reason', () => {
+  requireRenewable(secrets, ['ca.key', 'redis-merger', 'proxy-a.example.key'], names);
+  for (const [name, why] of [
+    ['old-root-key', /opens no secret/u],
+    ['masters', /deploy master/u],
+    ['routes-ca.crt', /renew routes-ca\.key instead/u],
+    ['redis', /uses no such file/u],
+  ] as const)
+    assert.throws(() => requireRenewable(secrets, [name], names), why);
+  const withoutSigner = { ...secrets, has: (name: string) => name !== 'ca.key' };
+  assert.throws(
+    () => requireRenewable(withoutSigner, ['proxy-a.example.key'], names),
+    /ca\.key is not there/u,
+  );
 });
 
 test('after a new key of the CA, its file vouches for the old certificates and the new ones', () => {

@@ -253,7 +253,7 @@ test('the files are not written with a new secret in place of a lost one, unless
   assert.throws(write, /nothing was written.*: redis-admin\. /u);
   assert.equal(site.secrets.has('redis-admin'), false);
   write('redis-admin');
-  assert.throws(() => write('root-key'), /other than the root key/u);
+  assert.throws(() => write('root-key'), /a new root key opens no secret/u);
   site.secrets.put('root-key', '');
   assert.throws(write, /too short for a root key/u);
   rmSync(site.secrets.path(''), { recursive: true });

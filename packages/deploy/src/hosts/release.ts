@@ -7,7 +7,7 @@ import { bundleOf, IS_BUNDLED, PACKAGE_ROOT, requirePackage } from '@colonnade/s
 import { hashFile } from '../hash-file.ts';
 import type { Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
-import { packageFiles, packRelease } from '../release-files.ts';
+import { packRelease, workingFiles } from '../release-files.ts';
 import { scratch } from '../scratch.ts';
 import { runOn } from './shell.ts';
 
@@ -40,6 +40,7 @@ export async function readRelease({ description, dir, version }: Installation): 
   return { archive, folder: folderOf(await hashFile(archive)) };
 }
 
+/** Another hash restarts every service. */
 function hashPackage(): string {
   requirePackage('a description without "release" or "image"');
   if (!IS_BUNDLED)
@@ -48,7 +49,7 @@ function hashPackage(): string {
       'the sources cannot install themselves: use "npx . deploy" in a checkout with all its packages',
     );
   const hash = createHash('sha256');
-  for (const file of packageFiles())
+  for (const file of workingFiles())
     hash.update(`${file}\n`).update(readFileSync(path.join(PACKAGE_ROOT, file)));
   return hash.digest('hex');
 }

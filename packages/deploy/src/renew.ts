@@ -1,0 +1,45 @@
+// The option `--renew` of `deploy apply` and `deploy files`.
+import { ColonnadeError } from '@colonnade/contracts';
+import { renewAuthority } from './certificates.ts';
+import { isAuthority } from './credentials.ts';
+import type { Secrets } from './secrets.ts';
+
+/**
+ * @param used the files of `secrets` that the installation uses
+ * @throws ColonnadeError `misconfigured` if one of `renewed` cannot be made anew
+ */
+export function requireRenewable(
+  secrets: Secrets,
+  renewed: readonly string[],
+  used: readonly string[],
+): void {
+  for (const name of renewed) {
+    const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
+    if (name.endsWith('root-key'))
+      throw refuse('a new root key opens no secret. docs/keys.md says how to change it');
+    if (/^masters(?:\/|$)/u.test(name))
+      throw refuse('"colonnade deploy master" writes the files of a master');
+    if (isAuthority(name) && name.endsWith('.crt'))
+      throw refuse(`renew ${name.replace(/crt$/u, 'key')} instead`);
+    const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
+    if (
+      /\.(?:key|crt)$/u.test(name) &&
+      !isAuthority(name) &&
+      !secrets.has(signer) &&
+      !renewed.includes(signer)
+    )
+      throw refuse(`${signer} is not there, so no certificate can be issued`);
+    if (!used.includes(isAuthority(name) ? name.replace(/key$/u, 'crt') : name))
+      throw refuse(
+        'the installation uses no such file. Give its name in the folder "secrets", such as redis-merger',
+      );
+  }
+}
+
+/** Removes the files to renew. Whatever needs one next creates it. */
+export function renewSecrets(secrets: Secrets, names: readonly string[]): void {
+  for (const name of names) {
+    if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
+    else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
+  }
+}

@@ -1,0 +1,12 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { workingFiles } from '../src/release-files.ts';
+
+test('a changed page of the manual makes no new release', () => {
+  const files = workingFiles();
+  for (const file of ['package.json', 'infra/nats/colonnade.conf']) assert.ok(files.includes(file), file);
+  assert.deepEqual(
+    files.filter((file) => /^docs\/|README|CHANGELOG/u.test(file)),
+    [],
+  );
+});
