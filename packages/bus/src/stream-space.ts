@@ -1,8 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { errors, type NatsConnection } from '@nats-io/transport-node';
+import type { NatsConnection } from '@nats-io/transport-node';
 import { endsOf, type StreamEnds } from './read-stream.ts';
-import { fromNatsError } from './wire-error.ts';
+import { fromNatsError, isNotPermitted } from './wire-error.ts';
 
 /** A stream's space, and the number of messages under each subject. */
 export type StreamSpace = StreamEnds & { bytes: number; maxBytes: number; subjects: Record<string, number> };
@@ -35,8 +35,7 @@ export async function trimStream(
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
     await manager.streams.purge(stream, { seq: untilSeq + 1, ...(subject && { filter: subject }) });
   } catch (thrown) {
-    if (![thrown, (thrown as Error).cause].some((one) => one instanceof errors.PermissionViolationError))
-      throw fromNatsError(thrown, stream);
+    if (!isNotPermitted(thrown)) throw fromNatsError(thrown, stream);
     throw new ColonnadeError(
       'forbidden',
       `NATS does not allow making room in ${stream}: load the configuration of this release into nats-server`,

@@ -18,7 +18,7 @@ export const zVitals = z.object({
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
   /** The streams that left its last message unanswered, and when it sent that message. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
-  /** Of hook-runner: the events of services whose hooks have failed, and have not succeeded since. */
+  /** Only hook-runner sends this. It counts the events whose hooks failed: those it still retries, and those it gave up. */
   failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
 });
 export type Vitals = z.infer<typeof zVitals>;

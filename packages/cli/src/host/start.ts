@@ -3,6 +3,7 @@ import path from 'node:path';
 import { PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { countOf } from '../terminal/option-values.ts';
 
 /** A part did not start. */
 const NOT_STARTED = 1;
@@ -47,12 +48,12 @@ export const start = defineCommand({
       once: options.once,
       empty: options.empty,
       data: options.data,
-      mergers: count('--mergers', options.mergers ?? '1', 1, 16),
-      httpPort: count('--port', options.port ?? '0', 0, 65_535),
+      mergers: countOf('mergers', options.mergers ?? '1', 1, 16),
+      httpPort: countOf('port', options.port ?? '0', 0, 65_535),
       exchangePort:
-        options.exchange === undefined ? undefined : count('--exchange', options.exchange, 0, 65_535),
-      eventsMib: env.EVENTS_MAX_MIB ? count('EVENTS_MAX_MIB', env.EVENTS_MAX_MIB, 16, 99_999) : undefined,
-      auditMib: env.AUDIT_MAX_MIB ? count('AUDIT_MAX_MIB', env.AUDIT_MAX_MIB, 16, 99_999) : undefined,
+        options.exchange === undefined ? undefined : countOf('exchange', options.exchange, 0, 65_535),
+      eventsMib: env.EVENTS_MAX_MIB ? countOf('EVENTS_MAX_MIB', env.EVENTS_MAX_MIB, 16, 99_999) : undefined,
+      auditMib: env.AUDIT_MAX_MIB ? countOf('AUDIT_MAX_MIB', env.AUDIT_MAX_MIB, 16, 99_999) : undefined,
       auditPolicy: file('--audit-policy', options['audit-policy']),
       auditWebhook: file('--audit-webhook', options['audit-webhook']),
     };
@@ -80,10 +81,4 @@ function file(name: string, given: string | undefined): string | undefined {
   if (given === undefined) return undefined;
   if (!existsSync(given)) throw usageError(`${name} ${given}: there is no such file`);
   return path.resolve(given);
-}
-
-function count(name: string, text: string, min: number, max: number): number {
-  const value = /^\d{1,5}$/u.test(text) ? Number(text) : Number.NaN;
-  if (value >= min && value <= max) return value;
-  throw usageError(`${name} must be a whole number from ${min} to ${max}`);
 }

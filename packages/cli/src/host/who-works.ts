@@ -1,7 +1,5 @@
 import type { ConsumerLag, Inspector, ServiceInstance } from '@colonnade/bus';
 
-/** A reader looks absent between two pulls, so it gets several looks. */
-const LOOKS = 4;
 /** How long the first look waits. A service that takes longer is slow. */
 export const PROMPT_MS = 1000;
 
@@ -14,7 +12,7 @@ export type WhoWorks = {
   unread: string[];
 };
 
-/** If a needed service is missing, looks once more and waits `timeoutMs`. Looks again while a stream has no reader. */
+/** If a needed service is missing, looks once more and waits `timeoutMs`. */
 export async function findWhoWorks(
   inspector: Pick<Inspector, 'services' | 'consumers'>,
   needed: readonly string[],
@@ -22,10 +20,8 @@ export async function findWhoWorks(
 ): Promise<WhoWorks> {
   const missingOf = (found: readonly ServiceInstance[]) =>
     needed.filter((name) => !found.some((one) => one.name === name));
-  let [services, consumers] = await Promise.all([inspector.services(PROMPT_MS), inspector.consumers()]);
-  if (missingOf(services).length > 0) services = await inspector.services(timeoutMs);
-  for (let look = 1; look < LOOKS && unreadOf(consumers).length > 0; look++)
-    consumers = await inspector.consumers();
+  const [prompt, consumers] = await Promise.all([inspector.services(PROMPT_MS), inspector.consumers()]);
+  const services = missingOf(prompt).length > 0 ? await inspector.services(timeoutMs) : prompt;
   return { services, consumers, missing: missingOf(services), unread: unreadOf(consumers) };
 }
 

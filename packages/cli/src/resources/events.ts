@@ -12,7 +12,7 @@ const ONE_LETTER = {
   number: { value: 'N', help: 'only this dead letter, as "events dead --subscriber" shows it' },
 } as const;
 const letterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
-  number: number === undefined ? undefined : BigInt(countOf('--number', number)),
+  number: number === undefined ? undefined : BigInt(countOf('number', number)),
 });
 
 /** Events, and the services that receive them. */

@@ -41,10 +41,13 @@ export const TIME_OPTIONS = {
 } as const;
 
 /** @throws ColonnadeError `misconfigured` */
-export function countOf(option: string, text: string): number {
-  if (!/^[1-9][0-9]{0,8}$/u.test(text))
-    throw usageError(`--${option}: "${text}" is not a whole number of 1 or more`);
-  return Number(text);
+export function countOf(option: string, text: string, min = 1, max?: number): number {
+  const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
+  if (value >= min && value <= (max ?? value)) return value;
+  // A name in capitals is a variable of the environment.
+  const name = /^[A-Z]/u.test(option) ? option : `--${option}`;
+  const range = max === undefined ? `of ${min} or more` : `from ${min} to ${max}`;
+  throw usageError(`${name}: "${text}" is not a whole number ${range}`);
 }
 
 /**
