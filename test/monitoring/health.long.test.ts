@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { rm, statfs, writeFile } from 'node:fs/promises';
+import { mkdir, rm, statfs, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -9,8 +9,6 @@ import {
   auditDeadSubject,
   auditSubject,
   type BusUser,
-  type HealthCheckName,
-  type HealthProblem,
   inboxPrefix,
   KMS_BARRIER_SUBJECT,
   KMS_USED_PREFIX,
@@ -23,6 +21,7 @@ import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { createVitalsReader, listServers } from '../../packages/service-kit/src/vitals.ts';
 import { makeCa } from '../../services/tls-rotator/test/pki.ts';
 import { outsideOf } from '../events/world.ts';
+import { watchHealth } from '../support/health.ts';
 import { natsForTests } from '../support/servers.ts';
 import { skipWithoutMount, smallDisk } from '../support/small-disk.ts';
 import { tempDir } from '../support/temp.ts';
@@ -66,22 +65,10 @@ const login = { servers: stack.nats.url, nkeySeed: seedOf('provisioner'), name: 
 const provisioner = owned.use(await connectBus({ ...login, user: 'provisioner' }));
 const { streams } = await jetstreamManager(await connectAs('provisioner'), { checkAPI: false });
 
-const lines = async (): Promise<string> =>
-  (await admin('GET /health')).problems
-    .map(({ title, detail }: HealthProblem) => `${title}. ${detail}`)
-    .join('\n');
+const { lines, untilNamed } = watchHealth(stack.api.url, stack.secrets.adminToken);
 const until = (what: string, holds: () => Promise<unknown>) =>
   waitFor(what, () => holds().then(() => true), PATIENT);
 const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
-
-/** Waits for a line of health, and for the metric on which its alert fires. */
-const untilNamed = (check: HealthCheckName, line: RegExp) =>
-  until(String(line), async () => {
-    assert.match(await lines(), line);
-    const headers = { authorization: `Bearer ${stack.secrets.adminToken}` };
-    const metrics = await (await fetch(`${stack.api.url}/metrics`, { headers })).text();
-    assert.match(metrics, new RegExp(`^colonnade_health_problem\\{check="${check}"`, 'mu'));
-  });
 
 /** Leaves a stream so much space that it is full to this share, until the result is disposed of. */
 async function squeeze(name: string, share: number) {
@@ -126,7 +113,7 @@ test('a new installation has no problem, with a new inbox and with a full stream
   });
 });
 
-test('an inbox that fills, and the events that then wait in their stream', async () => {
+test('an inbox that fills, and the events that then wait in their stream, also without the exchange', async () => {
   await register('away', { subscription: { events: ['shop:*'] } });
   await publish(8, 'small');
   await untilNamed('inbox', /The inbox of away is 80 % full/u);
@@ -134,7 +121,22 @@ test('an inbox that fills, and the events that then wait in their stream', async
   for (let i = 0; i < 5; i++) await publish(1, 'x'.repeat(60_000));
   await using _full = await squeeze('EVENTS_EXTERNAL', 0.9);
   await untilNamed('stream', /EVENTS_EXTERNAL is [78]\d % full of events that wait for the inbox of away/u);
+  await stack.exchange?.kill('SIGKILL');
+  await untilNamed('service', /The exchange cannot be asked/u);
+  await untilNamed('stream', /EVENTS_EXTERNAL is \d+ % full of events that wait for the exchange/u);
+  await stack.exchange?.restart();
+  await untilGone(/exchange/u);
   await admin('DELETE /services/away/subscription', undefined, ANY);
+});
+
+test('an event whose hook fails, while it is retried', async () => {
+  const hook = path.join(stack.hooksDir, 'external-event', '10-fails');
+  await mkdir(path.dirname(hook), { recursive: true });
+  await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+  await publish(1, 'small');
+  await untilNamed('failed_events', /hook-runner retries the failed hooks of \d+ event/u);
+  await untilNamed('hook', /The hook 10-fails failed/u);
+  await rm(hook);
 });
 
 test('certificates, tokens and the backup, before they end', async () => {

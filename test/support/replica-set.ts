@@ -25,6 +25,8 @@ export type ReplicaSetOptions = {
   cacheGib?: number;
   /** PEM files; the servers then speak TLS only. */
   tls?: { certFile: string; keyFile: string; caFile: string };
+  /** The folder for their data; a temporary one unless given. */
+  root?: string | undefined;
   /** Whether users are asked for their passwords; looked at anew at each start. */
   auth?: () => boolean;
 };
@@ -64,7 +66,7 @@ export async function findMongod(): Promise<string> {
 export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<ReplicaSet> {
   const program = await findMongod();
   await using started = new AsyncDisposableStack();
-  const root = started.use(await tempDir('mongo')).path;
+  const root = options.root ?? started.use(await tempDir('mongo')).path;
   await writeFile(path.join(root, 'member.key'), randomBytes(48).toString('base64'), { mode: 0o600 });
   const numbers = Array.from({ length: options.members ?? 3 }, (_, number) => String(number));
   const alone = numbers.length === 1;

@@ -25,6 +25,7 @@ export {
   renderProductionNatsConfig,
 } from './nats-config.ts';
 export { createUserNkey, publicKeysOf, readUserNkey, type UserNkey } from './nkey.ts';
+export { isNotFound } from './not-found.ts';
 export type { StreamChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';

@@ -4,8 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createServer } from 'node:tls';
 import { route } from '@colonnade/bus';
-import { startCall, tlsStatus } from '@colonnade/contracts';
-import { examineIngressCertificates } from '../../../services/pillar-api/src/health/examine.ts';
+import { tlsStatus } from '@colonnade/contracts';
 import { makeCa } from '../../../services/tls-rotator/test/pki.ts';
 import {
   applyManifests,
@@ -16,6 +15,7 @@ import {
   startRotator,
 } from '../../../services/tls-rotator/test/support.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { startHealthApi } from '../../../test/support/health.ts';
 import { startKube } from '../../../test/support/kube.ts';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { skipWithout } from '../../../test/support/servers.ts';
@@ -87,10 +87,12 @@ describe('commands that ask tls-rotator', { skip }, () => {
     assert.equal((await cluster.textsOf('other'))?.['tls.crt'], 'old');
   });
 
-  test('health names a source that ends soon', async () => {
-    const findings = await examineIngressCertificates(await bus.as('pillar-api'), startCall(30_000));
-    const { problem } = findings.find(({ about }) => about === 'common') ?? {};
-    assert.equal(problem?.title, 'The certificate common ends within 10 days');
+  test('health names a source that ends soon, and a rotation whose source is not allowed', async () => {
+    const sourceSecretRef = { namespace: 'bare', name: 'ingress-tls' };
+    await cluster.apply('refused', { sourceSecretRef, namespaces: ['default'] });
+    await using health = await startHealthApi(bus);
+    await health.untilNamed('ingress_certificate', /The certificate common ends within 10 days/u);
+    await health.untilNamed('rotation', /The rotation of refused needs you: NotAllowed\. .*kubectl edit/u);
   });
 
   test('one that is not there is told, with the exit code of that', async () => {

@@ -89,4 +89,6 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
    */
   acquireLease(name: string, holder: string, ttlMs: number): Promise<Lease | undefined>;
   releaseLease(name: string, holder: string): Promise<void>;
+  /** The disk of the store's server. Undefined if the server does not tell it. A store without a server lacks this. */
+  readDisk?(): Promise<{ freeBytes: number; totalBytes: number } | undefined>;
 }

@@ -1,17 +1,18 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, statfs, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { apiRole, mergerRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
-import { judgeOwnCertificates } from '../../../services/pillar-api/src/health/judge-ends.ts';
-import { createOwnVitals } from '../../../services/pillar-api/src/health/own-vitals.ts';
 import { makeAuthority } from '../../../test/support/certificates.ts';
+import { startHealthApi } from '../../../test/support/health.ts';
 import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { startRealBus } from '../../../test/support/real-bus.ts';
 import { startReplicaSet } from '../../../test/support/replica-set.ts';
+import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 
@@ -83,12 +84,23 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     ]) {
       await db.command({ createUser: user, pwd: `${user}-password`, roles: [{ role, db: database }] });
     }
+    const { privileges } = apiRole(database);
+    const earlier = privileges.map((one) => ({
+      ...one,
+      actions: one.actions.filter((may) => may !== 'dbStats'),
+    }));
+    await db.command({ createRole: 'earlier', privileges: earlier, roles: [] });
+    await db.command({ createUser: 'earlier', pwd: 'earlier-password', roles: ['earlier'] });
     asksUsers = true;
     await mongo.members[0]?.restart();
 
     const options = { url: mongo.url, database, authDatabase: database };
     const as = (user: string) => ({ ...options, user, password: `${user}-password` });
     await useStore(as('api'));
+    for (const user of ['api', 'earlier']) {
+      await using store = await openMongoStore(as(user));
+      assert.equal((await store.readDisk?.()) !== undefined, user === 'api', `${user} and the disk`);
+    }
     await using reader = await openMongoReader(as('merger'));
     await reader.snapshot(look);
     await reader.listMasters();
@@ -120,21 +132,31 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await assert.rejects(api.db(database).collection('pillars').drop(), { code: 13 });
   });
 
-  test('over TLS the certificate must be of the given CA, and health names its end', async () => {
+  test('over TLS the certificate must be of the given CA, and health names its end and a filling disk', async (t) => {
     await using dir = await tempDir('certs');
     const { tls, otherCa } = await makeCertificates(dir.path);
-    await using mongo = await startReplicaSet({ members: 1, tls });
+    await using disk = skipWithoutMount() ? undefined : await smallDisk(1024);
+    await using mongo = await startReplicaSet({ members: 1, tls, root: disk?.path });
     const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 1000 };
     await useStore({ ...options, selectTimeoutMs: 30_000, tls: { caFile: tls.caFile } });
     assert.match(await refusal(openMongoStore({ ...options, tls: { caFile: otherCa } })), /^unavailable: /u);
     assert.match(await refusal(openMongoStore(options)), /^unavailable: /u, 'nor one of the system');
     const missing = { caFile: path.join(dir.path, 'absent.pem') };
     assert.match(await refusal(openMongoStore({ ...options, tls: missing })), /^misconfigured: /u);
-    const readVitals = createOwnVitals({ store: { kind: 'mongodb', ...options } });
-    const title = `The certificate of MongoDB at ${new URL(mongo.url).host} ends within 2 days`;
-    const isNamed = async () =>
-      judgeOwnCertificates([{ certificates: [], ...(await readVitals()) }])[0]?.problem?.title === title;
-    await waitFor(title, isNamed, { limitMs: 90_000 });
+    const url = new URL(mongo.url);
+    url.pathname = options.database;
+    await using bus = await startRealBus();
+    await using health = await startHealthApi(bus, { STORE_URL: url.href, STORE_CA_FILE: tls.caFile });
+    await health.untilNamed(
+      'own_certificate',
+      new RegExp(`of MongoDB at ${url.host} ends within 2 days`, 'u'),
+    );
+    if (disk === undefined) return t.diagnostic('no disk is filled: that needs the right to mount');
+    assert.doesNotMatch(await health.lines(), /disk of MongoDB/u);
+    const { bavail, bsize } = await statfs(disk.path);
+    const filler = ['-l', String(bavail * bsize - 280 * 1024 ** 2), path.join(disk.path, 'filler')];
+    await promisify(execFile)('fallocate', filler);
+    await health.untilNamed('disk', /The disk of MongoDB has \d+ MiB free/u);
   });
 
   test('over TLS a next CA and a next certificate of ours are taken while it runs; a file that is none changes nothing', async () => {

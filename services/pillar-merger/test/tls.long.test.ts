@@ -4,9 +4,9 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { makeAuthority } from '../../../test/support/certificates.ts';
 import { freePort } from '../../../test/support/free-port.ts';
+import { startHealthApi } from '../../../test/support/health.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { judgeOwnCertificates } from '../../pillar-api/src/health/judge-ends.ts';
 import { firstReply, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
 
 let dir: TempDir;
@@ -65,11 +65,11 @@ test('over TLS, with the CA it was given, a merger answers, and tells health whe
   const own = list.split('\n').filter((line) => line.includes('user=pillar-merger'));
   assert.equal(own.length, 2);
   for (const line of own) assert.match(line, new RegExp(`laddr=\\S+:${port} `, 'u'));
-  const api = await world.bus.as('pillar-api');
-  const title = `The certificate of Redis at localhost:${port} ends within 2 days`;
-  const isNamed = async () =>
-    judgeOwnCertificates((await api.survey()).vitals).some(({ problem }) => problem?.title === title);
-  await waitFor(title, isNamed, { limitMs: 90_000 });
+  await using health = await startHealthApi(world.bus);
+  await health.untilNamed(
+    'own_certificate',
+    new RegExp(`of Redis at localhost:${port} ends within 2 days`, 'u'),
+  );
 });
 
 test('a new certificate of a new authority is taken without a restart', async () => {

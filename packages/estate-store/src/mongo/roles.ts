@@ -46,7 +46,9 @@ const MERGER: Actions = {
 export function apiRole(database: string): RoleCommand {
   const make = ['createCollection', 'createIndex', 'listIndexes'];
   const command = roleCommand('colonnade_api', database, API, make);
-  command.privileges.push({ resource: { db: database, collection: '' }, actions: ['listCollections'] });
+  // `dbStats` tells only sizes and counts. Without it, health does not see the disk.
+  const actions = ['listCollections', 'dbStats'];
+  command.privileges.push({ resource: { db: database, collection: '' }, actions });
   return command;
 }
 

@@ -13,7 +13,7 @@ import type { PillarApiConfig } from '../config.ts';
 import type { Events } from '../telemetry.ts';
 import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
-import { judgeDisks } from './judge-disks.ts';
+import { judgeDisk, judgeDisks } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeRotation } from './judge-rotation.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
@@ -78,7 +78,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   );
   const hooks = consumers
     .filter(({ stream }) => stream === SERVICE_EVENTS_STREAM)
-    .map(({ name, handledSeq }) => ({ reader: name, seq: handledSeq }));
+    .map(({ name, handledSeq }) => ({ reader: name, handledUntil: () => handledSeq }));
   const ofServices = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
   const start = 'Start it, or look in its log for why it cannot reach NATS.';
   return [
@@ -96,7 +96,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
 }
 
 /** The ends of the sources of tls-rotator, and its rotations that need a person. @throws ColonnadeError `unavailable` */
-export async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
+async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
   const { items } = await bus.request(tlsStatus, {}, call);
   const ends = items.flatMap(({ name, source }) => {
     const endMs = Date.parse(source.not_after ?? '');
@@ -112,11 +112,13 @@ async function examineStore(store: EstateStore, vitals: readonly Vitals[], outbo
     const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
     if (isValid) tokens.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
   }
+  const disk = await store.readDisk?.();
+  const findings = disk ? [...tokens, judgeDisk('MongoDB', "the primary's dbPath", disk)] : tokens;
   const [oldest] = await store.readOutbox(1);
   const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
-  if (ageMs <= outboxMaxAgeMs) return tokens;
+  if (ageMs <= outboxMaxAgeMs) return findings;
   const title = `An event has waited ${Math.round(ageMs / 1000)} s for NATS`;
   const detail = `Hooks, generations and subscribers wait too. The log of pillar-api says why NATS does not take it.`;
   const waiting: Finding = { check: 'outbox', about: 'outbox', problem: { urgency: 'now', title, detail } };
-  return [...tokens, waiting];
+  return [...findings, waiting];
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ConsumerLag, findUnstored } from '@colonnade/bus';
+import { type ConsumerLag, type Exchange, findUnstored, type StreamEnds } from '@colonnade/bus';
+import { readInboxReaders } from '../subscriptions/readers.ts';
 import type { Finding } from './finding.ts';
 import { judgeDisks } from './judge-disks.ts';
 import { judgeFill, judgeReaders } from './judge-streams.ts';
@@ -60,12 +61,13 @@ test('a webhook is a problem when it is not allowed, or fails or pauses for long
   );
 });
 
+const subscription = JSON.stringify({
+  wants: { events: ['pillar.*'] },
+  start: { EVENTS_EXTERNAL: { seq: 5 } },
+});
+const store = { listServices: async () => ({ rows: [{ id: 'billing', subscription }] }) };
+
 test('while the exchange is missing or silent, all events since a subscription began wait for it', async () => {
-  const subscription = JSON.stringify({
-    wants: { events: ['pillar.*'] },
-    start: { EVENTS_EXTERNAL: { seq: 5 } },
-  });
-  const store = { listServices: async () => ({ rows: [{ id: 'billing', subscription }] }) };
   const subscriptions = { ping: () => Promise.reject(new Error('timeout')) };
   for (const [exchangeUrl, title] of [
     [undefined, 'There are subscriptions, but no exchange'],
@@ -73,6 +75,19 @@ test('while the exchange is missing or silent, all events since a subscription b
   ]) {
     const parts = { store, subscriptions, config: { exchangeUrl } } as unknown as SubscriberParts;
     const { findings, reached } = await examineSubscribers(parts);
-    assert.deepEqual([titlesOf(findings), reached], [[title], [{ reader: 'the exchange', seq: 5 }]]);
+    const places = reached.map(({ reader, handledUntil }) => [reader, handledUntil()]);
+    assert.deepEqual([titlesOf(findings), places], [[title], [['the exchange', 5]]]);
   }
+});
+
+test('health and a refused publisher are told why an inbox cannot be read', async () => {
+  const inbox = { readFill: () => Promise.reject(new Error('stream is offline')) };
+  const exchange = { inboxOf: () => inbox, listCopies: async () => [] } as unknown as Exchange;
+  const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };
+  const parts = { store, subscriptions, config: { exchangeUrl: 'nats://a' } } as unknown as SubscriberParts;
+  const { findings } = await examineSubscribers(parts);
+  assert.deepEqual(titlesOf(findings), ['The inbox of billing cannot be read']);
+  assert.match(findings[0]?.problem?.detail ?? '', /stream is offline/u);
+  const [reader] = await readInboxReaders(parts.store, exchange, { createdMs: 0 } as StreamEnds);
+  assert.match(reader?.why ?? '', /stream is offline/u);
 });

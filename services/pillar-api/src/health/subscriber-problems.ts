@@ -1,9 +1,10 @@
-import type { Inbox } from '@colonnade/bus';
+import { type Inbox, isNotFound } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
 import { ADD_EXCHANGE, type Subscriptions } from '../subscriptions/exchange.ts';
-import { type Position, readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
+import { readProgress } from '../subscriptions/position.ts';
+import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { readWebhookState } from '../subscriptions/webhook-state.ts';
 import { describeFill, FILLING, type Finding, unanswering } from './finding.ts';
 import { judgeCopies } from './judge-streams.ts';
@@ -46,9 +47,13 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
   );
   if (exchange === undefined) return { findings: [SILENT_EXCHANGE], reached };
   const looks = subscribers.map(async (one): Promise<Seen> => {
-    // An inbox that is just being made or deleted cannot be read.
-    const seen = await examineInbox(one, exchange.inboxOf(one.service), config).catch(() => undefined);
-    return seen ?? { findings: [], reached: [unasked(one, `the inbox of ${one.service}`)] };
+    const unseen = { findings: [], reached: [unasked(one, `the inbox of ${one.service}`)] };
+    try {
+      return (await examineInbox(one, exchange.inboxOf(one.service), config)) ?? unseen;
+    } catch (thrown) {
+      // An inbox that is just being made or deleted is not there.
+      return isNotFound(thrown) ? unseen : { ...unseen, findings: [unreadable(one, thrown)] };
+    }
   });
   const seen = await Promise.all(looks);
   const copies = judgeCopies('exchange server', await exchange.listCopies().catch(() => []));
@@ -60,7 +65,13 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
 
 /** While an inbox cannot be asked, no event since the start of its subscription makes room. */
 function unasked({ start }: Subscriber, reader: string): Reached {
-  return { reader, seq: start[SERVICE_EVENTS_STREAM].seq };
+  return { reader, handledUntil: () => start[SERVICE_EVENTS_STREAM].seq };
+}
+
+function unreadable({ service }: Subscriber, thrown: unknown): Finding {
+  const about = `The inbox of ${service}`;
+  const detail = `Its subscriber may get no events. Look in the log of the exchange. The error: ${(thrown as Error).message}`;
+  return unanswering(about, `${about} cannot be read`, detail);
 }
 
 /** Undefined for the inbox of an earlier subscription. */
@@ -69,15 +80,18 @@ async function examineInbox(
   inbox: Inbox,
   { inboxEvents, webhookOrigins }: SubscriberParts['config'],
 ): Promise<Seen | undefined> {
-  const { service, id, wants, start } = subscriber;
-  const [fill, kept] = await Promise.all([inbox.readFill(), inbox.readPosition()]);
+  const { service, id, wants } = subscriber;
+  const fill = await inbox.readFill();
   if (fill.subscription !== id) return undefined;
   const webhook =
     wants.webhook === undefined
       ? []
       : judgeWebhook(service, await readWebhookState(inbox, wants.webhook), fill.events, webhookOrigins);
-  const position: Position = { ...start, ...JSON.parse(kept ?? '{}').position };
-  const reached = { reader: `the inbox of ${service}`, seq: position[SERVICE_EVENTS_STREAM].seq };
+  const { position } = await readProgress(inbox, subscriber, fill.incarnation);
+  const reached = {
+    reader: `the inbox of ${service}`,
+    handledUntil: () => position[SERVICE_EVENTS_STREAM].seq,
+  };
   return {
     findings: [judgeInbox(service, fill, inboxEvents), ...judgeDeadLetters(service, fill), ...webhook],
     reached: wants.events.some((pattern) => pattern.includes(':')) ? [reached] : [],

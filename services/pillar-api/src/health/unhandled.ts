@@ -1,12 +1,12 @@
 import type { Bus, StreamFill } from '@colonnade/bus';
+import { slowestReader } from '../service-events/trim.ts';
+import { bytesOf } from '../service-events/usage.ts';
 import type { Unhandled } from './judge-streams.ts';
 
-/** How far a reader has handled the events of services. */
-export type Reached = { reader: string; seq: number };
+/** How far a reader has handled the events of all services. */
+export type Reached = { reader: string; handledUntil(): number };
 
 const SAMPLES = 16;
-/** What the server stores beside the payload, roughly: the subject, the headers and its own record. */
-const OVERHEAD_BYTES = 150;
 
 /**
  * Estimates the bytes that the slowest reader has not handled. NATS counts no bytes for a part of a stream, and the mean
@@ -18,9 +18,9 @@ export async function estimateUnhandled(
   stream: StreamFill | undefined,
   readers: readonly Reached[],
 ): Promise<Unhandled> {
-  const [slowest] = readers.toSorted((a, b) => a.seq - b.seq);
+  const slowest = slowestReader(readers, '*');
   if (stream === undefined || slowest === undefined) return { reader: '', bytes: 0 };
-  const { reader, seq } = slowest;
+  const [reader, seq] = [slowest.reader, slowest.handledUntil()];
   const waiting = Math.max(0, stream.lastSeq - seq);
   if (waiting >= stream.messages) return { reader, bytes: stream.bytes };
   const length = Math.min(SAMPLES, waiting);
@@ -30,6 +30,6 @@ export async function estimateUnhandled(
       return bus.readStream(stream.name, { from: { afterSeq }, limit: 1 });
     }),
   );
-  const sampled = pages.flat().reduce((sum, { payload }) => sum + payload.length + OVERHEAD_BYTES, 0);
+  const sampled = pages.flat().reduce((sum, message) => sum + bytesOf(message), 0);
   return { reader, bytes: Math.min(stream.bytes, (waiting * sampled) / Math.max(1, length)) };
 }

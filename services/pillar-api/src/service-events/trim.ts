@@ -23,7 +23,10 @@ export function countByService({ subjects }: Pick<StreamSpace, 'subjects'>): Map
 }
 
 /** The reader that is furthest behind with a service's events. */
-export function slowestReader(readers: readonly Reader[], service: string): Reader | undefined {
+export function slowestReader<R extends Pick<Reader, 'handledUntil'>>(
+  readers: readonly R[],
+  service: string,
+): R | undefined {
   return readers.toSorted((a, b) => a.handledUntil(service) - b.handledUntil(service))[0];
 }
 

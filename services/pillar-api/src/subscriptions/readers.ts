@@ -19,9 +19,13 @@ export async function readInboxReaders(
   ends: StreamEnds,
 ): Promise<Reader[]> {
   const found = Array.from((await readSubscribers(store)).values(), async (subscriber) => {
-    const progress = exchange && (await findProgress(exchange, subscriber).catch(() => undefined));
-    if (progress !== undefined) return readerOf(subscriber, progress, ends);
-    return { ...readerOf(subscriber, { position: subscriber.start, backlog: {} }, ends), why: UNASKED };
+    const fromStart = readerOf(subscriber, { position: subscriber.start, backlog: {} }, ends);
+    try {
+      const progress = exchange && (await findProgress(exchange, subscriber));
+      return progress ? readerOf(subscriber, progress, ends) : { ...fromStart, why: UNASKED };
+    } catch (thrown) {
+      return { ...fromStart, why: `${UNASKED} (${(thrown as Error).message})` };
+    }
   });
   return await Promise.all(found);
 }

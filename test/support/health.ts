@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import type { HealthCheckName, HealthReport } from '@colonnade/contracts';
+import { startService } from '@colonnade/embedded';
+import type { RealBus } from './real-bus.ts';
+import { tempDir } from './temp.ts';
+import { waitFor } from './wait-for.ts';
+
+/** What an admin and Prometheus see of the health of a pillar-api. */
+export function watchHealth(url: string, token: string) {
+  const get = (route: string) => fetch(url + route, { headers: { authorization: `Bearer ${token}` } });
+  const lines = async (): Promise<string> => {
+    const answer = await get('/health');
+    assert.equal(answer.status, 200, await answer.clone().text());
+    const { problems } = (await answer.json()) as HealthReport;
+    return problems.map(({ title, detail }) => `${title}. ${detail}`).join('\n');
+  };
+  /** Waits for a line of health, and for the metric on which its alert fires. */
+  const untilNamed = (check: HealthCheckName, line: RegExp) =>
+    waitFor(
+      String(line),
+      async () => {
+        assert.match(await lines(), line);
+        const metric = new RegExp(`^colonnade_health_problem\\{check="${check}"`, 'mu');
+        assert.match(await (await get('/metrics')).text(), metric);
+        return true;
+      },
+      { limitMs: 120_000, everyMs: 500 },
+    );
+  return { lines, untilNamed };
+}
+
+/** Adds only a pillar-api to a world that has none. Its store is an empty SQLite file, unless `env` has `STORE_URL`. */
+export async function startHealthApi(bus: RealBus, env: Readonly<Record<string, string>> = {}) {
+  await using started = new AsyncDisposableStack();
+  const { path: dir } = started.use(await tempDir('health-api'));
+  const token = `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`;
+  await writeFile(path.join(dir, 'token'), token, { mode: 0o600 });
+  const api = started.use(
+    await startService({
+      name: 'pillar-api',
+      portVariable: 'HTTP_PORT',
+      logFile: path.join(dir, 'pillar-api.log'),
+      env: {
+        STORE_PATH: path.join(dir, 'estate.sqlite'),
+        BOOTSTRAP_TOKEN_FILE: path.join(dir, 'token'),
+        NATS_URL: bus.nats.url,
+        NATS_NKEY_SEED: bus.nkeySeedOf('pillar-api'),
+        HTTP_PORT: '0',
+        ...env,
+      },
+    }),
+  );
+  const owned = started.move();
+  return { ...watchHealth(api.url, token), [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
