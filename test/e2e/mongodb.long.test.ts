@@ -5,7 +5,13 @@ import { describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
 import { orderedText, parseValue, toPlain, type Value } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
-import { mongoForTests, nameDatabase, skipWithoutMongo, skipWithoutMongod } from '../support/mongo.ts';
+import {
+  mongoForTests,
+  nameDatabase,
+  skipWithoutMongo,
+  skipWithoutMongod,
+  storeEnv,
+} from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -21,16 +27,6 @@ async function merged(bridge: BridgeClient): Promise<Record<string, unknown>> {
   const reply = await ask(bridge);
   assert.ok(reply.ok, JSON.stringify(reply.ok ? '' : reply.error));
   return toPlain(reply.pillar) as Record<string, unknown>;
-}
-
-/** Where the services find the database of this test. */
-function storeEnv(mongo: { url: string; user?: string; password?: string }, database: string) {
-  const [hosts, options = ''] = mongo.url.split('/?');
-  return {
-    STORE_URL: `${hosts?.replace(/\/$/u, '')}/${database}?${options}`,
-    ...(mongo.user === undefined ? {} : { STORE_USER: mongo.user }),
-    ...(mongo.password === undefined ? {} : { STORE_PASSWORD: mongo.password }),
-  };
 }
 
 describe('the whole line on MongoDB', () => {

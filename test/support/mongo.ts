@@ -62,3 +62,13 @@ function shareMongo(text: string): TestMongo {
     },
   };
 }
+
+/** Where the services find the database of this test. */
+export function storeEnv(mongo: { url: string; user?: string; password?: string }, database: string) {
+  const [hosts, options = ''] = mongo.url.split('/?');
+  return {
+    STORE_URL: `${hosts?.replace(/\/$/u, '')}/${database}?${options}`,
+    ...(mongo.user === undefined ? {} : { STORE_USER: mongo.user }),
+    ...(mongo.password === undefined ? {} : { STORE_PASSWORD: mongo.password }),
+  };
+}

@@ -83,6 +83,11 @@ export const zBridgeReply = z.union([
     id: z.string(),
     ok: z.literal(false),
     error: z.strictObject({ code: z.enum(BRIDGE_ERROR_CODES), message: z.string().max(512) }),
+    /**
+     * The pillar, if it has number keys, bytes or large integers. The values of `names` are outlines with markers for
+     * these. A module that knows them ignores `error`.
+     */
+    marked: z.strictObject({ clock: int(), names: z.array(z.string()), pillar: zValue }).optional(),
   }),
 ]);
 export type BridgeReply = z.infer<typeof zBridgeReply>;

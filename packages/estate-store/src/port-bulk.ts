@@ -45,7 +45,7 @@ export type PillarSearch = {
   pillarenvs?: readonly string[];
   name?: string;
   namePrefix?: string;
-  /** A part of the canonical text of a plain value; then secrets are never found. */
+  /** A part of the canonical text of a plain value or an outline; then whole secrets are never found. */
   value?: string;
   createdBy?: string;
   updatedBy?: string;

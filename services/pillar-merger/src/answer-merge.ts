@@ -35,7 +35,12 @@ export type MergeRequest = {
   /** When this merger took the request, for its audit record: milliseconds since 1970. */
   receivedAtMs: number;
 };
-export type MergeAnswer = { clock: number; pillar: { readonly [name: string]: Value } };
+export type MergeAnswer = {
+  clock: number;
+  pillar: { readonly [name: string]: Value };
+  /** The names whose values have markers for number keys, bytes or large integers. */
+  marked?: readonly string[];
+};
 
 export type MergeDeps = {
   estate: Pick<EstateCache, 'read'>;
@@ -79,9 +84,10 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
     opened = await opening;
     await recorded;
   }
-  const { pillar } = buildPillar(needed, factsOf(request.master, request.minionId), opened);
-  if (plan.fromGeneration) return { clock, pillar };
-  return { clock, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
+  const { pillar, marked } = buildPillar(needed, factsOf(request.master, request.minionId), opened);
+  const answer = { clock, pillar, ...(marked.length > 0 && { marked }) };
+  if (plan.fromGeneration) return answer;
+  return { ...answer, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
 
 async function planOrRegister(

@@ -8,7 +8,21 @@ import {
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { EstateView } from '@colonnade/merge';
-import { layeredKeys, type Merged, mergeValues, type PillarenvPolicy, planMerge } from '@colonnade/merge';
+import {
+  createResolver,
+  type Facts,
+  factsOf,
+  faultError,
+  isHidden,
+  isOutlined,
+  isStandIn,
+  type LayeredKey,
+  layeredKeys,
+  type Merged,
+  mergeValues,
+  type PillarenvPolicy,
+  planMerge,
+} from '@colonnade/merge';
 import { canonicalText, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
@@ -60,7 +74,8 @@ function compileOne(
   try {
     const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
     const plan = planMerge(view, request, policy);
-    if (plan.kind === 'merged') return weigh(plan.merged, view.master(master)?.serve === 'generation');
+    if (plan.kind === 'merged')
+      return weigh(plan.merged, factsOf(master, minionId), view.master(master)?.serve === 'generation');
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (thrown) {
     // What the view lacks is read, and then this is computed again.
@@ -73,12 +88,15 @@ function compileOne(
 const ERROR_BYTES = 256;
 
 /** A pillar that fits no message fails until the minion has fewer or smaller pillars. */
-function weigh(merged: Merged, isServed: boolean): Weighed {
+function weigh(merged: Merged, facts: Facts, isServed: boolean): Weighed {
   let bytes = ERROR_BYTES;
-  const result = isServed ? { ...resultOf(merged), sources: secretSources(merged) } : resultOf(merged);
+  const keys = layeredKeys(merged);
+  const compiled = resultOf(merged, keys, facts);
+  const result = isServed ? { ...compiled, sources: secretSources(merged) } : compiled;
   // Directives that no rule of this minion names do not count.
-  if (isServed || hasDefinitions(merged)) bytes += Buffer.byteLength(canonicalText(result));
-  else for (const record of layeredKeys(merged).flatMap(({ layers }) => layers)) bytes += recordBytes(record);
+  if (isServed || hasDefinitions(merged) || keys.some(isOutlined))
+    bytes += Buffer.byteLength(canonicalText(result));
+  else for (const record of keys.flatMap(({ layers }) => layers)) bytes += recordBytes(record);
   if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
   const why = `its ${quantity(merged.size, 'pillar is', 'pillars are')} ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
   return { item: failed(new ColonnadeError('too_large', why)), bytes };
@@ -88,10 +106,18 @@ function failed({ code, message }: ColonnadeError): Item {
   return { ok: false, error: { code, message } };
 }
 
-function resultOf(merged: Merged): { pillar: Value; secrets: string[] } {
+function resultOf(
+  merged: Merged,
+  keys: readonly LayeredKey[],
+  facts: Facts,
+): { pillar: Value; secrets: string[] } {
   const pillar: { [name: string]: Value } = Object.create(null);
   const secrets: string[] = [];
-  for (const { name, strategy, layers } of layeredKeys(merged)) {
+  for (const [name, value] of resolveBlind(keys, facts)) {
+    pillar[name] = value;
+    if (isStandIn(value)) secrets.push(name);
+  }
+  for (const { name, strategy, layers } of keys.filter((key) => !isOutlined(key))) {
     const values = layers.map(({ value }) => splitOrder(value).value);
     const isSecret = layers.some((record) => record.isSecret);
     // Sealed values cannot be merged, so hooks get the parts.
@@ -100,6 +126,22 @@ function resultOf(merged: Merged): { pillar: Value; secrets: string[] } {
     if (isSecret) secrets.push(name);
   }
   return { pillar: withPolicies(pillar, merged, true), secrets: secrets.sort() };
+}
+
+/**
+ * The delivered names that have outlines, with a stand-in at each secret place.
+ * @throws ColonnadeError `value_invalid` | `unavailable`: a generated value is not made yet, so hook-runner tries again
+ */
+function resolveBlind(keys: readonly LayeredKey[], facts: Facts): [name: string, value: Value][] {
+  const delivered = keys.filter((key) => isOutlined(key) && !isHidden(key));
+  if (delivered.length === 0) return [];
+  const byName = new Map(keys.map((key) => [key.name, key]));
+  const { resolve, faults } = createResolver((name) => byName.get(name), { facts });
+  const values = delivered.map(({ name }): [string, Value] => [name, resolve(name).value]);
+  const [fault] = faults;
+  if (fault === undefined) return values;
+  const error = faultError(fault);
+  throw fault.lacksGenerated ? new ColonnadeError('unavailable', error.message) : error;
 }
 
 /** Stored records do not change, so that each value is measured once. */

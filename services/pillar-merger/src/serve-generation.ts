@@ -2,16 +2,19 @@ import {
   type Accepted,
   type Call,
   ColonnadeError,
+  carryOutline,
   hasEncMarker,
+  hasOutline,
   parseEnv,
   type SecretSources,
+  sealedPart,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { EstateView } from '@colonnade/merge';
-import { type LayeredKey, layeredKeys, type Merged, resolveScopes } from '@colonnade/merge';
+import { type LayeredKey, layeredKeys, type Merged, neededKeys, resolveScopes } from '@colonnade/merge';
 import { kindOf } from '@colonnade/policies';
-import { entriesOf, type Value, type ValueObject } from '@colonnade/value';
+import { keysOf, type Value, type ValueObject } from '@colonnade/value';
 
 /** Masters with `serve: generation` get what the hooks of a minion accepted. Only the pillars of tasks stay live. */
 
@@ -40,9 +43,9 @@ export function servesGeneration(
   );
 }
 
-/** What a generation keeps so that its secrets still open after the estate has changed. */
+/** What a generation keeps so that its secrets still open after the estate has changed, and its outlines still resolve. */
 export function secretSources(merged: Merged): SecretSources {
-  return layeredKeys(merged)
+  return neededKeys(layeredKeys(merged))
     .filter(({ layers }) => layers.some(({ isSecret }) => isSecret))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, strategy, layers }) => ({
@@ -76,7 +79,10 @@ export async function acceptedKeys(
     });
   });
   const sources = new Map(accepted.sources?.map((source) => [source.name, source]));
-  const keys = entriesOf(accepted.pillar as ValueObject).map(([name, value]): LayeredKey => {
+  const pillar = accepted.pillar as ValueObject;
+  // Hidden names are only among the sources.
+  const keys = [...new Set([...keysOf(pillar), ...sources.keys()])].map((name): LayeredKey => {
+    const value = pillar[name] ?? null;
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
     return { name, strategy, layers: layers.map((layer) => recordOf(name, layer, live)) };
   });
@@ -98,7 +104,9 @@ function recordOf(name: string, layer: Layer, live: Merged): PillarRecord {
   const same = [winner, ...overrode].find(
     (one) => one?.isSecret && ciphertextOf(one.value) === ciphertextOf(value),
   );
-  return same ?? record;
+  if (same === undefined) return record;
+  // The live outline may hold changes that the hooks have refused.
+  return hasOutline(value) ? { ...record, value: carryOutline(sealedPart(same.value), value) } : same;
 }
 
 function ciphertextOf(sealed: Value): Value | undefined {

@@ -51,6 +51,8 @@ const zExplainedField = z.strictObject({
   /** With `marker`, if it is saved: its pillar, and its path in that pillar. */
   pid: z.string().optional(),
   field: z.string().optional(),
+  /** For a `!generate` with `per: minion`: the pillar that holds this minion's value, once it is made. */
+  generated_pid: z.string().optional(),
   /** The targets of a reference, and the environments that give each. A fact has none. */
   refers_to: z
     .array(z.strictObject({ name: z.string(), path: z.string(), from: z.array(z.string()) }))

@@ -48,7 +48,12 @@ const zOwnPillar = z.strictObject({
 });
 
 /** `GET /identity/pillars`. A task gets its template's pillars, then its own, all read at one moment. */
-export const zOwnPillars = z.strictObject({ items: z.array(zOwnPillar), clock: int() });
+export const zOwnPillars = z.strictObject({
+  items: z.array(zOwnPillar),
+  /** The names of the pillars that are hidden or have references. Only a minion's merge gives these. */
+  left_out: z.array(z.string()).optional(),
+  clock: int(),
+});
 
 /** `GET /identity/minions` */
 export const zOwnMinionPage = pageOf(z.strictObject({ id: z.string(), collections: z.array(z.string()) }));

@@ -1,4 +1,5 @@
-import { hasOutline, LIMITS } from '@colonnade/contracts';
+import { hasOutline, LIMITS, readOutline } from '@colonnade/contracts';
+import { canonicalText } from '@colonnade/value';
 import type { EstateStore, PillarFilter } from '../port.ts';
 import { type BulkReads, type PillarSearch, SEARCH_SLICE } from '../port-bulk.ts';
 import type { CollectionRecord } from '../records/records.ts';
@@ -104,7 +105,19 @@ async function searchPillars(
     ...(value === undefined ? {} : { isSecret: false }),
   };
   const found = await rows.search(where, { after, limit, among: SEARCH_SLICE });
-  return { rows: found.rows, next: found.rows.length === limit ? found.rows.at(-1)?.pid : found.last };
+  const outlines = value === undefined ? [] : await searchOutlines(rows, where, value, after);
+  const first = [...found.rows, ...outlines].sort((a, b) => (a.pid < b.pid ? -1 : 1)).slice(0, limit);
+  return { rows: first, next: first.length === limit ? first.at(-1)?.pid : found.last };
+}
+
+/** The outlines of a slice that hold a text. Their `$enc` is not searched. */
+async function searchOutlines(rows: Rows, where: Where, part: string, after: string) {
+  const ofOutlines = { ...where, value: {}, isSecret: true, hasOutline: true };
+  const found = await rows.search(ofOutlines, { after, limit: SEARCH_SLICE, among: SEARCH_SLICE });
+  return found.rows.filter(({ value }) => {
+    const outline = readOutline(value);
+    return outline !== undefined && canonicalText(outline.value).includes(part);
+  });
 }
 
 /** Root first, the collection itself last. */

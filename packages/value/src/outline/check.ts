@@ -4,6 +4,7 @@ import { referencesOf } from './fields.ts';
 import { FIELD_ID, isScalarTag, isTag, readInteger, readKey, TAGS, type Tag, tagOf } from './markers.ts';
 import { type Step, showPath } from './paths.ts';
 
+const STATE_DEPTH = 4;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/u;
 
 /**
@@ -52,6 +53,7 @@ function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): st
         : '!sealed takes the id of a stored secret field; write a new secret with !secret';
     case '!generate':
       if (!isMapping(content)) return '!generate takes a recipe, such as {type: password}';
+      checkOutline(content.state ?? null, STATE_DEPTH);
       return path.some((step) => typeof step === 'number')
         ? '!generate cannot stand in a list; generate the value in a mapping, and refer to it with !secret-ref'
         : undefined;

@@ -1,7 +1,7 @@
 import { entriesOf, objectOf } from '../order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
 import { type Found, mapMarkers, markersIn } from './fields.ts';
-import { contentOf, markerOf } from './markers.ts';
+import { contentOf, FIELD_ID, markerOf } from './markers.ts';
 
 /**
  * A `!generate` holds a recipe. Once stored, it also holds `state`, which only Colonnade writes. `state.id` names the
@@ -11,6 +11,11 @@ import { contentOf, markerOf } from './markers.ts';
 
 /** Names that begin like this belong to Colonnade. */
 export const GENERATED_PREFIX = 'generated/';
+
+/** Whether a name is that of a minion's own generated value. */
+export function isGeneratedName(name: string): boolean {
+  return name.startsWith(GENERATED_PREFIX) && FIELD_ID.test(name.slice(GENERATED_PREFIX.length));
+}
 
 /** The options of a `!generate`, without its state. */
 export function recipeOf(marker: ValueObject): ValueObject {

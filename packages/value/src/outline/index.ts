@@ -13,6 +13,7 @@ export {
 export {
   GENERATED_PREFIX,
   generatedNameOf,
+  isGeneratedName,
   madeBy,
   recipeOf,
   sealedIn,

@@ -99,9 +99,9 @@ function findChanged(
     const before = known.get(nameOf(minion));
     if (!rewrite && before === digest) return [];
     const unknown = !rewrite && before === undefined;
-    const { pillar, secrets, sources } = result;
+    const { pillar, sources } = result;
     const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_KEY);
-    return [{ minion, digest, text, secrets, unknown, origin: hasOrigin ? { sources } : undefined }];
+    return [{ minion, digest, text, unknown, origin: hasOrigin ? { sources } : undefined }];
   });
 }
 

@@ -1,8 +1,8 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Accepted, decode, encodeOrdered, hooksAccepted } from '@colonnade/contracts';
-import { parseValue, type Value } from '@colonnade/value';
-import { policyOf, sealedNames } from './policy-text.ts';
+import { parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { policyOf, sealedNames, wasSealed } from './policy-text.ts';
 
 /** The folders of one minion's policies: those in force, the next ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
@@ -94,13 +94,17 @@ async function removePolicies(folder: string): Promise<void> {
   }
 }
 
-/** To seal a pillar purges what it was before; so nothing plain of it may stay in the archive. */
-export async function dropUnsealed({ archive }: PolicyFolders, secrets: readonly string[]): Promise<void> {
-  if (secrets.length === 0) return;
+/**
+ * To seal a pillar or a field purges what it was before; so nothing plain of it may stay in the archive.
+ * @param text the pillar that is in force now
+ */
+export async function dropUnsealed({ archive }: PolicyFolders, text: string): Promise<void> {
+  if (!text.includes('"$enc":')) return;
   const before = await readPolicy(archive).catch(() => undefined);
-  const sealed = new Set(sealedNames(before ?? {}));
-  const exposed = secrets.some((name) => before?.[name] !== undefined && !sealed.has(name));
-  if (exposed) await rm(archive, { recursive: true, force: true });
+  if (before === undefined) return;
+  const now = Object.entries(parseValue(text) as ValueObject);
+  if (now.some(([name, value]) => wasSealed(before[name], value)))
+    await rm(archive, { recursive: true, force: true });
 }
 
 /** Ends a swap that was cut short, and drops next policies nobody approved. */

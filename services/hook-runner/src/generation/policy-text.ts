@@ -16,11 +16,11 @@ export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: 
   let content = '';
   for (const member of canonicalMembers(pillar as Pillar)) {
     const { name } = member;
-    const isSealed = sealed.has(name);
+    const isSecret = sealed.has(name);
     const key = `${text === '' ? '' : ','}${canonicalText(name)}:`;
-    const shown = isSealed ? canonicalText(ciphertextOf((pillar as Pillar)[name] as Value)) : member.text;
+    const shown = isSecret ? canonicalText(ciphertextOf((pillar as Pillar)[name] as Value)) : member.text;
     text += key + member.text;
-    content += `${key}[${isSealed},${shown}]`;
+    content += `${key}[${isSecret},${shown}]`;
   }
   if (sources !== undefined) content += canonicalText(sources);
   return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
@@ -41,10 +41,28 @@ export function contentOf(pillar: Pillar, secrets: readonly string[] = sealedNam
 
 /** The secrets of a pillar as a file has it: nothing else can be an object with this key. */
 export function sealedNames(pillar: Pillar): string[] {
-  return Object.keys(pillar).filter((name) => {
-    const value = pillar[name];
-    return isObject(value) && value.$enc !== undefined;
-  });
+  return Object.keys(pillar).filter((name) => isSealed(pillar[name]));
+}
+
+/** Whether a value may have held in the clear what is secret now. A field may have moved while it was sealed. */
+export function wasSealed(before: Value | undefined, now: Value): boolean {
+  if (before === undefined || isSealed(before)) return false;
+  return countSealed(now) > countSealed(before) || coversPlain(before, now);
+}
+
+function coversPlain(before: Value | undefined, now: Value): boolean {
+  if (before === undefined || isSealed(before) || typeof now !== 'object' || now === null) return false;
+  if (isSealed(now)) return true;
+  return Object.entries(now).some(([key, member]) => coversPlain(Object(before)[key], member));
+}
+
+function countSealed(value: Value): number {
+  if (typeof value !== 'object' || value === null) return 0;
+  return isSealed(value) ? 1 : Object.values(value).reduce<number>((sum, one) => sum + countSealed(one), 0);
+}
+
+function isSealed(value: Value | undefined): boolean {
+  return isObject(value) && value.$enc !== undefined;
 }
 
 function ciphertextOf(value: Value): Value {

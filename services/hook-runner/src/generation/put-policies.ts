@@ -17,7 +17,6 @@ import { STEPS, type Stopwatch } from './step-times.ts';
 
 export type Next = Swapped & {
   text: string;
-  secrets: readonly string[];
   origin?: Origin | undefined;
   /** The policies in force are unknown. An interrupted generation may already have put these into force. */
   unknown: boolean;
@@ -87,7 +86,7 @@ export async function putPolicies(
       return true;
     });
     const clean = await choose([...there, ...swapped], async (next) => {
-      await dropUnsealed(foldersOf(putting, next.minion), next.secrets);
+      await dropUnsealed(foldersOf(putting, next.minion), next.text);
       return true;
     });
     if (clean.length > 0) store.noteSwapped(clean, has.finished ? generation : undefined);

@@ -19,6 +19,7 @@ import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/v
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import type { Schemas } from '../schemas/schemas.ts';
+import type { OutlinePlan } from '../secrets/outlines/plan.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 
 export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
@@ -38,6 +39,10 @@ export type Planned = {
   after?: Value;
   seal?: PillarContext;
   verify?: PillarContext;
+  /** The secret fields and generated values of an outline, which crypto-kms must still make. */
+  fields?: { context: PillarContext; stored: Value | undefined; plan: OutlinePlan; hidden: boolean };
+  /** An outline without its new secrets. It goes into the digest, but not into the report. */
+  outline?: Value;
   /** What the value to seal is, without its content. */
   holds?: string;
   /** The stored secret that the value to seal replaces. */

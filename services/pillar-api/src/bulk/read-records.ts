@@ -11,15 +11,19 @@ import {
 } from '@colonnade/contracts';
 import {
   asJson,
-  asYaml,
+  asOutlineYaml,
+  entriesOf,
+  isMapping,
   isUtf16,
   type Omission,
+  objectOf,
   type Respelling,
   readTyped,
   type Typed,
   type Value,
   ValueError,
 } from '@colonnade/value';
+import { plainOf, showPath } from '@colonnade/value/outline';
 
 /** What the reader found in one record, with the lines of the whole file. */
 export type Findings = Partial<Pick<Typed, 'respellings' | 'omissions'>>;
@@ -106,7 +110,7 @@ function* readText(text: string, line: number, format: BulkFormat): Generator<Re
   let typed: Typed;
   try {
     const limits = { maxDepth: LIMITS.messageDepth, maxBytes: LIMITS.importRecordBytes };
-    typed = readTyped(text, format === 'yaml' ? asYaml : asJson, limits);
+    typed = readTyped(text, format === 'yaml' ? asOutlineYaml : asJson, limits);
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
     const why = thrown.message.replace(/ \(line \d+, column \d+\)$/u, '');
@@ -126,18 +130,34 @@ function* readText(text: string, line: number, format: BulkFormat): Generator<Re
     );
   const fieldOf = ({ path }: Omission | Respelling) => path?.[isList ? 1 : 0];
   const respelled = byRecord(typed.respellings.filter((one) => fieldOf(one) !== 'is_secret'));
-  const omitted = byRecord(typed.omissions?.filter((one) => fieldOf(one) === 'value') ?? []);
+  const omitted = byRecord(
+    typed.omissions?.filter((one) => fieldOf(one) === 'value' || fieldOf(one) === 'outline') ?? [],
+  );
   for (const [index, one] of (isList ? tree : [tree]).entries()) {
-    const read = decodeRecord(one, line);
+    const read = decodeRecord(one, line, format);
     yield 'fault' in read
       ? read
       : { ...read, respellings: respelled.get(index) ?? [], omissions: omitted.get(index) ?? [] };
   }
 }
 
-function decodeRecord(tree: Value, line: number): ReadRecord {
+/** In YAML, only the field `outline` may have tags and number keys. @throws ColonnadeError */
+function fromYaml(record: Value): Value {
+  if (!isMapping(record)) return record;
+  return objectOf(
+    entriesOf(record).map(([field, written]) => {
+      const value = field === 'outline' ? written : plainOf(written);
+      if (value !== undefined) return [field, value];
+      const why = 'has a tag, a number key or an integer past signed 64 bits';
+      const how = field === 'value' ? ': quote it, or write `outline` in place of `value`' : ': quote it';
+      throw new ColonnadeError('unprocessable', `${showPath([field])}: ${why}${how}`);
+    }),
+  );
+}
+
+function decodeRecord(tree: Value, line: number, format: BulkFormat): ReadRecord {
   try {
-    return { line, record: decodeTree(zBulkRecord, tree) };
+    return { line, record: decodeTree(zBulkRecord, format === 'yaml' ? fromYaml(tree) : tree) };
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     const { message, field } = thrown;

@@ -1,7 +1,16 @@
-import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import {
+  type Call,
+  ColonnadeError,
+  joinOutline,
+  LIMITS,
+  readOutline,
+  sealedPart,
+} from '@colonnade/contracts';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Kms } from '../kms/kms.ts';
+import { checkStoredSize } from '../secrets/outlines/plan.ts';
+import { sealFields } from '../secrets/outlines/write.ts';
 import { asValueFault } from '../secrets/seal.ts';
 import { atLine } from './plan.ts';
 import type { Planned, Step } from './planned.ts';
@@ -33,6 +42,31 @@ export async function sealPlanned(
     await Promise.all(
       given.slice(start, start + VERIFY_AT_ONCE).map((one) => verify(kms, principal, one, newCall())),
     );
+  }
+  const outlines = steps.filter(({ planned }) => planned.fields !== undefined);
+  for (let start = 0; start < outlines.length; start += VERIFY_AT_ONCE) {
+    await Promise.all(
+      outlines.slice(start, start + VERIFY_AT_ONCE).map((one) => sealOutline(kms, one, newCall())),
+    );
+  }
+}
+
+async function sealOutline(kms: Kms, { line, planned }: Step, call: Call): Promise<void> {
+  if (planned.fields === undefined) return;
+  const { context, stored, plan, hidden } = planned.fields;
+  try {
+    const { enc, outline } = await sealFields(kms, context, stored, plan, call);
+    const { generated = false, sealed = [] } = readOutline(stored ?? null) ?? {};
+    // An exported `$enc` must have the fields that its outline names.
+    if (planned.verify !== undefined && sealed.length > 0) {
+      const keep = { enc: sealedPart(stored ?? null), ids: sealed.map(({ id }) => id) };
+      await kms.changeFields([{ context, keep, set: [], generate: [] }], call);
+    }
+    const value = joinOutline(enc, { value: outline, hidden, generated });
+    checkStoredSize(value);
+    setValue(planned, value);
+  } catch (thrown) {
+    throw atLine(line, thrown);
   }
 }
 

@@ -1,5 +1,14 @@
 import type { BulkRecord, Call, ImportReport } from '@colonnade/contracts';
-import { describeOmission, describeRespelling, doubtName, nameType } from '@colonnade/value';
+import {
+  describeOmission,
+  describeRespelling,
+  doubtName,
+  nameType,
+  type Omission,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import { tagOf } from '@colonnade/value/outline';
 import type { Kms } from '../kms/kms.ts';
 import { findTypes } from '../secrets/types.ts';
 import type { Step } from './planned.ts';
@@ -21,13 +30,20 @@ export function warningsOf(
   }));
   if (record.kind !== 'pillar') return respelled;
   const isEmpty = isOfSecret && (record.value === null || record.value === '');
+  const isInSecret = ({ path = [] }: Omission) => {
+    if (record.outline === undefined) return isOfSecret;
+    const field = path
+      .slice(path.indexOf('outline') + 1)
+      .reduce<Value | undefined>((at, step) => (at as ValueObject | null)?.[step], record.outline);
+    return tagOf(field) === '!secret';
+  };
   const doubts = [doubtName(record.name), isEmpty ? 'the secret is empty' : undefined];
   return [
     ...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isOfSecret }])),
-    ...(isOfSecret ? omissions : []).map((one) => ({
+    ...omissions.filter(isInSecret).map((one) => ({
       line: one.line,
       detail: describeOmission(one),
-      isOfSecret,
+      isOfSecret: true,
     })),
     ...respelled,
   ];

@@ -12,13 +12,17 @@ import type { EstateStore, VersionMark } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { explainMergedKeys } from './merged-keys.ts';
+import { explainOutlines } from './outlines.ts';
 import { openPast } from './past.ts';
 import type { FindPillar, SupposedChange } from './supposed-changes.ts';
 
 type Asked = z.output<typeof mergerExplain.request>;
 type Key = Explained['keys'][number];
 type Deps = {
-  store: Pick<EstateStore, 'findPillar' | 'readScopeHistory' | 'getVersion' | 'getPillar'>;
+  store: Pick<
+    EstateStore,
+    'findPillar' | 'readScopeHistory' | 'getVersion' | 'getPillar' | 'snapshot' | 'listVersions'
+  >;
   bus: Pick<Bus, 'request'>;
   call: Call;
 };
@@ -86,9 +90,17 @@ async function withMerges(
   changes: readonly SupposedChange[],
   asked: Asked,
 ) {
-  return await explainMergedKeys(store, answer, changes, asked.omit_values === true).catch((thrown) => {
+  const omitValues = asked.omit_values === true;
+  try {
+    return await explainOutlines(
+      store,
+      await explainMergedKeys(store, answer, changes, omitValues),
+      changes,
+      omitValues,
+    );
+  } catch (thrown) {
     throw asTooLargeToTell(thrown, asked);
-  });
+  }
 }
 
 async function askMerger({ bus, call }: Deps, asked: Asked) {
@@ -98,7 +110,9 @@ async function askMerger({ bus, call }: Deps, asked: Asked) {
 }
 
 function withoutValues(changes: readonly SupposedChange[]): Pick<Asked, 'changes'> {
-  return changes.length === 0 ? {} : { changes: changes.map(({ value: _, ...change }) => change) };
+  return changes.length === 0
+    ? {}
+    : { changes: changes.map(({ value: _, outline: __, ...change }) => change) };
 }
 
 function withoutVersion({ pid, tgtType, tgtId, name, isSecret }: VersionMark) {

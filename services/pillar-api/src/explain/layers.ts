@@ -1,7 +1,7 @@
 import { ColonnadeError, type Explained, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { canonicalBytes } from '@colonnade/value';
-import { shownValue, viewTime } from '../estate/view-fields.ts';
+import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
 
 type Origin = Explained['keys'][number]['winner'];
 type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
@@ -24,8 +24,8 @@ export async function describeLayers(
     const described = { ...origin, version, by, at: viewTime(pillar.updatedAtMs), is_secret };
     if (omitValues || pillar.purged === true) return described;
     const value = shownValue(pillar);
-    room -= canonicalBytes(value).length;
-    if (room >= 0) return { ...described, value };
+    room -= canonicalBytes(shownContent(pillar)).length;
+    if (room >= 0) return { ...described, value, ...outlineFields(pillar) };
     const why = `values: the layers hold over ${LIMITS.natsPayloadBytes / 2 ** 20} MiB: ask with values=omit`;
     throw new ColonnadeError('unprocessable', why, { field: 'values' });
   };
@@ -38,7 +38,7 @@ export async function describeLayers(
 }
 
 /** One read has all pillars that have not changed since. Only the others are read one by one. */
-async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
+export async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
   const now = await store.snapshot({
     scopes,
     since: undefined,

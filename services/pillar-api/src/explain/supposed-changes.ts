@@ -1,12 +1,17 @@
 import {
   ColonnadeError,
   checkMergeOptions,
+  ENC_MARKER,
+  joinOutline,
   type PreviewChange,
+  readOutline,
   type UnsavedChange,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
+import { mapMarkers, markerOf, outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
 import { resolveTarget } from '../estate/target.ts';
+import { checkSent, readRecipe, requireOutlinePlace } from '../secrets/outlines/plan.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 
 type Lookup = Parameters<typeof resolveTarget>[0];
@@ -14,10 +19,10 @@ type Lookup = Parameters<typeof resolveTarget>[0];
 /** The pillar at a place, at the moment that is explained. */
 export type FindPillar = (
   ...place: Parameters<EstateStore['findPillar']>
-) => Promise<{ isSecret: boolean } | undefined>;
+) => Promise<{ isSecret: boolean; value?: Value } | undefined>;
 
-/** A secret's value is left out. */
-export type SupposedChange = UnsavedChange & { value: Value | undefined };
+/** A secret's value is left out. `outline` is as it would be stored, but without any secret. */
+export type SupposedChange = UnsavedChange & { value: Value | undefined; outline?: Value };
 
 /**
  * Resolves a preview's changes as if they were made. It refuses what the API would refuse to write, except for missing
@@ -69,12 +74,31 @@ async function suppose(
     if (value !== undefined) throw refuse('value', 'must be left out for a deletion');
     return { ...place, is_secret: stored.isSecret, value: undefined };
   }
+  if (change.outline !== undefined || change.hidden === true) {
+    const sent = change.outline === undefined ? outlineOf(value ?? null) : change.outline;
+    const hidden = change.hidden ?? readOutline(stored?.value ?? null)?.hidden ?? false;
+    checkSent(sent);
+    const plain = hidden ? undefined : plainOf(sent);
+    if (plain !== undefined)
+      return suppose(store, find, { ...change, outline: undefined, value: plain, is_secret: false }, user);
+    requireOutlinePlace({ ...target, name });
+    const outline = joinOutline({ [ENC_MARKER]: null }, { value: withoutSecrets(sent), hidden });
+    return { ...place, is_secret: true, value: undefined, outline };
+  }
   const isSecret = change.is_secret ?? stored?.isSecret ?? false;
   checkMergeOptions({ name, value: value ?? null, isSecret });
   if (isSecret) return { ...place, is_secret: true, value: undefined };
   if (value === undefined) throw refuse('value', 'is missing');
   checkOpenValue(value);
   return { ...place, is_secret: false, value };
+}
+
+/** A client's state of a generated value does not count either. */
+function withoutSecrets(sent: Value): Value {
+  return mapMarkers(withoutState(sent), (found) => {
+    if (found.tag === '!generate') readRecipe(found);
+    return found.tag === '!secret' ? markerOf(found.tag, null) : found.marker;
+  });
 }
 
 function refuse(field: string, why: string): ColonnadeError {

@@ -2,16 +2,18 @@ import { type Change, LIMITS } from '@colonnade/contracts';
 import { canonicalBytes, entriesOf, type Value, valuesIdentical } from '@colonnade/value';
 
 export type Diff = { changes: Change[]; more: boolean };
+type IsLeaf = (value: Value) => boolean;
 
 /**
  * Where two values differ: objects key by key, lists place by place, so that something put in at the front of a list
  * changes all places behind it. `1` and `1.0` differ.
+ * @param isLeaf says which mappings are compared whole, such as markers
  * @returns at most LIMITS.diffChanges of them, and LIMITS.diffBytes
  */
-export function diffValues(before: Value, after: Value): Diff {
+export function diffValues(before: Value, after: Value, isLeaf: IsLeaf = () => false): Diff {
   const changes: Change[] = [];
   let bytes = 0;
-  for (const change of walk('', before, after)) {
+  for (const change of walk('', before, after, isLeaf)) {
     bytes += sizeOf(change);
     if (changes.length === LIMITS.diffChanges || bytes > LIMITS.diffBytes) return { changes, more: true };
     changes.push(change);
@@ -19,9 +21,9 @@ export function diffValues(before: Value, after: Value): Diff {
   return { changes, more: false };
 }
 
-function* walk(path: string, before: Value, after: Value): Generator<Change> {
+function* walk(path: string, before: Value, after: Value, isLeaf: IsLeaf): Generator<Change> {
   if (valuesIdentical(before, after)) return;
-  const [left, right] = [childrenOf(before), childrenOf(after)];
+  const [left, right] = [before, after].map((one) => (isLeaf(one) ? undefined : childrenOf(one)));
   if (left === undefined || right === undefined || Array.isArray(before) !== Array.isArray(after)) {
     yield { path, before, after };
     return;
@@ -30,7 +32,7 @@ function* walk(path: string, before: Value, after: Value): Generator<Change> {
     const at = `${path}/${escapeKey(key)}`;
     const other = right.get(key);
     if (other === undefined) yield { path: at, before: value };
-    else yield* walk(at, value, other);
+    else yield* walk(at, value, other, isLeaf);
   }
   for (const [key, value] of right) {
     if (!left.has(key)) yield { path: `${path}/${escapeKey(key)}`, after: value };

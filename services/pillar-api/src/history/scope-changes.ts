@@ -1,4 +1,11 @@
-import { type Call, ColonnadeError, LIMITS, quantity, type zScopeRestore } from '@colonnade/contracts';
+import {
+  type Call,
+  ColonnadeError,
+  isWholeSecret,
+  LIMITS,
+  quantity,
+  type zScopeRestore,
+} from '@colonnade/contracts';
 import type { Clock, EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { canonicalBytes, valuesIdentical } from '@colonnade/value';
 import type { z } from 'zod';
@@ -89,7 +96,9 @@ function cutAt(
       create: changes.create.filter(({ past }) => isKept(past)),
       update: changes.update.filter(({ past }) => isKept(past)),
       unchanged: unchanged + same.filter(({ past }) => isKept(past)).length,
-      conflicts: changes.conflicts.filter((one) => one.reason !== 'sealed' || isKept(one)),
+      conflicts: changes.conflicts.filter(
+        (one) => !['sealed', 'secrecy'].includes(one.reason) || isKept(one),
+      ),
     },
     last,
   };
@@ -102,12 +111,15 @@ async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
     const [past, now] = [await read(marks.map((m) => m.past)), await read(marks.map((m) => m.now))];
     return past.map((version, i) => ({ past: version, now: now[i] as PillarVersion }));
   };
-  const update = await pairUp(plan.update);
+  const [updates, creations] = [await pairUp(plan.update), await pairUp(plan.create)];
+  const keepsSecrecy = ({ past, now }: ScopeChange) => isWholeSecret(past) === isWholeSecret(now);
+  const ofSecrecy = [...updates, ...creations].filter((one) => !keepsSecrecy(one));
+  const update = updates.filter(keepsSecrecy);
   const isSame = ({ past, now }: ScopeChange) =>
     past.name === now.name && valuesIdentical(past.value, now.value);
   const differing = update.filter((one) => !isSame(one));
   const same = update.filter(isSame);
-  const create = await pairUp(plan.create);
+  const create = creations.filter(keepsSecrecy);
   const secrets = [...create, ...differing].filter(({ past }) => past.isSecret).map(({ past }) => past);
   const bad = await findUnopenable(
     deps.kms,
@@ -125,6 +137,7 @@ async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
     same,
     conflicts: [
       ...plan.conflicts,
+      ...ofSecrecy.map(({ past: { pid, name } }) => ({ pid, name, reason: 'secrecy' as const })),
       ...sealed.map(({ pid, name }) => ({ pid, name, reason: 'sealed' as const })),
     ],
   };

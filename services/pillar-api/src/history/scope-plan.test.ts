@@ -68,7 +68,6 @@ test('what cannot be brought back is named, with the reason', () => {
     ),
     history('came-new', { op: 'create', tick: 6, ...elsewhere }, { op: 'move', tick: 7 }),
     history('purged', { op: 'create', tick: 1, purged: true }, { op: 'update', tick: 6 }),
-    history('sealed', { op: 'create', tick: 1 }, { op: 'update', tick: 6, isSecret: true }),
     history('trimmed', { op: 'update', tick: 6 }, { op: 'update', tick: 7 }),
     history('trimmed-and-gone', { op: 'restore', tick: 6 }, { op: 'delete', tick: 7 }),
     history('renamed', { op: 'create', tick: 1 }, { op: 'move', tick: 6, name: 'other' }),
@@ -77,7 +76,6 @@ test('what cannot be brought back is named, with the reason', () => {
     ['went', 'moved'],
     ['came', 'moved'],
     ['purged', 'purged'],
-    ['sealed', 'secrecy'],
     ['trimmed', 'trimmed'],
     ['trimmed-and-gone', 'trimmed'],
   ]);

@@ -1,5 +1,6 @@
 import { ColonnadeError, type SCOPE_CONFLICTS } from '@colonnade/contracts';
 import type { HistoryFloor, VersionMark } from '@colonnade/estate-store';
+import { isGeneratedName } from '@colonnade/value/outline';
 
 export type ScopeConflict = { pid: string; name: string; reason: (typeof SCOPE_CONFLICTS)[number] };
 
@@ -63,6 +64,8 @@ function planPillar(
   const [first] = versions;
   const now = versions.at(-1);
   if (first === undefined || now === undefined) return;
+  // Only Colonnade writes a minion's own generated values.
+  if (now.isSecret && isGeneratedName(now.name)) return;
   const past = versions.findLast((version) => version.tick <= tick);
   const isIn = (version: VersionMark) => version.op !== 'delete' && version.pillarenv === pillarenv;
   const isElsewhere = (version: VersionMark) => version.op !== 'delete' && version.pillarenv !== pillarenv;
@@ -81,8 +84,6 @@ function planPillar(
     refuse('moved');
   } else if (past.purged) {
     refuse('purged');
-  } else if (past.isSecret !== now.isSecret) {
-    refuse('secrecy');
   } else {
     (isIn(now) ? plan.update : plan.create).push({ past, now });
   }

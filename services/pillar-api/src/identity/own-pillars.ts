@@ -4,12 +4,14 @@ import {
   LIMITS,
   type OpenContext,
   type ownScopes,
+  readOutline,
   restoreOrder,
-  splitOrder,
+  sealedPart,
   type Workload,
   type zOwnPillars,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import { createResolver, factsOf, faultError, holdsSecrets } from '@colonnade/merge';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Estate } from '../estate/estate.ts';
@@ -40,23 +42,28 @@ export async function readOwnPillars(
     ...(workload.kind === 'task' ? { tasks: [workload.task] } : {}),
   });
   // A pillarenv can hold records of another target of the same name, from before ids were bounded.
-  const rows = scopes.flatMap(({ tgtType, tgtId, pillarenv }) =>
+  const all = scopes.flatMap(({ tgtType, tgtId, pillarenv }) =>
     (snapshot.scopes.get(pillarenv) ?? []).filter((one) => one.tgtType === tgtType && one.tgtId === tgtId),
   );
+  const rows = all.filter(standsAlone);
   checkSize(rows);
-  const opened = await openAll(
-    deps.kms,
-    token,
-    rows.filter(({ isSecret }) => isSecret),
-    call,
-  );
+  const opened = await openAll(deps.kms, token, rows.filter(holdsSecrets), call);
   const items = rows.map((row) => ({
     name: row.name,
     tgt_type: row.tgtType,
     is_secret: row.isSecret,
     value: row.isSecret ? openedOf(opened, row) : row.value,
   }));
-  return { items, clock: snapshot.clock.tick };
+  const leftOut = all
+    .filter((row) => !standsAlone(row) && !readOutline(row.value)?.generated)
+    .map(({ name }) => name);
+  return { items, ...(leftOut.length === 0 ? {} : { left_out: leftOut }), clock: snapshot.clock.tick };
+}
+
+/** A workload has no merge, so it gets no pillar that is hidden or draws on others. */
+function standsAlone({ value }: PillarRecord): boolean {
+  const outline = readOutline(value);
+  return outline === undefined || (!outline.hidden && outline.refersTo.size === 0);
 }
 
 function checkSize(rows: readonly PillarRecord[]): void {
@@ -66,6 +73,13 @@ function checkSize(rows: readonly PillarRecord[]): void {
 }
 
 function openedOf(opened: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
+  if (readOutline(row.value) !== undefined) {
+    const key = { name: row.name, strategy: 'whole', layers: [row] } as const;
+    const resolver = createResolver(() => key, { facts: factsOf('', ''), opened });
+    const { value } = resolver.resolve(row.name);
+    if (resolver.faults[0] !== undefined) throw faultError(resolver.faults[0]);
+    return value;
+  }
   const value = opened.get(row);
   // This cannot happen: every secret was opened, or an error was thrown.
   if (value === undefined) throw new ColonnadeError('internal', 'a secret could not be decrypted');
@@ -82,7 +96,7 @@ async function openAll(
   for (const batch of batchesOf(rows)) {
     const items = batch.map((row): { context: OpenContext; enc: Value } => ({
       context: toWire(row),
-      enc: splitOrder(row.value).value,
+      enc: sealedPart(row.value),
     }));
     const answer = await kms.openForWorkload({ token, items }, call);
     for (const [at, row] of batch.entries()) {

@@ -1,4 +1,11 @@
-import { type Call, ColonnadeError, type PillarContext, pillarAad } from '@colonnade/contracts';
+import {
+  type Call,
+  ColonnadeError,
+  hasOutline,
+  isWholeSecret,
+  type PillarContext,
+  pillarAad,
+} from '@colonnade/contracts';
 import type { PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
@@ -9,15 +16,16 @@ import { type Conditions, checkIfMatch, etagOf } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { findUnopenable } from '../kms/kms-check.ts';
-import { resealOne } from '../secrets/seal.ts';
+import { relocateValue } from '../secrets/outlines/relocate.ts';
+import { requireRestoreRights } from '../secrets/outlines/rights.ts';
 import type { Parts } from './parts.ts';
-import { asNamedTwin, requireNamePermission } from './pillars.ts';
+import { asNamedTwin, refuseGenerated, requireNamePermission } from './pillars.ts';
 import { findVersion } from './versions.ts';
 import { viewPillar } from './views.ts';
 
 /**
  * Stores an earlier version's value as a new version, at the pillar's present place. A deleted pillar comes back under
- * its own pid, name and target. A secret stays secret, and a plain pillar stays plain.
+ * its own pid, name and target. A whole secret stays one, and no other pillar becomes one.
  */
 export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
@@ -30,7 +38,10 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
         const version = await findVersion(estate.store, pid, body.tick, 'tick');
         await requireOn(principal, 'estate:read', version);
         checkRestorable(version, now);
-        const { tgtType, tgtId, pillarenv, name, isSecret, createdBy, createdAtMs } = now;
+        refuseGenerated(version);
+        await requireRestoreRights(principal, now, version.value);
+        const { isSecret } = version;
+        const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = now;
         const value = await valueFor(kms, principal, version, now, call);
         const record = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
         const { clock, atMs } = await estate
@@ -85,7 +96,9 @@ async function findNow(
 function checkRestorable(version: PillarVersion, now: PillarRecord): void {
   if (version.purged)
     throw new ColonnadeError('conflict', 'the value of this version was purged, and is gone for good');
-  if (version.isSecret === now.isSecret) return;
+  if (isWholeSecret(version) === isWholeSecret(now)) return;
+  if (hasOutline(version.value) || hasOutline(now.value))
+    throw new ColonnadeError('conflict', 'a restore cannot change a whole secret into an outline, or back');
   const [then, is, how] = version.isSecret
     ? ['sealed', 'plain', 'POST /pillars/{pid}/seal']
     : ['plain', 'a secret', 'POST /pillars/{pid}/unseal'];
@@ -104,7 +117,7 @@ async function valueFor(
   call: Call,
 ): Promise<Value> {
   if (!version.isSecret) return version.value;
-  if (pillarAad(version) !== pillarAad(now)) return await resealOne(kms, principal, version, now, call);
+  if (pillarAad(version) !== pillarAad(now)) return await relocateValue(kms, principal, version, now, call);
   const bad = await findUnopenable(kms, [{ context: version, value: version.value }], call);
   if (bad.size === 0) return version.value;
   throw new ColonnadeError(

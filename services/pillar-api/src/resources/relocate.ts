@@ -6,9 +6,9 @@ import { pillarMovedEvent } from '../estate/estate-events.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
-import { resealOne } from '../secrets/seal.ts';
+import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { Parts } from './parts.ts';
-import { asNamedTwin, pillarsOf, requireNamePermission } from './pillars.ts';
+import { asNamedTwin, pillarsOf, requireNewName } from './pillars.ts';
 import { viewPillar } from './views.ts';
 
 /**
@@ -20,7 +20,7 @@ export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
     implement('POST /pillars/:pid/rename', async (input) => {
       const pillar = await pillars.findToChange(input);
-      requireNamePermission(input.principal, input.body.name);
+      if (input.body.name !== pillar.name) requireNewName(input.principal, input.body.name);
       return { body: await relocate(estate, kms, input, pillar, { ...pillar, name: input.body.name }) };
     }),
     implement('POST /pillars/:pid/move', async (input) => {
@@ -45,7 +45,7 @@ async function relocate(
   if (name === pillar.name && pillarenv === pillar.pillarenv && tgtType === pillar.tgtType)
     return viewPillar(pillar, await estate.incarnation());
   await requireOn(principal, 'pillar:write', place);
-  const value = pillar.isSecret ? await resealOne(kms, principal, pillar, place, call) : pillar.value;
+  const value = await relocateValue(kms, principal, pillar, place, call);
   const type = name === pillar.name ? 'pillar.moved' : 'pillar.renamed';
   const { clock, atMs } = await estate
     .write({

@@ -12,6 +12,7 @@ import {
 } from '../history/scope-changes.ts';
 import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
+import { requireRestoreRights } from '../secrets/outlines/rights.ts';
 import type { Parts } from './parts.ts';
 import { requireNamePermission } from './pillars.ts';
 
@@ -36,6 +37,7 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       const { remove } = changes;
       for (const { now, past } of [...puts, ...remove.map((one) => ({ now: one, past: one }))]) {
         for (const name of [now.name, past.name]) requireNamePermission(principal, name);
+        await requireRestoreRights(principal, now, past.value);
       }
       const written = await estate.write({
         by: principal.sub,

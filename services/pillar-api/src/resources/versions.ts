@@ -1,16 +1,17 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, remainingMs } from '@colonnade/contracts';
+import { ColonnadeError, isWholeSecret, remainingMs } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
+import { isMarker, outlineOf } from '@colonnade/value/outline';
 import { requireOn, selectOn } from '../auth/rights.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
-import { shownValue, viewTime } from '../estate/view-fields.ts';
+import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
-import { requireNamePermission } from './pillars.ts';
+import { refuseGenerated, requireNamePermission } from './pillars.ts';
 
 /** A request leaves this much of its time for its answer, milliseconds. */
 const ANSWER_MS = 500;
@@ -26,7 +27,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
         (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
         (version) => isVisible(version),
         ({ tick }) => tick,
-        shownValue,
+        shownContent,
       );
       if (rows.length === 0 && after === undefined) throw noPillar();
       return { body: { items: rows.map(viewVersion), next_cursor: writeCursor(next?.toString()) } };
@@ -63,6 +64,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       const pillar = await estate.store.getPillar(pid);
       if (pillar !== undefined) {
         requireNamePermission(principal, pillar.name);
+        refuseGenerated(pillar);
         checkIfMatch(conditions, etagOf(pid, await estate.incarnation(), pillar.tick));
       }
       await estate.write({
@@ -80,7 +82,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
         (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
         await selectOn(principal, permission),
         ({ pid }) => pid,
-        shownValue,
+        shownContent,
       );
       const items = rows.map((version) => ({ ...viewVersion(version), pid: version.pid }));
       return { body: { items, next_cursor: writeCursor(next) } };
@@ -143,6 +145,7 @@ export function viewVersion(version: PillarVersion) {
     name: version.name,
     value: version.purged ? null : shownValue(version),
     is_secret: version.isSecret,
+    ...outlineFields(version),
     purged: version.purged,
     by: version.updatedBy,
     at: viewTime(version.updatedAtMs),
@@ -155,13 +158,21 @@ export function viewVersion(version: PillarVersion) {
  * because comparing plaintexts would let a caller guess them.
  */
 function viewDiff(from: PillarVersion, to: PillarVersion) {
-  const [{ value: _from, ...before }, { value: _to, ...after }] = [viewVersion(from), viewVersion(to)];
+  const { value: _from, outline: earlier, ...before } = viewVersion(from);
+  const { value: _to, outline: later, ...after } = viewVersion(to);
   const versions = { pid: from.pid, from: before, to: after };
   if (from.tick !== to.tick && (from.purged || to.purged))
     return { ...versions, value_changed: null, changes: [], changes_more: false };
   const isSame = from.isSecret === to.isSecret && valuesIdentical(from.value, to.value);
-  if (isSame || from.isSecret || to.isSecret)
+  if (isSame || isWholeSecret(from) || isWholeSecret(to))
     return { ...versions, value_changed: !isSame, changes: [], changes_more: false };
-  const { changes, more } = diffValues(from.value, to.value);
+  const { changes, more } =
+    from.isSecret || to.isSecret
+      ? diffValues(
+          from.isSecret ? (earlier ?? null) : outlineOf(from.value),
+          to.isSecret ? (later ?? null) : outlineOf(to.value),
+          isMarker,
+        )
+      : diffValues(from.value, to.value);
   return { ...versions, value_changed: true, changes, changes_more: more };
 }

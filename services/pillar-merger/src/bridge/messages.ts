@@ -69,13 +69,22 @@ export function ttlOf(request: BridgeRequest | undefined): number {
   return Math.min(request?.ttl_ms ?? LIMITS.bridgeTtlMaxMs, LIMITS.bridgeTtlMaxMs);
 }
 
+/** A module that knows no markers reads a reply with `marked` as this error, and so delivers no wrong types. */
+const NEEDS_NEWER_MODULE = canonicalText({
+  code: 'bad_request',
+  message: "the pillar has number keys, bytes or large integers: update this master's Colonnade module",
+});
+
 /**
  * The text of a good reply. Written out here and not by the schema's encoder, which would walk and copy the
  * whole pillar twice more.
  * @throws ColonnadeError `too_large`
  */
-export function successText(entryId: string, { clock, pillar }: MergeAnswer): string {
-  const text = `{"clock":${clock},"id":"${entryId}","ok":true,"pillar":${pillarText(pillar)},"v":1}`;
+export function successText(entryId: string, { clock, pillar, marked }: MergeAnswer): string {
+  const text =
+    marked === undefined
+      ? `{"clock":${clock},"id":"${entryId}","ok":true,"pillar":${pillarText(pillar)},"v":1}`
+      : `{"error":${NEEDS_NEWER_MODULE},"id":"${entryId}","marked":{"clock":${clock},"names":${canonicalText([...marked])},"pillar":${pillarText(pillar)}},"ok":false,"v":1}`;
   // A text of n units has at least n bytes, so most replies need no second count.
   const fits =
     3 * text.length <= LIMITS.bridgeReplyBytes || Buffer.byteLength(text) <= LIMITS.bridgeReplyBytes;

@@ -1,4 +1,4 @@
-import { ColonnadeError, type Outline, type PillarContext } from '@colonnade/contracts';
+import { ColonnadeError, type Outline, type PillarContext, readOutline } from '@colonnade/contracts';
 import { canonicalText, type Value } from '@colonnade/value';
 import {
   type Found,
@@ -54,6 +54,16 @@ export async function requireRelocationRights(
   if (markers.some(({ tag }) => tag === '!sealed' || tag === '!generate'))
     await requireReveal(principal, from, 'to move its secret fields');
   for (const found of markers) requireTargets(principal, found);
+}
+
+/** An earlier version at the same place was allowed there. Only unhiding needs a right. @throws ColonnadeError `forbidden` */
+export async function requireRestoreRights(
+  principal: Principal,
+  now: PillarContext & { value: Value },
+  earlier: Value,
+): Promise<void> {
+  if (readOutline(now.value)?.hidden === true && readOutline(earlier)?.hidden !== true)
+    await requireReveal(principal, now, 'to unhide a pillar');
 }
 
 function requireTargets(principal: Principal, found: Found): void {

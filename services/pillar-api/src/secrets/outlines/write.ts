@@ -68,7 +68,7 @@ export async function prepareOutline(
 }
 
 /** The `$enc` of a plan, and its outline with what was generated. @param stored a value with an outline */
-async function sealFields(
+export async function sealFields(
   kms: Pick<Kms, 'changeFields'>,
   context: PillarContext,
   stored: Value | undefined,

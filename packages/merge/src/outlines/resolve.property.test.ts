@@ -1,0 +1,154 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MERGE_STRATEGIES, type MergeStrategy } from '@colonnade/contracts';
+import { canonicalText, type Value } from '@colonnade/value';
+import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { fc } from '../../../../test/support/property.ts';
+import { deliver, FIELD_IDS, type Layer, type Names } from '../../test/outlines.ts';
+
+/** A second resolver, as plain as the manual's rules: no sizes, no memory of results, no shared code. */
+
+type Mapping = Record<string, Value>;
+class Refused extends Error {}
+
+const isMap = (value: Value | undefined): value is Mapping =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+const tagOf = (value: Value | undefined) =>
+  isMap(value) ? Object.keys(value).find((key) => key[0] === '!') : undefined;
+
+function merge(below: Value | undefined, above: Value, strategy: MergeStrategy): Value {
+  if (isMap(below) && isMap(above) && !tagOf(below) && !tagOf(above)) {
+    const members = Object.entries(above).map(([key, value]) => [key, merge(below[key], value, strategy)]);
+    return { ...below, ...Object.fromEntries(members) };
+  }
+  if (!Array.isArray(below) || !Array.isArray(above) || strategy === 'deep') return above;
+  const all = [...below, ...above];
+  if (strategy === 'deep_append') return all;
+  return all.filter(
+    (item, i) => all.findIndex((other) => canonicalText(other) === canonicalText(item)) === i,
+  );
+}
+
+/** A resolved value in which each secret part is wrapped as `{secret: …}`. */
+const holdsSecret = (value: Value) => canonicalText(value).includes('"secret":');
+const unwrap = (value: Value): Value => {
+  if (Array.isArray(value)) return value.map(unwrap);
+  if (!isMap(value)) return value;
+  if ('secret' in value) return unwrap(value.secret as Value);
+  return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, unwrap(member)]));
+};
+
+function deliverPlainly(names: Names): Mapping {
+  const counted = (name: string) => {
+    const { strategy = 'whole', layers = [] } = names[name] ?? {};
+    return strategy === 'whole' ? layers.slice(-1) : layers;
+  };
+  const merged = (name: string): Value | undefined =>
+    counted(name).reduce<Value | undefined>(
+      (below, layer) => merge(below, Object.values(layer)[0] as Value, names[name]?.strategy ?? 'whole'),
+      undefined,
+    );
+  const follow = (path: string, underWay: readonly Value[]): Value => {
+    const [name = '', ...keys] = path.split(':');
+    let isSecret = counted(name).some((layer) => 'whole' in layer);
+    let at = merged(name);
+    for (const key of keys) {
+      if (tagOf(at) !== undefined) at = resolve(at as Value, underWay);
+      for (; isMap(at) && 'secret' in at; isSecret = true) at = at.secret;
+      at = isMap(at) ? at[key] : undefined;
+    }
+    if (at === undefined) throw new Refused();
+    return isSecret ? { secret: resolve(at, underWay) } : resolve(at, underWay);
+  };
+  const resolve = (value: Value, underWay: readonly Value[]): Value => {
+    if (Array.isArray(value)) return value.map((item) => resolve(item, underWay));
+    if (!isMap(value)) return value;
+    const tag = tagOf(value);
+    if (tag === undefined)
+      return Object.fromEntries(
+        Object.entries(value).map(([key, member]) => [key, resolve(member, underWay)]),
+      );
+    const written = value[tag] as string;
+    if (tag === '!sealed') return { secret: `secret ${written}` };
+    if (underWay.includes(value)) throw new Refused();
+    const target = follow(tag.endsWith('ref') ? written : written.slice(3, -1), [...underWay, value]);
+    if (holdsSecret(target) && !tag.startsWith('!secret')) throw new Refused();
+    if (tag.endsWith('ref')) return target;
+    if (!['string', 'bigint'].includes(typeof unwrap(target))) throw new Refused();
+    return holdsSecret(target) ? { secret: `<${unwrap(target)}` } : `<${target}`;
+  };
+  const delivered = Object.keys(names).filter(
+    (name) => !counted(name).some((one) => 'hidden' in one && one.hidden),
+  );
+  return Object.fromEntries(delivered.map((name) => [name, unwrap(resolve(merged(name) ?? null, []))]));
+}
+
+const NAMES = ['a', 'b', 'c'];
+const key = fc.constantFrom('x', 'y');
+const path = fc
+  .tuple(fc.constantFrom(...NAMES), fc.array(key, { minLength: 1, maxLength: 2 }), fc.nat(9))
+  .map(([name, keys, cut]) => [name, ...keys.slice(0, cut === 0 ? 0 : cut < 7 ? 1 : 2)].join(':'));
+const scalar = fc.constantFrom<Value>('t', 'u', 1n, true, null);
+const marker = fc.oneof<fc.Arbitrary<Value>[]>(
+  fc.constantFrom(...FIELD_IDS).map((id) => ({ '!sealed': id })),
+  fc.tuple(fc.constantFrom('!ref', '!secret-ref'), path).map(([tag, to]) => ({ [tag]: to })),
+  fc.tuple(fc.constantFrom('!text', '!secret-text'), path).map(([tag, to]) => ({ [tag]: `<\${${to}}` })),
+);
+const treeOf = (leaf: fc.Arbitrary<Value>): fc.Arbitrary<Value> => {
+  const member = fc.oneof<fc.Arbitrary<Value>[]>(
+    leaf,
+    fc.record({ x: leaf, y: leaf }),
+    fc.array(leaf, { maxLength: 2 }),
+  );
+  return fc.record({ x: member, y: member }, { requiredKeys: ['x'] });
+};
+const layer = fc.oneof<fc.WeightedArbitrary<Layer>[]>(
+  { weight: 3, arbitrary: treeOf(scalar).map((plain) => ({ plain })) },
+  { weight: 1, arbitrary: treeOf(scalar).map((whole) => ({ whole })) },
+  {
+    weight: 5,
+    arbitrary: fc.record({
+      outline: treeOf(fc.oneof(scalar, scalar, marker)),
+      hidden: fc.constantFrom(false, false, true),
+    }),
+  },
+);
+const name = fc.record({
+  strategy: fc.constantFrom(...MERGE_STRATEGIES),
+  layers: fc.array(layer, { minLength: 1, maxLength: 3 }),
+});
+
+function outcome(run: () => Mapping, isRefusal: (thrown: unknown) => boolean): string {
+  try {
+    return canonicalText(run());
+  } catch (thrown) {
+    if (isRefusal(thrown)) return 'refused';
+    throw thrown;
+  }
+}
+
+test('the resolver agrees with a plain second one on overrides, deep merges, cycles and hidden pillars', () => {
+  const seen = { refused: 0, resolved: 0 };
+  const isInvalid = (thrown: unknown) => (thrown as { code?: string }).code === 'value_invalid';
+  fc.assert(
+    fc.property(fc.record({ a: name, b: name, c: name }), (names) => {
+      const expected = outcome(
+        () => deliverPlainly(names),
+        (thrown) => thrown instanceof Refused,
+      );
+      assert.equal(
+        outcome(() => deliver(names), isInvalid),
+        expected,
+      );
+      seen[expected === 'refused' ? 'refused' : 'resolved'] += 1;
+
+      // Without plaintext it shows no secret. Only a whole secret can hide a fault from it.
+      const blind = outcome(() => deliver(names, 'blind'), isInvalid);
+      assert.doesNotMatch(blind, /secret 0/u);
+      if (expected !== 'refused' || !canonicalText(names as never).includes('"whole":'))
+        assert.equal(blind === 'refused', expected === 'refused');
+    }),
+    { numRuns: generatedCases(50_000, 3000) },
+  );
+  assert.ok(seen.refused > 100 && seen.resolved > 100, JSON.stringify(seen));
+});

@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+import { asOutlineYaml, orderedText, readTyped, type Value } from '@colonnade/value';
+import { deliver, type Layer, type Names } from '../../test/outlines.ts';
+
+const outline = (yaml: string, hidden = false): Layer => ({
+  outline: readTyped(yaml, asOutlineYaml).value,
+  hidden,
+});
+const names = (layers: Record<string, Layer>): Names =>
+  Object.fromEntries(Object.entries(layers).map(([name, layer]) => [name, { layers: [layer] }]));
+const shown = (layers: Record<string, Layer>, name: string, mode?: 'blind') =>
+  orderedText(deliver(names(layers), mode)[name] ?? null);
+
+test('facts, siblings and types; resolved text is not scanned again', () => {
+  const app = outline(
+    `{port: !ref db:port, node: !text '\${colonnade:host}@\${colonnade:master}:\${app:port} \${db:note} $\${x}'}`,
+  );
+  const db = { plain: { port: 5432n, note: `\${db:port}`, '!key': 1n } };
+  assert.equal(shown({ app, db }, 'app'), `{"port":5432,"node":"web-1@m1:5432 \${db:port} \${x}"}`);
+  assert.equal(shown({ app: outline('!ref db'), db }, 'app'), orderedText(db.plain));
+});
+
+test('a value with number keys or bytes keeps its markers, also through a reference', () => {
+  const redis = outline('{6379: !!binary AAE=, "6379": text, "!a": 1}', true);
+  assert.equal(shown({ redis, app: outline('[!ref redis:6379]') }, 'app'), '[{"!binary":"AAE="}]');
+  assert.equal(shown({ redis, app: outline(`!ref redis:'6379'`) }, 'app'), '"text"');
+  assert.equal(
+    shown({ redis, app: outline('!ref redis') }, 'app'),
+    '{"!int 6379":{"!binary":"AAE="},"6379":"text","!!a":1}',
+  );
+});
+
+test('a fault names both paths and what to do', () => {
+  const db = outline('{password: !sealed 00000000000a, list: [1], on: true}'.replace('on:', 'up:'));
+  for (const [yaml, message] of [
+    ['!ref db:host', 'app:x: the minion has no db:host'],
+    ['!ref db', 'app:x: db holds a secret, so use !secret-ref instead of !ref'],
+    [`!text '\${db:password}'`, 'app:x: db:password holds a secret, so use !secret-text instead of !text'],
+    [`!text '\${db:up}'`, 'app:x: db:up is neither text nor an integer, so !text cannot fill it in'],
+    ['!ref db:list:0', 'app:x: db:list:0 leads into a list'],
+    ['!ref rule/a', 'app:x: rule/a is a policy definition'],
+    ['!ref app', 'app:x: its references form a cycle'],
+  ]) {
+    for (const mode of ['opened', 'blind'] as const)
+      assert.throws(() => deliver(names({ db, app: outline(`x: ${yaml}`) }), mode), {
+        code: 'value_invalid',
+        message,
+      });
+  }
+});
+
+test('a stamp changes with what its secret draws on, and with nothing else', () => {
+  const stamp = (db: string) =>
+    shown({ db: outline(db), url: outline(`!secret-text '\${db:a}@\${db:host}'`) }, 'url', 'blind');
+  const first = stamp('{a: !sealed 00000000000a, host: x, port: 1}');
+  assert.match(first, /^\{"\$enc":\{"stamp":"[0-9a-f]{32}"\}\}$/u);
+  assert.equal(stamp('{a: !sealed 00000000000a, host: x, port: 2}'), first);
+  assert.notEqual(stamp('{a: !sealed 00000000000b, host: x, port: 1}'), first);
+  assert.notEqual(stamp('{a: !sealed 00000000000a, host: y, port: 1}'), first);
+});
+
+test('32 references may follow each other, in whichever order they are resolved', () => {
+  const chain = (length: number): [string, Value][] =>
+    Array.from({ length: length + 1 }, (_, i) => [
+      `k${i}`,
+      i === 0 ? { '!sealed': '00000000000a' } : { '!secret-ref': `c:k${i - 1}` },
+    ]);
+  for (const order of ['slice', 'toReversed'] as const) {
+    const of = (length: number) => names({ c: { outline: Object.fromEntries(chain(length)[order]()) } });
+    assert.equal((deliver(of(32)).c as { k32: string }).k32, 'secret 00000000000a');
+    assert.throws(() => deliver(of(33)), /more than 32 references follow each other/u);
+  }
+});
+
+test('a cycle, chains that double and a reference 10,000 deep are refused under a cap on memory and time', () => {
+  const script = `
+    import { deliver } from ${JSON.stringify(new URL('../../test/outlines.ts', import.meta.url).href)};
+    const chain = (length, step, end) => Object.fromEntries(
+      Array.from({ length }, (_, i) => ['k' + i, i === length - 1 ? end : step('c:k' + (i + 1))]));
+    const ref = (path) => ({ '!ref': path });
+    for (const outline of [
+      chain(20, ref, ref('c:k0')),
+      chain(32, (path) => ({ '!text': ('$' + '{' + path + '}').repeat(2) }), 'x'.repeat(1000)),
+      chain(30, (path) => [ref(path), ref(path)], 'x'),
+      chain(10_000, ref, 1n),
+      chain(20, (path) => [[ref(path)]], 1n),
+    ]) {
+      try { deliver({ c: { layers: [{ outline }] } }); } catch (error) { console.log(error.message); }
+    }`;
+  const options = { encoding: 'utf8', timeout: 120_000 } as const;
+  const printed = execFileSync(
+    process.execPath,
+    ['--max-old-space-size=96', '--input-type=module', '-e', script],
+    options,
+  );
+  assert.deepEqual(printed.trim().split('\n'), [
+    'c:k0: its references form a cycle',
+    "c:k0: references add more than 1048576 bytes to the minion's pillar",
+    "c:k0:0: references add more than 1048576 bytes to the minion's pillar",
+    'c:k0: more than 32 references follow each other',
+    'c: references nest it deeper than 32 levels',
+  ]);
+});

@@ -1,0 +1,41 @@
+import { joinOutline, type MergeStrategy } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import { createResolver, factsOf, faultError, isHidden, type LayeredKey, neededKeys } from '../src/index.ts';
+
+/** One layer of a name. An outline's `!sealed` fields open as `secret ID`. */
+export type Layer = { plain: Value } | { whole: Value } | { outline: Value; hidden?: boolean };
+export type Names = Record<string, { strategy?: MergeStrategy; layers: readonly Layer[] }>;
+
+export const FIELD_IDS = ['00000000000a', '00000000000b'];
+
+/** The pillar of the minion `web-1.example`, as a merger makes it. @throws the error of its first fault */
+export function deliver(names: Names, mode: 'opened' | 'blind' = 'opened'): Record<string, Value> {
+  const plaintexts = new Map<PillarRecord, Value>();
+  const recordOf = (layer: Layer): PillarRecord => {
+    if ('plain' in layer) return { isSecret: false, value: layer.plain } as PillarRecord;
+    const enc = { $enc: { ct_b64: String(plaintexts.size) } };
+    const value =
+      'whole' in layer ? enc : joinOutline(enc, { value: layer.outline, hidden: layer.hidden ?? false });
+    const record = { isSecret: true, value } as PillarRecord;
+    plaintexts.set(
+      record,
+      'whole' in layer ? layer.whole : Object.fromEntries(FIELD_IDS.map((id) => [id, `secret ${id}`])),
+    );
+    return record;
+  };
+  const all = Object.entries(names).map(([name, { strategy = 'whole', layers }]): LayeredKey => {
+    return { name, strategy, layers: (strategy === 'whole' ? layers.slice(-1) : layers).map(recordOf) };
+  });
+  const keys = new Map(neededKeys(all).map((key) => [key.name, key]));
+  const opened = mode === 'blind' ? undefined : plaintexts;
+  const { resolve, faults } = createResolver((name) => keys.get(name), {
+    facts: factsOf('m1', 'web-1.example'),
+    opened,
+  });
+  const pillar = [...keys.values()]
+    .filter((key) => !isHidden(key))
+    .map(({ name }) => [name, resolve(name).value]);
+  if (faults[0] !== undefined) throw faultError(faults[0]);
+  return Object.fromEntries(pillar);
+}

@@ -1,0 +1,114 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { fc } from '../../../../test/support/property.ts';
+import { asOutlineYaml, orderedText, outlineToYaml, parseValue, readTyped } from '../index.ts';
+import {
+  checkOutline,
+  findField,
+  outlineOf,
+  parsePath,
+  parseText,
+  plainOf,
+  sealScalars,
+  setField,
+  writeKey,
+  writePath,
+} from './index.ts';
+
+const read = (yaml: string) => readTyped(yaml, asOutlineYaml).value;
+
+const YAML = `port: 5432
+password: !secret
+pin: !secret 0123
+count: !secret { value: 5 }
+kept: !sealed 0123456789ab
+host: !ref db:host
+url: !secret-text "postgres://app:\${postgres:password}@x"
+admin: !generate { type: password, previous: true }
+6379: number
+"6379": text
+"!ref": ordinary
+key: !!binary i/8AAQ==
+mask: 18446744073709551615
+`;
+const JSON_FORM =
+  '{"port":5432,"password":{"!secret":null},"pin":{"!secret":"0123"},"count":{"!secret":5},' +
+  `"kept":{"!sealed":"0123456789ab"},"host":{"!ref":"db:host"},"url":{"!secret-text":"postgres://app:\${postgres:password}@x"},` +
+  '"admin":{"!generate":{"type":"password","previous":true}},"!int 6379":"number","6379":"text","!!ref":"ordinary",' +
+  '"key":{"!binary":"i/8AAQ=="},"mask":{"!int":"18446744073709551615"}}';
+
+test('tags, number keys, bytes and large integers become markers, and are written back', () => {
+  assert.equal(orderedText(read(YAML)), JSON_FORM);
+  checkOutline(read(YAML), 32);
+  assert.equal(outlineToYaml(read(YAML)).replace('!secret \n', '!secret\n'), YAML);
+});
+
+test('any text comes back from behind a tag', () => {
+  fc.assert(
+    fc.property(fc.string({ unit: 'grapheme' }), (text) => {
+      const outline = { a: [{ '!secret': text }], b: { '!text': text } };
+      assert.equal(orderedText(read(outlineToYaml(outline))), orderedText(outline));
+    }),
+    { numRuns: generatedCases(2000) },
+  );
+});
+
+test('an unknown tag is refused with its line, and is not repeated', () => {
+  assert.throws(
+    () => read('a: 1\npassword: !hunter2\n'),
+    ({ message }: Error) => /none of !secret.*line 2/u.test(message) && !message.includes('hunter2'),
+  );
+  assert.throws(() => read('a: !secret {b: 1}'), /!secret takes one text/u);
+  assert.throws(() => read('a: 18446744073709551616'), /past signed 64 bits/u);
+});
+
+test('a wrong marker is refused with its path', () => {
+  for (const [json, message] of [
+    ['{"a":{"!nope":1}}', /^a: a key begins with "!"/u],
+    ['{"a":[{"!ref":"x","b":1}]}', /^a:0: !ref must be the only key/u],
+    ['{"a":{"!ref":"x::y"}}', /^a: a path has an empty part/u],
+    [`{"a":{"!text":"\${x"}}`, /is not closed/u],
+    ['{"a":{"!secret":[1]}}', /one text, number or boolean/u],
+    ['[{"!generate":{"type":"password"}}]', /cannot stand in a list/u],
+    ['{"!int":"5"}', /from 2\^63/u],
+    ['{"!binary":"a"}', /base64/u],
+  ] as const) {
+    assert.throws(() => checkOutline(parseValue(json), 32), { message }, json);
+  }
+});
+
+test('a plain value keeps its keys that begin with "!"', () => {
+  const plain = parseValue('{"!ref":"x","l":[{"!!":null}],"!int 5":1}');
+  checkOutline(outlineOf(plain), 32);
+  assert.deepEqual(plainOf(outlineOf(plain)), plain);
+  assert.equal(plainOf(read('5: a')), undefined);
+});
+
+test('a path names every key, and tells 6379 from its text', () => {
+  const key = fc.oneof(
+    fc.bigInt(-5n, 5n),
+    fc.string({ unit: fc.constantFrom(...":\\'}!-01a "), maxLength: 4 }),
+  );
+  fc.assert(
+    fc.property(fc.array(key.map(writeKey)), (keys) => assert.deepEqual(parsePath(writePath(keys)), keys)),
+    { numRuns: generatedCases(3000) },
+  );
+  assert.equal(findField(read(YAML), parsePath('6379'))?.value, 'number');
+  assert.equal(findField(read(YAML), parsePath("'6379'"))?.value, 'text');
+  assert.equal(findField(parseValue('{"80":"only text"}'), parsePath('80'))?.value, 'only text');
+  assert.deepEqual(parseText(`$\${a} \${b\\:c:d}$`), ['${', 'a} ', { name: 'b:c', keys: ['d'] }, '$']);
+});
+
+test('a field is set in place, and sealing marks each scalar', () => {
+  const users = read('users: [{name: a, pin: 1, note: null, host: !ref h}]');
+  assert.equal(
+    orderedText(sealScalars(setField(users, parsePath('users:0:name'), 'b'))),
+    '{"users":[{"name":{"!secret":"b"},"pin":{"!secret":1},"note":null,"host":{"!ref":"h"}}]}',
+  );
+  assert.throws(
+    () => setField(users, parsePath('users:1:name'), 'b'),
+    /users is a list without the position 1/u,
+  );
+  assert.throws(() => setField(users, parsePath('users:0:host:x'), 'b'), /users:0:host is a !ref/u);
+});

@@ -1,0 +1,120 @@
+import {
+  ColonnadeError,
+  checkMergeOptions,
+  ENC_MARKER,
+  hasOutline,
+  isWholeSecret,
+  joinOutline,
+  type PillarContext,
+  quantity,
+  readOutline,
+} from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import {
+  GENERATED_PREFIX,
+  isGeneratedName,
+  mapMarkers,
+  markerOf,
+  outlineOf,
+  plainOf,
+  sealedIn,
+} from '@colonnade/value/outline';
+import { checkSent, planOutline, requireOutlinePlace } from '../secrets/outlines/plan.ts';
+import { requireOutlineRights } from '../secrets/outlines/rights.ts';
+import { wasPlain } from '../secrets/outlines/write.ts';
+import { checkOpenValue, isSealedValue } from '../secrets/pillar-value.ts';
+import { type Of, type Planned, type Planning, refuse } from './planned.ts';
+
+/** What a record of a pillar is to store, and what must happen to it before. */
+export type Content = { value: Value; isSecret: boolean; details: Partial<Planned> };
+
+/** Stands in the change until crypto-kms has sealed the fields. */
+const NOT_SEALED = { [ENC_MARKER]: null };
+
+/** A plain value that replaces an outline follows the rules of outlines too. */
+export function needsOutline(asked: Of<'pillar'>, found: PillarRecord | undefined): boolean {
+  if (asked.outline !== undefined || asked.hidden === true) return true;
+  return found !== undefined && hasOutline(found.value) && !asked.is_secret;
+}
+
+/**
+ * Plans a record with an outline. An exported one brings its secret fields as `$enc` in `value`. Any other one is
+ * compared with the stored outline, as in `PUT /pillars/:pid/outline`.
+ * @throws ColonnadeError what is wrong with this record, or not allowed to this caller
+ */
+export async function planOutlineRecord(
+  { principal, replaceSecrets }: Planning,
+  asked: Of<'pillar'>,
+  context: PillarContext,
+  found: PillarRecord | undefined,
+): Promise<Content> {
+  const { sent, enc } = readRecord(asked);
+  if (found !== undefined && isWholeSecret(found))
+    throw refuse(
+      'outline',
+      'it is a whole secret in the estate; an import cannot change that, so unseal it first',
+    );
+  const before = found && readOutline(found.value);
+  const hidden = asked.hidden ?? before?.hidden ?? false;
+  const generated = enc !== undefined && isGeneratedName(asked.name) && context.tgtType === 'minion';
+  if (!generated && asked.name.startsWith(GENERATED_PREFIX)) throw reservedName();
+
+  const plan = planOutline(sent, enc === undefined ? (before?.value ?? null) : sent);
+  const newIds = new Set(plan.set.map(({ id }) => id));
+  await requireOutlineRights(principal, context, { before, after: { value: plan.outline, hidden }, newIds });
+  const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
+  const losesField = before?.sealed.some(({ id }) => !ids.has(id)) === true;
+  if (losesField && !replaceSecrets) {
+    const why =
+      'outline: it replaces or removes a stored secret field; keep that field, or allow replace_secrets';
+    throw new ColonnadeError('secret_immutable', why, { field: 'outline' });
+  }
+  if (wasPlain(plan.set, found))
+    throw refuse(
+      'outline',
+      'a new secret field is plain in the estate; an import cannot purge that, so seal the field first',
+    );
+
+  const plain = hidden ? undefined : plainOf(plan.outline);
+  if (plain !== undefined) {
+    checkOpenValue(plain);
+    checkMergeOptions({ name: asked.name, value: plain });
+    return {
+      value: plain,
+      isSecret: false,
+      details: { after: plain, ...(found?.isSecret === false && { before: found.value }) },
+    };
+  }
+  requireOutlinePlace(context);
+  const outline = { value: plan.outline, hidden, generated };
+  const stored = enc === undefined ? before && found?.value : joinOutline(enc, { ...outline, value: sent });
+  const details = {
+    outline: [
+      hidden,
+      mapMarkers(sent, ({ tag, marker }) => (tag === '!secret' ? markerOf(tag, null) : marker)),
+    ],
+    holds: `an outline with ${quantity(ids.size, 'secret field')}`,
+    fields: { context, stored, plan, hidden },
+    ...(enc !== undefined && { verify: context }),
+  };
+  return { value: joinOutline(stored ?? NOT_SEALED, outline), isSecret: true, details };
+}
+
+function readRecord({ outline, value, is_secret: isSecret }: Of<'pillar'>): { sent: Value; enc?: Value } {
+  if (outline === undefined && value === undefined) throw refuse('value', 'is missing');
+  const sent = outline === undefined ? outlineOf(value ?? null) : outline;
+  const isExported = outline !== undefined && value !== undefined;
+  if (isExported && !isSealedValue(value)) throw refuse('outline', 'give either value or outline');
+  if (isSecret && !isExported)
+    throw refuse('is_secret', 'does not go with outline or hidden; mark the secret fields with !secret');
+  checkSent(sent);
+  return isExported ? { sent, enc: value } : { sent };
+}
+
+export function reservedName(): ColonnadeError {
+  return refuse(
+    'name',
+    `names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate makes`,
+  );
+}

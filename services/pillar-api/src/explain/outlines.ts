@@ -1,0 +1,91 @@
+import { ColonnadeError, type Explained, LIMITS, MERGE_OPTIONS, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { createResolver, factsOf, isHidden, isOutlined, type LayeredKey } from '@colonnade/merge';
+import { canonicalBytes } from '@colonnade/value';
+import { describeFields } from './fields.ts';
+import { openVersions } from './layers.ts';
+import type { SupposedChange } from './supposed-changes.ts';
+
+type Key = Explained['keys'][number];
+type Store = Parameters<typeof openVersions>[0];
+
+/** After so many broken references, an explanation resolves no further ones. */
+const MOST_FAULTS = 200;
+
+/**
+ * Adds `hidden` and `fields` to the keys that have an outline. Nothing is decrypted. A minion's own generated values
+ * appear at their recipes, not as keys.
+ * @throws ColonnadeError `unavailable` if a record is gone meanwhile | `too_large`
+ */
+export async function explainOutlines(
+  store: Store,
+  answer: Explained,
+  changes: readonly SupposedChange[],
+  omitValues: boolean,
+): Promise<Explained> {
+  if (!answer.keys.some(({ is_secret }) => is_secret)) return answer;
+  const layered = await readLayers(store, answer, changes);
+  const outlined = [...layered.values()].filter(isOutlined);
+  if (outlined.length === 0) return answer;
+  const find = (name: string) => layered.get(name);
+  // What is delivered comes first, so that hidden names do not use up the limit of added data.
+  const names = outlined
+    .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)))
+    .map(({ name }) => name);
+  const resolveAll = (supposesGenerated: boolean) => {
+    const facts = factsOf(answer.master, answer.minion_id);
+    const { resolve, faults } = createResolver(find, { facts, supposesGenerated, mostFaults: MOST_FAULTS });
+    return { resolutions: new Map(omitValues ? [] : names.map((name) => [name, resolve(name)])), faults };
+  };
+  let resolved = resolveAll(false);
+  if (resolved.faults.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
+
+  let room: number = LIMITS.natsPayloadBytes;
+  const keys = answer.keys.flatMap((key): Key[] => {
+    const one = find(key.name);
+    if (one === undefined || !isOutlined(one)) return [key];
+    if (one.layers.every(({ value }) => readOutline(value)?.generated)) return [];
+    const resolution = resolved.resolutions.get(key.name);
+    if (resolution === undefined) return [{ ...key, hidden: isHidden(one) }];
+    room -= canonicalBytes(resolution.value).length;
+    if (room < 0) throw new ColonnadeError('too_large', 'the resolved values');
+    const faults = resolved.faults.filter(({ name }) => name === key.name);
+    return [{ ...key, hidden: isHidden(one), fields: describeFields(one, resolution, faults, find) }];
+  });
+  return { ...answer, keys };
+}
+
+/** The records that make each key. A value that is purged, or is an unsaved secret, counts as a whole secret. */
+async function readLayers(
+  store: Store,
+  answer: Explained,
+  changes: readonly SupposedChange[],
+): Promise<Map<string, LayeredKey>> {
+  const findVersion = await openVersions(store, answer);
+  const recordOf = async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
+    const change = origin.change === undefined ? undefined : changes[origin.change];
+    if (change !== undefined) {
+      const place = { tgtType: origin.tgt_type, tgtId: origin.tgt_id, pillarenv: origin.pillarenv, name };
+      return {
+        ...UNSAVED,
+        ...place,
+        isSecret: change.is_secret,
+        value: change.outline ?? change.value ?? null,
+      };
+    }
+    const found = await findVersion(origin.pid ?? '');
+    if (found === undefined)
+      throw new ColonnadeError('unavailable', 'a pillar changed while it was explained: try again');
+    return found.purged ? { ...found, isSecret: true } : found;
+  };
+  const layered = new Map<string, LayeredKey>();
+  for (const { name, merge, winner, overrode } of answer.keys) {
+    if (name === MERGE_OPTIONS) continue;
+    const origins = merge === undefined ? [winner] : [...overrode.toReversed(), winner];
+    const layers = await Promise.all(origins.map((origin) => recordOf(name, origin)));
+    layered.set(name, { name, strategy: merge ?? 'whole', layers });
+  }
+  return layered;
+}
+
+const UNSAVED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };

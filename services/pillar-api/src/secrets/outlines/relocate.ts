@@ -1,0 +1,30 @@
+import { type Call, carryOutline, type PillarContext, readOutline } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import type { Principal } from '../../auth/authenticate.ts';
+import type { Kms } from '../../kms/kms.ts';
+import { resealOne } from '../seal.ts';
+import { requireOutlinePlace } from './plan.ts';
+import { requireRelocationRights } from './rights.ts';
+
+/**
+ * A pillar's value as it must be stored at another place.
+ * @throws ColonnadeError `forbidden` | `unprocessable` | of crypto-kms
+ */
+export async function relocateValue(
+  kms: Pick<Kms, 'reseal' | 'changeFields'>,
+  principal: Principal,
+  pillar: PillarContext & { value: Value; isSecret: boolean },
+  to: PillarContext,
+  call: Call,
+): Promise<Value> {
+  if (!pillar.isSecret) return pillar.value;
+  const outline = readOutline(pillar.value);
+  if (outline !== undefined) {
+    requireOutlinePlace(to);
+    await requireRelocationRights(principal, pillar, outline);
+  }
+  if (outline?.sealed.length !== 0) return await resealOne(kms, principal, pillar, to, call);
+  // There is no secret to move, so no grant is needed.
+  const [empty] = await kms.changeFields([{ context: to, set: [], generate: [] }], call);
+  return carryOutline(empty?.enc ?? null, pillar.value);
+}

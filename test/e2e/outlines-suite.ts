@@ -1,0 +1,295 @@
+import assert from 'node:assert/strict';
+import { rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import type { ApiAnswer, ApiClient, BridgeClient } from '@colonnade/embedded';
+import { createApiClient } from '@colonnade/embedded';
+import {
+  asOutlineYaml,
+  fromPlain,
+  orderedText,
+  readTyped,
+  toPlain,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import { searchFolder } from '../support/search-traces.ts';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { areGenerationsIdle } from './generations-idle.ts';
+
+const ROOT = { tgt_type: 'root' };
+const DB = { tgt_type: 'collection', collection_id: 'db' };
+const own = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
+const yaml = (text: string) => readTyped(text, asOutlineYaml).value;
+// biome-ignore lint/suspicious/noExplicitAny: tests read answers freely
+const plain = ({ value }: Pick<ApiAnswer, 'value'>) => toPlain(value ?? null) as any;
+
+/** The way of secret fields and references from the API to a Salt master's reply, on the store that `env` names. */
+export function testOutlines(envOf: () => Promise<Record<string, string>>): void {
+  let world: TestStack;
+  let bridge: BridgeClient;
+  let editor: ApiClient;
+  let write: ReturnType<typeof writeEstate>;
+
+  before(async () => {
+    world = await stackForTests({ env: await envOf() });
+    bridge = world.bridge(await world.addMaster('m1'));
+    write = writeEstate(world.api);
+    await write.collection('db');
+    for (const id of ['db-1.example', 'db-2.example']) await write.minion('m1', id, ['db']);
+    const made = await world.api.call('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
+    editor = createApiClient(world.stack.api.url, plain(made).token);
+  });
+  after(() => world?.[Symbol.asyncDispose]());
+
+  const ask = (minionId = 'db-1.example') => bridge.ask({ minionId, pillarenv: 'auto' });
+  async function received(minionId?: string) {
+    const reply = await ask(minionId);
+    assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
+    return plain({ value: reply.pillar });
+  }
+  async function create(target: object, name: string, text: string, more: object = {}) {
+    return plain(await world.api.call('POST', '/pillars', { ...target, name, outline: yaml(text), ...more }));
+  }
+  async function change(
+    method: 'PUT' | 'POST',
+    pid: string,
+    action: string,
+    body?: ValueObject,
+    as = world.api,
+  ) {
+    const etag = (await world.api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';
+    return await as.send(method, `/pillars/${pid}${action}`, body, { 'if-match': etag });
+  }
+  const put = (pid: string, outline: Value, as?: ApiClient) =>
+    change('PUT', pid, '/outline', { outline }, as);
+  function assertAnswer(answer: ApiAnswer, status: number, detail?: RegExp): void {
+    assert.equal(answer.status, status, JSON.stringify(plain(answer)));
+    if (detail !== undefined) assert.match(plain(answer).detail, detail);
+  }
+  async function bulk(route: string, body?: string) {
+    const { api, secrets } = world.stack;
+    const answer = await fetch(new URL(route, api.url), {
+      headers: { authorization: `Bearer ${secrets.adminToken}`, 'content-type': 'application/yaml' },
+      ...(body === undefined ? {} : { method: 'POST', body }),
+    });
+    return { status: answer.status, text: await answer.text() };
+  }
+
+  test('an editor changes a port and reorders users, who keep their passwords, but moves no secret', async () => {
+    const text =
+      'port: 1\nadmin: !secret first-admin-text\nusers: [{name: a, password: !secret text-of-a}, {name: b, password: !secret text-of-b}]';
+    const { pid, outline, value, is_secret } = await create(DB, 'postgres', text);
+    assert.deepEqual([value, is_secret], ['*******', true]);
+    const users = outline.users.toReversed();
+    assertAnswer(await put(pid, fromPlain({ port: 2, admin: { '!secret': null }, users }), editor), 200);
+    const expected = {
+      port: 2,
+      admin: 'first-admin-text',
+      users: [
+        { name: 'b', password: 'text-of-b' },
+        { name: 'a', password: 'text-of-a' },
+      ],
+    };
+    assert.deepEqual((await received()).postgres, expected);
+
+    assertAnswer(
+      await put(pid, fromPlain({ banner: outline.admin }), editor),
+      403,
+      /to move a secret field to banner/u,
+    );
+    assertAnswer(
+      await put(pid, fromPlain({ ...outline, banner: { '!secret-ref': 'postgres:admin' } }), editor),
+      403,
+      /in every scope/u,
+    );
+    assertAnswer(await change('POST', pid, '/rename', { name: 'motd' }, editor), 403);
+    assertAnswer(await put(pid, yaml('new: !secret')), 422, /new: an empty !secret keeps/u);
+    assertAnswer(await put(pid, yaml('a: !sealed 0123456789ab')), 422, /no secret field with this id/u);
+    for (const [method, action] of [
+      ['PUT', ''],
+      ['POST', '/replace'],
+    ] as const)
+      assertAnswer(await change(method, pid, action, { value: 1n }), 409, /has an outline/u);
+    for (const action of ['/seal', '/unseal'])
+      assertAnswer(await change('POST', pid, action), 409, /has an outline/u);
+
+    const reveal = (field: string) => world.api.send('POST', `/pillars/${pid}/reveal?field=${field}`);
+    assert.equal(plain(await reveal('users:1:password')).value, 'text-of-a');
+    assertAnswer(await reveal('port'), 409, /holds no secret field/u);
+    const { changes } = plain(await world.api.call('GET', `/pillars/${pid}/diff`));
+    assert.deepEqual(changes[0], { path: '/port', before: 1, after: 2 });
+    const found = async (part: string) =>
+      plain(await world.api.call('POST', '/pillars/search', { value: part })).items.length;
+    assert.deepEqual([await found('"name":"b"'), await found('A256GCM')], [1, 0]);
+    assert.deepEqual((await searchFolder(world.stack.dir, ['first-admin-text', 'text-of-a'])).traces, []);
+  });
+
+  test('a first reference keeps the history; a sealed field leaves no trace in it, or with the hooks', async () => {
+    const { pid } = await write.pillar(ROOT, 'mail', { password: 'was-plain-at-first' });
+    const purged = async () =>
+      plain(await world.api.call('GET', `/pillars/${pid}/versions`)).items.map(
+        (one: { purged: boolean }) => one.purged,
+      );
+    assertAnswer(await put(pid, yaml('password: was-plain-at-first\nfrom: !ref colonnade:minion')), 200);
+    assert.deepEqual(await purged(), [false, false]);
+    const share = async () =>
+      (await searchFolder(world.stack.dir, ['was-plain-at-first'])).traces.filter((one) =>
+        one.includes('share'),
+      );
+    await waitFor('the hooks to have the plain field', async () => (await share()).length > 0);
+    assertAnswer(
+      await put(pid, yaml('password: !secret was-plain-at-first\nfrom: !ref colonnade:minion')),
+      200,
+    );
+    assert.deepEqual(await purged(), [true, true, false]);
+    assert.deepEqual((await received()).mail, { password: 'was-plain-at-first', from: 'db-1.example' });
+    await waitFor('the hooks to lose it', async () => (await share()).length === 0, { limitMs: 60_000 });
+  });
+
+  test('an override reaches references, a hidden pillar reaches nobody, and explain says both', async () => {
+    await write.pillar(ROOT, 'colonnade_merge', { db: 'deep' });
+    await write.pillar(ROOT, 'db', { host: 'db.example', note: `\${db:host}` });
+    const hidden = await create(ROOT, 'shared/db', '!secret shared-text', { hidden: true });
+    await create(
+      DB,
+      'app',
+      `url: !secret-text 'pg://\${shared/db}@\${db:host}'\nhost: !ref db:host\nnote: !ref db:note`,
+    );
+    await write.pillar(own('db-2.example'), 'db', { host: 'near.example' });
+    const [first, second] = [await received(), await received('db-2.example')];
+    assert.deepEqual(first.app, {
+      url: 'pg://shared-text@db.example',
+      host: 'db.example',
+      note: `\${db:host}`,
+    });
+    assert.equal(second.app.url, 'pg://shared-text@near.example');
+    assert.equal(Object.hasOwn(first, 'shared/db'), false);
+    assertAnswer(
+      await change('PUT', hidden.pid, '/outline', { outline: yaml('!secret'), hidden: false }, editor),
+      403,
+      /to unhide/u,
+    );
+
+    const changes = [{ op: 'set', ...ROOT, name: 'draft', outline: yaml('[!secret draft-text, !ref gone]') }];
+    const { keys } = plain(
+      await world.api.call('POST', '/explain/preview', { master: 'm1', minion_id: 'db-2.example', changes }),
+    );
+    const key = (name: string) => keys.find((one: { name: string }) => one.name === name);
+    const [url, host] = key('app').fields;
+    assert.deepEqual(
+      [url.path, url.value, url.is_secret, key('shared/db').hidden],
+      ['url', '*******', true, true],
+    );
+    assert.deepEqual(
+      [host.value, host.refers_to],
+      ['near.example', [{ name: 'db', path: 'db:host', from: ['minion_id:db-2.example;master:m1'] }]],
+    );
+    assert.deepEqual(
+      key('draft').fields.map((one: { value: unknown; fault?: string }) => one.fault ?? one.value),
+      ['*******', 'the minion has no gone'],
+    );
+    assert.doesNotMatch(JSON.stringify(keys), /draft-text|shared-text/u);
+  });
+
+  test('a broken reference fails only its minion, and number keys are an error for an earlier module', async () => {
+    const forced = (name: string, text: string) =>
+      world.api.call('POST', '/pillars', { ...own('db-2.example'), name, outline: yaml(text) });
+    const broken = plain(await forced('loop', '{a: !ref loop:b, b: !ref loop:a}'));
+    const reply = await ask('db-2.example');
+    assert.deepEqual(reply.ok || reply.error, {
+      code: 'bad_request',
+      message: 'loop:a: its references form a cycle',
+    });
+    await received();
+    await write.remove(broken.pid);
+
+    const typed = plain(await forced('redis', '6379: !secret {value: !!binary i/8AAQ==}'));
+    const marked = await ask('db-2.example');
+    assert.ok(!marked.ok);
+    assert.match(marked.error.message, /update this master's Colonnade module/u);
+    assert.deepEqual(marked.marked?.names, ['redis']);
+    assert.equal(
+      orderedText((marked.marked.pillar as ValueObject).redis ?? null),
+      '{"!int 6379":{"!binary":"i/8AAQ=="}}',
+    );
+    await write.remove(typed.pid);
+  });
+
+  test('rename, move, undo, export, import and a rewrap keep the pillar right', async () => {
+    const start = await write.pillar(ROOT, 'life', { port: 1n });
+    const { pid, clock: plainClock } = plain(await world.api.call('GET', `/pillars/${start.pid}`));
+    const { clock } = plain(
+      await put(pid, yaml('{port: 2, key: !secret key-text, made: !generate password}')),
+    );
+    const expected = (await received()).life;
+    assert.match(expected.made, /^[A-Za-z0-9]{32}$/u);
+    assertAnswer(await change('POST', pid, '/restore', { tick: BigInt(plainClock) }), 200);
+    assert.deepEqual((await received()).life, { port: 1 });
+    assertAnswer(await change('POST', pid, '/rename', { name: 'lives' }), 200);
+    assertAnswer(await change('POST', pid, '/restore', { tick: BigInt(clock) }, editor), 403);
+    assertAnswer(await change('POST', pid, '/restore', { tick: BigInt(clock) }), 200);
+    assertAnswer(await change('POST', pid, '/move', DB), 200);
+    assert.deepEqual((await received()).lives, expected);
+
+    const exported = (await bulk('/export?format=yaml')).text;
+    assert.match(exported, /key: !sealed [0-9a-f]{12}/u);
+    assert.match((await bulk('/import', exported)).text, /"pillars":\{"created":0,"updated":0,/u);
+    await write.remove(pid);
+    assert.match((await bulk('/import', exported)).text, /"pillars":\{"created":1,"updated":0,/u);
+    assert.deepEqual((await received()).lives, expected);
+
+    const typed = (key: string) =>
+      `{kind: pillar, tgt_type: collection, collection_id: db, name: lives, outline: {port: 3, key: ${key} , made: !generate password}}`;
+    assert.match((await bulk('/import', typed('!secret other-text'))).text, /secret_immutable/u);
+    assert.equal((await bulk('/import', typed('!secret'))).status, 200);
+    assert.deepEqual((await received()).lives, { ...expected, port: 3 });
+    const replaced = await bulk('/import?replace_secrets=true', typed('!secret other-text'));
+    assert.doesNotMatch(replaced.text, /other-text/u);
+
+    await world.api.call('POST', '/keys/pillars/rotate');
+    const bar = async () => {
+      await world.api.send('POST', '/keys/pillars/rewrap');
+      return await world.api.call('POST', '/keys/pillars/min-version', { version: 2n });
+    };
+    await waitFor('the rewrap', bar, { limitMs: 90_000 });
+    await world.api.call('POST', '/keys/pillars/destroy', { version: 1n });
+    assert.deepEqual((await received()).lives, { ...expected, port: 3, key: 'other-text' });
+  });
+
+  test('with serve: generation, a refused change of a plain field or of a target stays undelivered', async () => {
+    const target = await create(ROOT, 'shared/target', 'host: one', { hidden: true });
+    const { pid } = await create(
+      ROOT,
+      'served',
+      '{port: 1, key: !secret served-text, host: !ref shared/target:host}',
+    );
+    const etag = (await world.api.call('GET', '/masters/m1')).headers.get('etag') ?? '';
+    const master = { envs: [], on_unknown_minion: 'register', serve: 'generation' };
+    await world.api.call('PUT', '/masters/m1', master, { 'if-match': etag });
+    const serves = (port: number, host: string) =>
+      waitFor(
+        `port ${port}`,
+        async () => {
+          assert.deepEqual((await received()).served, { port, key: 'served-text', host });
+          return await areGenerationsIdle(world.api);
+        },
+        { limitMs: 60_000 },
+      );
+    await serves(1, 'one');
+
+    const hook = path.join(world.stack.hooksDir, 'policy-generation-node-ready', '20-refuse');
+    await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+    assertAnswer(await put(pid, yaml('{port: 2, key: !secret , host: !ref shared/target:host}')), 200);
+    assertAnswer(await put(target.pid, yaml('host: two')), 200);
+    const explain = () => world.api.call('GET', '/explain?master=m1&minion_id=db-1.example');
+    await waitFor('the refusal', async () => plain(await explain()).generation.reason !== undefined, {
+      limitMs: 60_000,
+    });
+    assert.deepEqual((await received()).served, { port: 1, key: 'served-text', host: 'one' });
+    await rm(hook);
+    await write.pillar(ROOT, 'next', 1n);
+    await serves(2, 'two');
+  });
+}

@@ -1,0 +1,3 @@
+import { testOutlines } from './outlines-suite.ts';
+
+testOutlines(async () => ({}));
