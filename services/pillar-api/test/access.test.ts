@@ -19,6 +19,7 @@ type Role = (typeof ROLES)[number];
 const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /pillars': ['editor', 'admin'],
   'PUT /pillars/:pid': ['editor', 'admin'],
+  'PUT /pillars/:pid/outline': ['editor', 'admin'],
   'DELETE /pillars/:pid': ['editor', 'admin'],
   'POST /pillars/list': ROLES,
   'POST /pillars/search': ROLES,
