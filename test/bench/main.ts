@@ -19,6 +19,7 @@ import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
 import { merge } from './figures/merge.ts';
 import { open } from './figures/open.ts';
+import { outlines } from './figures/outlines.ts';
 import { peers } from './figures/peers.ts';
 import { policies } from './figures/policies.ts';
 import { rewrap } from './figures/rewrap.ts';
@@ -37,6 +38,7 @@ const figures: readonly Figure[] = [
   ...[
     merge,
     policies,
+    outlines,
     storm,
     peers,
     saltExport,

@@ -15,6 +15,7 @@ const checkout = path.join(import.meta.dirname, '..', '..');
 const PAGES = [
   'quick-start.md',
   'secrets.md',
+  'values.md',
   'history.md',
   'minions.md',
   'tasks.md',

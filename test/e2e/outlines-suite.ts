@@ -134,10 +134,8 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
       );
     assertAnswer(await put(pid, yaml('password: was-plain-at-first\nfrom: !ref colonnade:minion')), 200);
     assert.deepEqual(await purged(), [false, false]);
-    const share = async () =>
-      (await searchFolder(world.stack.dir, ['was-plain-at-first'])).traces.filter((one) =>
-        one.includes('share'),
-      );
+    const folder = path.join(world.stack.dir, 'hooks', 'share');
+    const share = async () => (await searchFolder(folder, ['was-plain-at-first'])).traces;
     await waitFor('the hooks to have the plain field', async () => (await share()).length > 0);
     assertAnswer(
       await put(pid, yaml('password: !secret was-plain-at-first\nfrom: !ref colonnade:minion')),

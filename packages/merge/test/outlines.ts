@@ -1,6 +1,7 @@
+import assert from 'node:assert/strict';
 import { joinOutline, type MergeStrategy } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
+import { orderedText, type Value } from '@colonnade/value';
 import { createResolver, factsOf, faultError, isHidden, type LayeredKey, neededKeys } from '../src/index.ts';
 
 /** One layer of a name. An outline's `!sealed` fields open as `secret ID`. */
@@ -28,14 +29,25 @@ export function deliver(names: Names, mode: 'opened' | 'blind' = 'opened'): Reco
     return { name, strategy, layers: (strategy === 'whole' ? layers.slice(-1) : layers).map(recordOf) };
   });
   const keys = new Map(neededKeys(all).map((key) => [key.name, key]));
+  const facts = factsOf('m1', 'web-1.example');
   const opened = mode === 'blind' ? undefined : plaintexts;
   const { resolve, faults } = createResolver((name) => keys.get(name), {
-    facts: factsOf('m1', 'web-1.example'),
+    facts,
     opened,
   });
   const pillar = [...keys.values()]
     .filter((key) => !isHidden(key))
-    .map(({ name }) => [name, resolve(name).value]);
-  if (faults[0] !== undefined) throw faultError(faults[0]);
+    .map(({ name }) => [name, resolve(name).value] as const);
+  // The merger's quick way must give the same.
+  const quick = createResolver((name) => keys.get(name), { facts, opened: plaintexts });
+  const jsons = mode === 'blind' ? [] : pillar.map(([name]) => quick.resolveJson(name));
+  if (faults[0] !== undefined) {
+    assert.ok(mode === 'blind' || jsons.includes(undefined));
+    throw faultError(faults[0]);
+  }
+  for (const [i, json] of jsons.entries()) {
+    const text = orderedText(pillar[i]?.[1] ?? null);
+    if (json !== undefined || !text.includes('"!')) assert.equal(json, text);
+  }
   return Object.fromEntries(pillar);
 }

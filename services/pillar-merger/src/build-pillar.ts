@@ -10,11 +10,11 @@ import {
   mergeValues,
   type Resolver,
 } from '@colonnade/merge';
-import type { Value, ValueObject } from '@colonnade/value';
+import { keepJson, type Value, type ValueObject } from '@colonnade/value';
 
 /**
  * A minion's pillar from its keys and their opened secrets. `marked` names the values that are outlines, because they
- * have number keys, bytes or large integers.
+ * have number keys, bytes or large integers. A resolved outline is only good for `orderedText`: it carries its JSON.
  * @throws ColonnadeError `value_invalid` for a marker that cannot be resolved
  */
 export function buildPillar(
@@ -35,6 +35,11 @@ export function buildPillar(
     if (!isOutlined(key)) pillar[key.name] = mergeValues(key.layers.map(plainOf), key.strategy);
     else if (!isHidden(key)) {
       resolver ??= createResolver(finderOf(keys), { facts, opened });
+      const json = resolver.resolveJson(key.name);
+      if (json !== undefined) {
+        pillar[key.name] = keepJson({}, json);
+        continue;
+      }
       const { value, isMarked } = resolver.resolve(key.name);
       if (resolver.faults[0] !== undefined) throw faultError(resolver.faults[0]);
       pillar[key.name] = value;

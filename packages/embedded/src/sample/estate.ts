@@ -2,7 +2,7 @@ import { fromPlain, type Value } from '@colonnade/value';
 
 /**
  * The sample estate: two masters, five minions, a collection tree three deep, plain pillars and secrets in every kind
- * of scope, some of them overriding others. What it says is made up; so are the secrets.
+ * of scope, some of them overriding others, and one pillar with a secret field and a reference. What it says is made up; so are the secrets.
  */
 export type SampleMaster = { id: string; envs: readonly string[] };
 export type SampleCollection = { id: string; name: string; parentId?: string };
@@ -13,9 +13,7 @@ export type SamplePillar = {
     | { tgt_type: 'collection'; collection_id: string }
     | { tgt_type: 'minion'; master: string; minion_id: string };
   name: string;
-  value: Value;
-  is_secret?: true;
-};
+} & ({ value: Value; is_secret?: true } | { outline: Value });
 
 export const sampleMasters: readonly SampleMaster[] = [
   { id: 'salt-east', envs: ['staging'] },
@@ -61,8 +59,12 @@ export const samplePillars: readonly SamplePillar[] = [
   {
     target: collection('web-shop'),
     name: 'shop_db',
-    value: fromPlain({ user: 'shop', password: 'sample-shop-db-password', port: 5432 }),
-    is_secret: true,
+    outline: fromPlain({
+      user: 'shop',
+      password: { '!secret': 'sample-shop-db-password' },
+      port: 5432,
+      connections: { '!ref': 'nginx:workers' },
+    }),
   },
   { target: collection('db'), name: 'backup', value: fromPlain({ keep_days: 30, at: '03:00' }) },
   {

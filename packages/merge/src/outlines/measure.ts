@@ -19,7 +19,8 @@ const UNRESOLVED: Measure = { ...SCALAR, isLiteral: false };
 const measured = new WeakMap<object, Measure>();
 
 export function measure(value: Value): Measure {
-  if (typeof value === 'string') return { ...SCALAR, bytes: Buffer.byteLength(value) + 2 };
+  if (typeof value === 'string')
+    return { bytes: Buffer.byteLength(value) + 2, depth: 0, isLiteral: true, isTagged: false };
   if (typeof value !== 'object' || value === null) return SCALAR;
   const tag = tagOf(value);
   if (tag !== undefined && !Array.isArray(value))

@@ -62,8 +62,8 @@ test('a stamp changes with what its secret draws on, and with nothing else', () 
 });
 
 test('32 references may follow each other, in whichever order they are resolved', () => {
-  const chain = (length: number): [string, Value][] =>
-    Array.from({ length: length + 1 }, (_, i) => [
+  const chain = (length: number) =>
+    Array.from({ length: length + 1 }, (_, i): [string, Value] => [
       `k${i}`,
       i === 0 ? { '!sealed': '00000000000a' } : { '!secret-ref': `c:k${i - 1}` },
     ]);

@@ -1,7 +1,7 @@
 import { ColonnadeError, ENC_MARKER, isWholeSecret, LIMITS, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { kindOf } from '@colonnade/policies/kinds';
-import { isMapping, keysOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
+import { isMapping, keysOf, objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
 import {
   contentOf,
   findStep,
@@ -22,6 +22,7 @@ import {
 } from '@colonnade/value/outline';
 import { mergeValues } from '../deep-merge.ts';
 import type { LayeredKey } from '../layers.ts';
+import { writeFilled } from './json.ts';
 import { type Measure, measure, measureContainer } from './measure.ts';
 import { isStandIn, standInFor, supposeMade } from './stand-ins.ts';
 
@@ -67,6 +68,11 @@ export type Fault = {
 export type Resolver = {
   /** Merges the layers of a name that `find` knows, and resolves its markers. */
   resolve(name: string): Resolution;
+  /**
+   * The JSON of `resolve(name).value`, made without building that value. It needs `opened`.
+   * @returns undefined if the name has a fault or a key with `!`; `resolve` says more then
+   */
+  resolveJson(name: string): string | undefined;
   /** The faults of the names that were resolved so far. */
   faults: readonly Fault[];
 };
@@ -103,6 +109,7 @@ class Unresolvable {
 const TOO_LONG = `more than ${LIMITS.referenceChain} references follow each other`;
 const TOO_LARGE = `references add more than ${LIMITS.referenceBytes} bytes to the minion's pillar`;
 const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
+const NEEDS_RESOLVE = new Unresolvable('');
 const NOTHING = literal(null);
 
 /**
@@ -202,7 +209,9 @@ export function createResolver(
         );
       if (isText && !isStandIn(target.value) && textOf(target.value) === undefined)
         throw new Unresolvable(`${show(piece)} is neither text nor an integer, so ${tag} cannot fill it in`);
-      return { ...target, added: target.bytes, chain: target.chain + 1 };
+      target.added = target.bytes;
+      target.chain += 1;
+      return target;
     });
     return isText ? joinText(pieces) : (pieces[0] as Resolved);
   }
@@ -230,7 +239,7 @@ export function createResolver(
     return made;
   }
 
-  /** The resolved target of a reference. */
+  /** A copy of the resolved target of a reference. */
   function follow(reference: Reference): Resolved {
     const { node, isSecret, chain } = locate(reference);
     const target = resolveNode(node);
@@ -312,7 +321,27 @@ export function createResolver(
     };
   }
 
-  return { resolve, faults };
+  function resolveJson(name: string): string | undefined {
+    const node = mergedName(name)?.node ?? null;
+    if (measure(node).isTagged) return undefined;
+    let added = addedBytes;
+    try {
+      const json = writeFilled(node, (marker, depth) => {
+        const done = resolveMarker(marker);
+        added += done.added;
+        if (done.isTagged || depth + done.depth > LIMITS.valueDepth || added > LIMITS.referenceBytes)
+          throw NEEDS_RESOLVE;
+        return orderedText(done.value);
+      });
+      addedBytes = added;
+      return json;
+    } catch (thrown) {
+      if (thrown instanceof Unresolvable) return undefined;
+      throw thrown;
+    }
+  }
+
+  return { resolve, resolveJson, faults };
 }
 
 /** Whether a marker comes from a layer that no whole secret can override. */

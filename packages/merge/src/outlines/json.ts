@@ -1,0 +1,44 @@
+import { keysOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { isMarker, memberOf } from '@colonnade/value/outline';
+import { measure } from './measure.ts';
+
+/** The JSON of a list or mapping: finished text, and between it the members that have markers. */
+type Template = readonly (string | Value[] | ValueObject)[];
+
+/** Stored values do not change, so their plain parts are written once, not at each merge. */
+const templates = new WeakMap<object, Template>();
+
+/** The JSON of an outline with each marker filled in. @param fill gets the number of levels above the marker */
+export function writeFilled(
+  outline: Value,
+  fill: (marker: ValueObject, depth: number) => string,
+  depth = 0,
+): string {
+  if (isMarker(outline)) return fill(outline, depth);
+  if (typeof outline !== 'object' || outline === null) return orderedText(outline);
+  let text = '';
+  for (const part of templateOf(outline))
+    text += typeof part === 'string' ? part : writeFilled(part, fill, depth + 1);
+  return text;
+}
+
+function templateOf(container: Value[] | ValueObject): Template {
+  const known = templates.get(container);
+  if (known !== undefined) return known;
+  const isList = Array.isArray(container);
+  const template: Template[number][] = [];
+  let pieces = [isList ? '[' : '{'];
+  for (const [i, step] of (isList ? [...container.keys()] : keysOf(container)).entries()) {
+    pieces.push(i === 0 ? '' : ',', isList ? '' : `${orderedText(step)}:`);
+    const member = memberOf(container, step);
+    if (typeof member !== 'object' || member === null || measure(member).isLiteral)
+      pieces.push(orderedText(member));
+    else {
+      template.push(pieces.join(''), member);
+      pieces = [];
+    }
+  }
+  template.push(pieces.join('') + (isList ? ']' : '}'));
+  templates.set(container, template);
+  return template;
+}

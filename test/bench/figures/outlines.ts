@@ -1,0 +1,75 @@
+import { fromPlain } from '@colonnade/value';
+import { writeEstate } from '../../support/stack.ts';
+import { against, type Figure } from '../figure.ts';
+import { drive, interleave } from '../measure.ts';
+import { askForPillar, startBenchStack } from '../parts/bench-stack.ts';
+
+const SITES = 50;
+const REFERENCES_PER_SITE = 4;
+/** With its other fields, a site has 4 KiB. */
+const SETTINGS = 58;
+
+const range = (length: number) => Array.from({ length }, (_, i) => i);
+const hosts = Object.fromEntries(
+  range(SITES * REFERENCES_PER_SITE).map((i) => [`h${i}`, `host-${i}.example`]),
+);
+const passwordOf = (site: number) => `password-${site}`.padEnd(32, 'x');
+
+function sitesWith(fieldsOf: (site: number) => object, upstreamOf: (host: string) => unknown) {
+  const siteOf = (site: number) => ({
+    ...Object.fromEntries(
+      range(SETTINGS).map((i) => [`setting_${i}`, `value ${i} of site ${site}`.padEnd(52, '.')]),
+    ),
+    ...fieldsOf(site),
+    upstreams: range(REFERENCES_PER_SITE).map((i) => upstreamOf(`h${site * REFERENCES_PER_SITE + i}`)),
+  });
+  return fromPlain(Object.fromEntries(range(SITES).map((site) => [`site_${site}`, siteOf(site)])));
+}
+
+export const outlines: Figure = {
+  name: 'outlines',
+  about: 'one merge of 200 KiB with 50 secret fields and 200 references, beside the same stored literally',
+  async measure({ repeats, trialMs }) {
+    await using bench = await startBenchStack('sqlite');
+    const bridge = bench.connect(await bench.addMaster('m1'));
+    const write = writeEstate(bench.api);
+    const own = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
+    for (const id of ['outlined', 'literal']) await write.minion('m1', id, []);
+    await write.pillar({ tgt_type: 'root' }, 'hosts', hosts);
+    const outline = sitesWith(
+      (site) => ({ password: { '!secret': passwordOf(site) } }),
+      (host) => ({ '!ref': `hosts:${host}` }),
+    );
+    await bench.api.call('POST', '/pillars', { ...own('outlined'), name: 'sites', outline });
+    await write.pillar(
+      own('literal'),
+      'sites',
+      sitesWith(
+        () => ({}),
+        (host) => hosts[host],
+      ),
+    );
+    for (const site of range(SITES))
+      await write.pillar(own('literal'), `password_${site}`, passwordOf(site), true);
+
+    const trialOf = (minionId: string) => () =>
+      drive({ concurrency: 1, ms: trialMs }, () => askForPillar(bridge, minionId));
+    const { ours, floor } = await interleave(repeats, {
+      ours: trialOf('outlined'),
+      floor: trialOf('literal'),
+    });
+    return [
+      against(
+        {
+          what: 'merge, 200 KiB with 50 secret fields and 200 references, p50',
+          unit: 'ms',
+          better: 'lower',
+          ours: ours.p50Ms,
+          floor: floor.p50Ms,
+          floorIs: 'the same stored literally, with 50 whole secrets',
+        },
+        { atMost: 1.3 },
+      ),
+    ];
+  },
+};
