@@ -20,7 +20,7 @@ export const STAND_INS: readonly (readonly [RegExp, string])[] = [
 const LOGIN =
   'unset COLONNADE_URL COLONNADE_TOKEN_FILE; c login --profile test --url "$URL" --token-file token';
 const NO_MINION = 'c minion delete salt-east shop-1.example -y';
-const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pillar delete $p --collection shop -y; done`;
+const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db postgres; do c pillar delete $p --collection shop -y; done`;
 const DEFAULTS = 'c template defaults deploy --values values.yaml';
 const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
 const subscribe = (service: string) => `c subscription set ${service} 'pillar.*' --webhook "$SUBSCRIBER"`;
@@ -63,6 +63,14 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/pillar create motd/u, 'c pillar delete motd --root -y'],
   [/pillar create vhosts/u, 'c pillar delete vhosts --collection shop -y'],
   [/pillar create db_password/u, 'c pillar delete db_password --collection shop -y'],
+  [
+    /postgres --collection shop/u,
+    "echo '{port: 5432, user: shop, password: !secret one}' | c pillar create postgres --collection shop --as yaml",
+  ],
+  [
+    /unseal db .*--except/u,
+    "echo '{user: shop, password: one}' | c pillar replace db --collection shop --as yaml",
+  ],
   [/motd --collection shop/u, 'c pillar create motd --collection shop --value one'],
   [/old_motd/u, 'c pillar rename motd old_motd --root; c pillar delete old_motd --root -y'],
   [/^pillar seal/u, 'c pillar unseal db_password --collection shop -y'],

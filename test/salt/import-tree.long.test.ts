@@ -130,7 +130,7 @@ describe('moving a pillar tree', () => {
         /top\.sls:3: the target .*name a collection/u,
       ],
       ["base:\n  'os:Debian': [{match: grain}, a]\n", 'x: 1\n', /top\.sls:2: the target/u],
-      ["base:\n  '*': [a]\n", 'x:\n  80: 1\n', /a\.sls:2: a key that is an integer/u],
+      ["base:\n  '*': [a]\n", 'x:\n  on: 1\n', /a\.sls:2: a key that is a boolean/u],
       ["base:\n  '*': [a]\n", '_errors: 1\n', /reserved/u],
     ];
     for (const [top, sls, says] of cases) {

@@ -34,6 +34,8 @@ import { MEMBERSHIPS } from './resources/memberships.ts';
 import { MINIONS } from './resources/minions.ts';
 import { OVERVIEW } from './resources/overview.ts';
 import { pillarEdit } from './resources/pillar-edit.ts';
+import { PILLAR_SEALING } from './resources/pillar-sealing.ts';
+import { PILLAR_SECRETS } from './resources/pillar-secrets.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
@@ -80,6 +82,8 @@ export const FOUND_COMMANDS = [
   MINIONS,
   OVERVIEW,
   pillarEdit,
+  PILLAR_SEALING,
+  PILLAR_SECRETS,
   PILLAR_VALUES,
   PILLARS,
   scopeRestore,

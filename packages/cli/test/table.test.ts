@@ -102,7 +102,11 @@ describe('the table of commands', () => {
           spec.value !== 'FILE' &&
           spec.value !== 'GLOB' &&
           spec.choices === undefined;
-        assert.ok(!secret || name === 'token-lifetime', `${command.path.join(' ')} --${name}`);
+        // --secret-ref and --secret-text take the paths of secrets.
+        assert.ok(
+          !secret || /^(?:token-lifetime|secret-ref|secret-text)$/u.test(name),
+          `${command.path.join(' ')} --${name}`,
+        );
       }
     }
   });
@@ -113,7 +117,7 @@ describe('the table of commands', () => {
     assert.deepEqual(words('pil'), ['pillar']);
     assert.ok(words('pillar', '').includes('reveal'));
     assert.deepEqual(words('pillar', 'get', '--val'), ['--value-only']);
-    assert.deepEqual(words('pillar', 'set', 'x', '--as', ''), ['json', 'yaml', 'text']);
+    assert.deepEqual(words('pillar', 'set', 'x', '--as', ''), ['json', 'yaml', 'text', 'binary']);
     assert.deepEqual(words('pillar', 'set', 'x', '--value-file', ''), []);
     for (const name of Object.keys(GLOBAL_OPTIONS)) assert.ok(words('status', '--').includes(`--${name}`));
   });

@@ -1,8 +1,9 @@
 import { type BulkRecord, ColonnadeError, decodeTree, zBulkRecord } from '@colonnade/contracts';
 import { fromPlain, type Value, type ValueObject } from '@colonnade/value';
+import { plainOf, readKey, sealScalars } from '@colonnade/value/outline';
 import { fitsGlob } from './globs.ts';
 import type { Converted, Note, Problem } from './problem.ts';
-import { readSls } from './read-sls.ts';
+import { hasKeys, readSls } from './read-sls.ts';
 
 const SUFFIX = /\.(?:yaml|yml|sls)$/iu;
 
@@ -34,6 +35,7 @@ export function recordsFromMinionFiles(
     addPillars(records, problems, file, { tgt_type: 'minion', master, minion_id: id }, pillars, {
       secrets,
       sealed,
+      notes,
     });
   }
   return { records, problems, notes, sealed };
@@ -44,27 +46,49 @@ export type Target =
   | { tgt_type: 'minion'; master: string; minion_id: string }
   | { tgt_type: 'collection'; collection_id: string };
 
-/** A record for each key of a mapping. @param options `sealed`: gets the globs that fit */
+/** A record for each key of an outline. @param options `sealed`: gets the globs that fit */
 export function addPillars(
   records: BulkRecord[],
   problems: Problem[],
   file: string,
   target: Target,
   pillars: ValueObject,
-  { secrets, sealed }: { secrets: readonly string[]; sealed: Set<string> },
+  { secrets, sealed, notes }: { secrets: readonly string[]; sealed: Set<string>; notes: Note[] },
 ): void {
-  for (const name of Object.keys(pillars).sort()) {
+  for (const key of Object.keys(pillars).sort()) {
+    const [name, outline] = [readKey(key), pillars[key] as Value];
+    if (typeof name !== 'string') {
+      problems.push({ file, reason: `the name ${name} is a number, and a pillar's name is text: quote it` });
+      continue;
+    }
     const globs = secrets.filter((glob) => fitsGlob(glob, name));
     for (const glob of globs) sealed.add(glob);
-    const secrecy = globs.length > 0 ? { is_secret: true } : {};
-    add(records, problems, file, { kind: 'pillar', ...target, name, ...secrecy }, pillars[name]);
+    const [record, value, isSecret] = [
+      { kind: 'pillar', ...target, name },
+      plainOf(outline),
+      globs.length > 0,
+    ];
+    if (value !== undefined) {
+      add(records, problems, file, isSecret ? { ...record, is_secret: true } : record, { value });
+      continue;
+    }
+    if (isSecret && hasKeys(outline)) {
+      const reason = `warning: each field of ${JSON.stringify(name)} is encrypted by itself, and its keys stay readable`;
+      notes.push({ file, reason });
+    }
+    add(records, problems, file, record, { outline: isSecret ? sealScalars(outline) : outline });
   }
 }
 
 /** Checked as the import will check it, so that what is wrong is told with the file it is from. */
-function add(records: BulkRecord[], problems: Problem[], file: string, record: object, value?: Value): void {
-  const tree = fromPlain(record) as ValueObject;
-  if (value !== undefined) tree.value = value;
+function add(
+  records: BulkRecord[],
+  problems: Problem[],
+  file: string,
+  record: object,
+  content?: ValueObject,
+): void {
+  const tree = Object.assign(fromPlain(record) as ValueObject, content);
   try {
     records.push(decodeTree(zBulkRecord, tree));
   } catch (thrown) {

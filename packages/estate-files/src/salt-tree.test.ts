@@ -73,7 +73,7 @@ test('what cannot be taken is named with its file and line, and no value is repe
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': 'x: 1\ny: {{ pillar.hunter2 }}\n' }, 'a.sls', 2, /Jinja/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '{% set x = "hunter2" %}\n' }, 'a.sls', 1, /Jinja/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '#!yaml|gpg\nx: hunter2\n' }, 'a.sls', 1, /renderer/u],
-    [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': 'x:\n  80: hunter2\n' }, 'a.sls', 2, /an integer/u],
+    [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': 'x:\n  on: hunter2\n' }, 'a.sls', 2, /an integer/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '- hunter2\n' }, 'a.sls', 1, /mapping/u],
     [{ 'top.sls': "base:\n  '*': [a]\n" }, 'top.sls', undefined, /"a" is not in the tree/u],
     [
@@ -149,4 +149,21 @@ test('a file for each minion', () => {
     converted.problems.map(({ file }) => file),
     ['bad:id.yaml', 'bad:id.yaml', 'c.example.yaml'],
   );
+});
+
+test('tags, number keys and bytes give an outline, in which a marker is a leaf', () => {
+  const files = new Map([
+    ['top.sls', "base:\n  '*': [a, b]\n"],
+    ['a.sls', 'db: {host: {a: 1}, pin: !ref x}\npins: {80: one}\n"!odd": {"!key": 1}\n'],
+    ['b.sls', 'db:\n  host: !ref x\n  pin: !secret ab #cd\n  blob: !!binary /w==\n'],
+  ]);
+  const converted = recordsFromSaltTree(files, { master: 'salt', secrets: ['pins'] });
+  const root = { kind: 'pillar', tgt_type: 'root' };
+  const db = { host: { '!ref': 'x' }, pin: { '!secret': 'ab' }, blob: { '!binary': '/w==' } };
+  assert.deepEqual(plainOf(converted), [
+    { ...root, name: '!odd', value: { '!key': 1 } },
+    { ...root, name: 'db', outline: db },
+    { ...root, name: 'pins', outline: { '!int 80': { '!secret': 'one' } } },
+  ]);
+  assert.match(converted.notes.map(({ reason }) => reason).join(), /a comment after.*keys stay readable/u);
 });

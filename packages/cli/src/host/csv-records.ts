@@ -94,7 +94,7 @@ export function recordsFromCsv(text: string) {
       if (record?.is_secret === true && row.value !== (written[titles.indexOf('value')] ?? ''))
         notes.push({ line, reason: APOSTROPHE_WARNING });
       if (mayBeDate(row)) notes.push({ line, reason: DATE_WARNING });
-      if (record === undefined) notes.push({ line, reason: 'skipped: the secret is masked' });
+      if (record === undefined) notes.push({ line, reason: whySkipped(row) });
       else records.push({ line, record });
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError)) throw thrown;
@@ -102,6 +102,12 @@ export function recordsFromCsv(text: string) {
     }
   }
   return { records, problems, notes };
+}
+
+function whySkipped({ secret }: Cells): string {
+  return secret === 'outline'
+    ? 'skipped: a table cannot hold an outline; "colonnade export" writes it as YAML or JSON'
+    : 'skipped: the secret is masked';
 }
 
 const APOSTROPHE_WARNING =
@@ -145,6 +151,7 @@ function pillarOf(
   { target = '', name = '', value = '', secret = '', type = '' }: Cells,
   warn: Warn,
 ): ValueObject | undefined {
+  if (secret === 'outline') return undefined;
   const isSecret = /^(?:yes|y|true|1|x)$/iu.test(secret);
   if (!isSecret && !/^(?:no|n|false|0|)$/iu.test(secret)) throw invalid('secret: write yes or no');
   if (value.trim() === SECRET_MASK) return undefined;

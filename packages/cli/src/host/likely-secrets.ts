@@ -1,14 +1,16 @@
+import type { Value } from '@colonnade/value';
+import { isScalarTag, mapMarkers, sealScalars } from '@colonnade/value/outline';
 import type { Output } from '../terminal/output.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
 
-type Imported = { kind?: unknown; name?: unknown; value?: unknown; is_secret?: unknown };
+type Imported = { kind?: unknown; name?: unknown; value?: unknown; outline?: unknown; is_secret?: unknown };
 
 const SECRET_NAME = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 const MOST_NAMED = 20;
 
 /**
  * Finds plain pillars whose name, or a key in whose value, sounds like a secret. It asks a person about each name, and sets
- * `is_secret` in the chosen records. A script, a dry run and a long list get a warning instead.
+ * `is_secret` in the chosen records, or seals their outlines. A script, a dry run and a long list get a warning instead.
  * @param how what makes them secrets, for the warning
  */
 export async function reviewSecrets(
@@ -18,8 +20,8 @@ export async function reviewSecrets(
   how: string,
 ): Promise<void> {
   const likely = records.filter(
-    ({ kind, is_secret, name, value }) =>
-      kind === 'pillar' && is_secret !== true && soundsSecret(String(name), value),
+    (one) =>
+      one.kind === 'pillar' && one.is_secret !== true && soundsSecret(String(one.name), readablePart(one)),
   );
   const byName = Map.groupBy(likely, ({ name }) => name);
   if (byName.size === 0) return;
@@ -32,12 +34,26 @@ export async function reviewSecrets(
   }
   for (const [name, pillars] of byName) {
     const isSecret = await askYesOrNo(`${name} may hold a secret. Encrypt it`);
-    for (const pillar of pillars) pillar.is_secret = isSecret;
+    for (const pillar of pillars) {
+      if (pillar.outline === undefined) pillar.is_secret = isSecret;
+      else if (isSecret) pillar.outline = sealScalars(pillar.outline as Value);
+    }
   }
 }
 
+/** The value of a record, with null for each marked field. */
+function readablePart({ value, outline }: Imported): unknown {
+  if (outline === undefined) return value;
+  return mapMarkers(outline as Value, ({ tag, marker }) => (isScalarTag(tag) ? marker : null));
+}
+
+function holdsData(value: unknown): boolean {
+  if (typeof value !== 'object') return typeof value !== 'boolean';
+  return value !== null && Object.values(value).some(holdsData);
+}
+
 function soundsSecret(key: string, value: unknown): boolean {
-  if (value === null || typeof value === 'boolean') return false;
+  if (value === null || !holdsData(value)) return false;
   return (
     SECRET_NAME.test(key) ||
     (typeof value === 'object' && Object.entries(value).some((entry) => soundsSecret(...entry)))

@@ -1,12 +1,14 @@
 import type { Answer, Api, Body } from '@colonnade/api-client';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
 import { isMapping, orderedText, type Value } from '@colonnade/value';
+import { mapMarkers, markerOf, plainOf } from '@colonnade/value/outline';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { generationLines, policyLines } from '../policies/explain.ts';
 import { showLines, targetText, textOf, valueText } from '../terminal/answers.ts';
-import { readDocument } from '../terminal/input.ts';
+import { readTaggedDocument } from '../terminal/input.ts';
 import { listIfGiven, momentOf } from '../terminal/option-values.ts';
+import { fieldRows } from './explain-fields.ts';
 
 type Explanation = Answer<'GET /explain'>;
 type Key = Explanation['keys'][number];
@@ -17,7 +19,7 @@ export const explain = defineCommand({
   path: 'explain',
   summary: 'show what a minion gets, and from which scope',
   details:
-    'A merger answers, as it would answer the master. Secrets are masked. --with and --collection preview changes, and save nothing. FILE is a list of changes, each with op (set or delete), the API’s fields for target and name, value and is_secret. Values of secrets are not sent. --at uses the pillars of that moment, but the present memberships, collections and tasks.',
+    'A merger answers, as it would answer the master. Secrets are masked. --with and --collection preview changes, and save nothing. FILE is a list of changes, each with op (set or delete), the API’s fields for target and name, value, is_secret and hidden. In YAML, a value may have tags. Values of secrets are not sent. --at uses the pillars of that moment, but the present memberships, collections and tasks.',
   args: { minion: { help: 'minion' } },
   options: {
     master: { value: 'ID', help: 'its logical master; needed only if several have this minion' },
@@ -76,17 +78,31 @@ async function findMaster(api: Api, id: string): Promise<string> {
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
 async function readChanges(file: string): Promise<Changes> {
-  const found = await readDocument(file);
+  const { value: found, isOutline } = await readTaggedDocument(file);
   if (!Array.isArray(found)) throw usageError(`${file}: must hold a list of changes`);
   // The API checks the changes.
-  return found.map(withoutSecret) as Changes;
+  return found.map((change) => withoutSecret(isOutline ? fromTagged(change) : change)) as Changes;
+}
+
+/** A `value` with tags or number keys is sent as `outline`. */
+function fromTagged(change: Value): Value {
+  if (!isMapping(change) || change.value === undefined) return change;
+  const { value, ...rest } = change;
+  const plain = plainOf(value);
+  if (plain !== undefined || rest.is_secret === true) return { ...rest, value: plain ?? null };
+  return { ...rest, outline: value };
 }
 
 /** A preview does not need the value of a secret, so the value is not sent. */
 function withoutSecret(change: Value): Value {
   if (!isMapping(change)) return change;
   const { value: _, ...rest } = change;
-  return rest.is_secret === true ? rest : change;
+  if (rest.is_secret === true) return rest;
+  if (change.outline === undefined) return change;
+  const outline = mapMarkers(change.outline, ({ tag, marker }) =>
+    tag === '!secret' && marker[tag] !== null ? markerOf(tag, SECRET_MASK) : marker,
+  );
+  return { ...change, outline };
 }
 
 /** An explanation as a tree: each key, the scope that won, and those it overrode, nearest first. */
@@ -109,21 +125,22 @@ export function explanationLines(found: Explanation, only: string | undefined): 
 }
 
 function keyLines(key: Key, last: boolean): string[] {
-  const { name, value, is_secret, purged, winner, overrode, merge, paths = [] } = key;
+  const { name, value, is_secret, purged, winner, overrode, merge, paths = [], fields, hidden } = key;
   const [branch, trunk] = last ? ['└─', '  '] : ['├─', '│ '];
   const plain = purged === true ? '(purged)' : orderedText(value);
   const shown = is_secret ? textOf(value) : plain;
   const origins = [winner, ...overrode];
   const below = merge === undefined ? 'over' : 'with';
   const lines = [
+    ...fieldRows(name, fields ?? []),
     ...origins.map(
       (origin, i) =>
         `${i === 0 ? 'won ' : below} ${targetText(origin)}  ${pidText(origin)}${layerText(origin)}`,
     ),
-    ...paths.map((one) => pathLine(one, origins)),
+    ...(fields === undefined ? paths.map((one) => pathLine(one, origins)) : []),
   ];
   return [
-    `${branch} ${name} = ${shown}`,
+    `${branch} ${name}${fields === undefined ? ` = ${shown}` : ''}${hidden ? '  (hidden: only references get it)' : ''}`,
     ...lines.map((line, i) => `${trunk} ${i === lines.length - 1 ? '└─' : '├─'} ${line}`),
   ];
 }

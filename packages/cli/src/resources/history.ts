@@ -1,5 +1,6 @@
 import type { Answer } from '@colonnade/api-client';
 import { orderedText, type Value } from '@colonnade/value';
+import { plainOf } from '@colonnade/value/outline';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import {
@@ -13,6 +14,7 @@ import {
   textOf,
   valueText,
 } from '../terminal/answers.ts';
+import { outlineText } from '../terminal/outline-text.ts';
 import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 export type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
@@ -32,7 +34,8 @@ export const HISTORY = [
   apiCommand('diff', {
     ...PILLAR_OR_DELETED,
     summary: 'show the last change of a pillar, or compare two versions',
-    details: 'For a secret, it shows only whether the encrypted value changed. "history" shows the clocks.',
+    details:
+      'For a secret, it shows only whether the encrypted value changed. A secret field that was set again has another id. "history" shows the clocks.',
     options: {
       ...TARGET_OPTIONS,
       from: { value: 'CLOCK', help: 'the older version (default: the one before --to)' },
@@ -70,7 +73,9 @@ export const HISTORY = [
       const version = await session
         .api()
         .call('GET /pillars/:pid/versions/:tick', { params: { pid, tick: clock } });
-      await show(session, version, allFields);
+      await show(session, version, ({ outline, ...rest }) =>
+        allFields(outline === undefined ? rest : { ...rest, value: outlineText(outline) }),
+      );
     },
   }),
   apiCommand('pillar purge', {
@@ -123,6 +128,7 @@ export function versionValue(version: Version): string {
 /** The answer of `GET /pillars/:pid/diff` for a person. */
 export function diffLines({ from: before, to: after, value_changed, changes, changes_more }: Diff): string[] {
   if (before.clock === after.clock) return [`+++ ${versionText(after)}`, 'no other version to compare with'];
+  const text = before.hidden === undefined && after.hidden === undefined ? orderedText : changedText;
   const state =
     value_changed === null
       ? 'a value was purged'
@@ -135,8 +141,11 @@ export function diffLines({ from: before, to: after, value_changed, changes, cha
     ...(before.pillarenv === after.pillarenv
       ? []
       : [`moved from ${targetText(before)} to ${targetText(after)}`]),
+    ...(Boolean(before.hidden) === Boolean(after.hidden) || value_changed === null || after.op === 'delete'
+      ? []
+      : [after.hidden ? 'it became hidden' : 'it became visible']),
     ...(changes.length > 0
-      ? changes.flatMap(changeLines)
+      ? changes.flatMap((change) => changeLines(change, text))
       : [after.op === 'delete' ? 'the pillar was deleted' : state]),
     ...(changes_more ? ['… and more'] : []),
   ];
@@ -146,8 +155,20 @@ function versionText({ clock, at, by, op, name }: Diff['to']): string {
   return `${name}  clock ${clock}  ${at}  ${op} by ${textOf(by)}`;
 }
 
-function changeLines({ path, before, after }: Diff['changes'][number]): string[] {
+function changedText(outline: Value): string {
+  const plain = plainOf(outline);
+  return plain === undefined ? outlineText(outline) : orderedText(plain);
+}
+
+function changeLines(
+  { path, before, after }: Diff['changes'][number],
+  text: (value: Value) => string,
+): string[] {
+  const place = path === '' ? '' : `${path}: `;
+  // Only the state of a recipe is left out of the text.
+  if (before !== undefined && after !== undefined && text(before) === text(after))
+    return [`~ ${place}${text(after)} has another generated value`];
   const line = (mark: string, value: Value | undefined) =>
-    value === undefined ? [] : [`${mark} ${path === '' ? '' : `${path}: `}${orderedText(value)}`];
+    value === undefined ? [] : [`${mark} ${place}${text(value)}`];
   return [...line('-', before), ...line('+', after)];
 }

@@ -3,64 +3,78 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { asYaml, readTyped, type Typed, ValueError, valuesIdentical, valueToYaml } from '@colonnade/value';
+import {
+  asOutlineYaml,
+  outlineToYaml,
+  readTyped,
+  type Typed,
+  type Value,
+  ValueError,
+  valuesIdentical,
+} from '@colonnade/value';
+import {
+  checkOutline,
+  contentOf,
+  mapMarkers,
+  markerOf,
+  markersIn,
+  withoutState,
+} from '@colonnade/value/outline';
 import { createTwoFilesPatch } from 'diff';
-import { conditionOn } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { refusal } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { pillarFields, show } from '../terminal/answers.ts';
+import { isWholeSecret } from '../terminal/answers.ts';
 import { escapeText } from '../terminal/escape.ts';
-import { pointOut } from '../terminal/input.ts';
-import { ask, canAsk } from '../terminal/prompt.ts';
-import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
+import { pointOutOutline } from '../terminal/input.ts';
+import { ask, canAsk, YES_OPTION } from '../terminal/prompt.ts';
+import { pathsText } from './outline-losses.ts';
+import { outlineIn, readPillar, writeOutline } from './outline-write.ts';
+import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
 
 export const pillarEdit = defineCommand({
   path: 'pillar edit',
-  summary: 'edit the value of a plain pillar in $EDITOR',
+  summary: 'edit the value of a pillar in $EDITOR',
   details:
-    'You edit YAML in a private temporary file. If somebody changes the pillar meanwhile, the command overwrites nothing. It shows their change, and keeps your text.',
+    'You edit YAML in a private temporary file. A secret field is shown as !sealed ID, which moves with its list item. For a new one, write an empty !secret, and the command asks for its text. If somebody changes the pillar meanwhile, the command overwrites nothing. It shows their change, and keeps your text.',
   args: PILLAR_ARGUMENT,
-  options: TARGET_OPTIONS,
+  options: { ...TARGET_OPTIONS, ...YES_OPTION },
   examples: [
     ['pillar edit vhosts --collection shop', 'with $VISUAL or $EDITOR'],
     ['EDITOR="code --wait" colonnade pillar edit motd --root', 'with a graphical editor'],
   ],
   async run(session, given) {
-    const api = session.api();
-    const params = { pid: await resolvePid(api, given) };
-    const { value: before, is_secret, name, etag } = await api.call('GET /pillars/:pid', { params });
-    if (is_secret) {
+    const pillar = await readPillar(session, given);
+    if (isWholeSecret(pillar)) {
       throw new ColonnadeError(
         'secret_immutable',
         'a secret is never written to a file: use "pillar replace"',
       );
     }
-    await using draft = await openDraft(name, valueToYaml(before), session.env);
-    const { value, respellings, isEmpty } = await draft.edit();
-    if (isEmpty)
+    const before = withoutState(outlineIn(pillar));
+    await using draft = await openDraft(pillar.name, outlineToYaml(before), session.env);
+    const edited = await draft.edit();
+    if (edited.isEmpty)
       throw new ColonnadeError(
         'value_invalid',
         'the file is empty, so nothing was stored; for no value, write null',
       );
-    pointOut(session.out, name, { respellings }, false);
-    if (valuesIdentical(before, value)) return session.out.note('nothing was changed');
-    const request = { params, body: { value }, headers: conditionOn(etag) };
-    const answer = await api.call('PUT /pillars/:pid', request).catch(async (thrown) => {
+    pointOutOutline(session.out, pillar.name, edited);
+    if (valuesIdentical(before, edited.value)) return session.out.note('nothing was changed');
+    await writeOutline(session, pillar, edited.value, given.options).catch(async (thrown) => {
       const file = draft.keep();
       session.out.note(`your text is kept in ${file}`);
       if (thrown instanceof ColonnadeError && thrown.code === 'precondition_failed') {
-        await showTheirs(session, params.pid, valueToYaml(before));
+        await showTheirs(session, pillar.pid, outlineToYaml(before));
       }
       throw thrown;
     });
-    await show(session, answer, pillarFields);
   },
 });
 
 async function showTheirs(session: Session, pid: string, before: string): Promise<void> {
-  const { value } = await session.api().call('GET /pillars/:pid', { params: { pid } });
-  const theirs = valueToYaml(value);
+  const pillar = await session.api().call('GET /pillars/:pid', { params: { pid } });
+  const theirs = outlineToYaml(isWholeSecret(pillar) ? pillar.value : withoutState(outlineIn(pillar)));
   const patch = createTwoFilesPatch('as you read it', 'as it is now', before, theirs);
   process.stderr.write(escapeText(patch));
 }
@@ -105,11 +119,28 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
 async function readDraft(file: string): Promise<Typed | string> {
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
-    return readTyped(await readFile(file), asYaml, limits);
+    const typed = readTyped(await readFile(file), asOutlineYaml, limits);
+    const refused = await removeSecrets(file, typed.value);
+    if (refused !== undefined) return refused;
+    checkOutline(typed.value, LIMITS.valueDepth);
+    return typed;
   } catch (thrown) {
     if (thrown instanceof ValueError) return thrown.message;
     throw thrown;
   }
+}
+
+/** A draft may be kept, so it loses the text of each `!secret` at once. @returns the refusal, if there was such a text */
+async function removeSecrets(file: string, outline: Value): Promise<string | undefined> {
+  const written = markersIn(outline).filter(
+    ({ tag, marker }) => tag === '!secret' && contentOf(marker) !== null,
+  );
+  if (written.length === 0) return undefined;
+  const emptied = mapMarkers(outline, ({ tag, marker }) =>
+    tag === '!secret' ? markerOf(tag, null) : marker,
+  );
+  await writeFile(file, outlineToYaml(emptied));
+  return `${pathsText(written)}: a secret does not belong in this file, so its text was removed. An empty !secret asks for a new field, and keeps a stored one: "colonnade pillar replace --field" changes that`;
 }
 
 async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {

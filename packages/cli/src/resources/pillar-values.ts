@@ -1,34 +1,61 @@
-import { writeFile } from 'node:fs/promises';
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
-import { describeValue, nameType, orderedText, typeOfValue } from '@colonnade/value';
-import { apiCommand, conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
-import { defineCommand } from '../command.ts';
-import { refuseFile } from '../errors.ts';
-import { pillarFields, show } from '../terminal/answers.ts';
-import { escapeLine, escapeText } from '../terminal/escape.ts';
+import { describeValue, orderedText, type Value } from '@colonnade/value';
 import {
-  PLAIN_VALUE_OPTION,
-  pointOutName,
-  readValue,
-  SECRET_DETAILS,
-  VALUE_DETAILS,
-  VALUE_OPTIONS,
-} from '../terminal/input.ts';
-import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
-import { inOldType, refuseJsonAsText, typeWarning } from './secret-type.ts';
-import { PILLAR, PILLAR_ARGUMENT, requireTarget, resolvePid, TARGET_OPTIONS } from './target.ts';
+  findField,
+  madeBy,
+  mapMarkers,
+  markersIn,
+  plainOf,
+  setField,
+  showPath,
+  tagOf,
+  withoutState,
+} from '@colonnade/value/outline';
+import { apiCommand, IF_MATCH_OPTION } from '../api-command.ts';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { escapeLine } from '../terminal/escape.ts';
+import { PLAIN_VALUE_OPTION, pointOutName, VALUE_DETAILS, VALUE_OPTIONS } from '../terminal/input.ts';
+import { outlineText } from '../terminal/outline-text.ts';
+import { YES_OPTION } from '../terminal/prompt.ts';
+import {
+  asSecretFields,
+  asUsage,
+  contentOptionsIn,
+  FIELD_OPTION,
+  MARKER_OPTIONS,
+  newContent,
+  readContent,
+  readPath,
+} from './outline-input.ts';
+import {
+  describeFields,
+  outlineIn,
+  readPillar,
+  requestFor,
+  requireField,
+  writeOutline,
+} from './outline-write.ts';
+import { PILLAR, PILLAR_ARGUMENT, requireTarget, TARGET_OPTIONS } from './target.ts';
+
+const TAG_DETAILS =
+  'YAML may have the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate and !!binary. An empty !secret keeps the secret field at its path. In a list, or for a new field, the command asks for it.';
+const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through references' } };
 
 /** What reads or writes the value of a pillar. */
 export const PILLAR_VALUES = [
   apiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
-    details: VALUE_DETAILS,
+    details: `${VALUE_DETAILS} ${TAG_DETAILS}`,
     args: { name: { help: 'its key in the minions’ pillar' } },
     options: {
       ...TARGET_OPTIONS,
       secret: { help: 'encrypt the value before it is stored' },
       ...PLAIN_VALUE_OPTION,
       ...VALUE_OPTIONS,
+      ...MARKER_OPTIONS,
+      ...HIDDEN_OPTION,
     },
     examples: [
       [`pillar create motd --root --value 'good morning'`, 'a text for every minion'],
@@ -38,107 +65,134 @@ export const PILLAR_VALUES = [
         'pass show db | colonnade pillar create db_password --collection shop --secret',
         'a secret from a program',
       ],
+      ['pillar create shared/mail --root --hidden --generate password', 'a password for references'],
+      ['pillar create greeting --root --ref motd', 'what each minion gets as motd'],
     ],
     calls: 'POST /pillars',
     async body({ args: { name }, options }, out) {
       const target = requireTarget(options);
-      const { secret: isSecret } = options;
       pointOutName(out, name);
-      const value = await readValue(out, options, { isSecret, mayBeEmpty: !isSecret });
-      return { ...target, name, value, is_secret: isSecret };
+      const content = await readContent(out, options, !options.secret);
+      return { ...target, name, ...(await newContent(out, content, options)) };
     },
-    async shows(session, pillar, _given, { value = null, is_secret }) {
+    async shows(session, pillar, _given, { value = null, is_secret, outline = null }) {
       await show(session, pillar, pillarFields);
       if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
+      describeFields(session.out, outline, null);
     },
   }),
   apiCommand('pillar get', {
     ...PILLAR,
     summary: 'show one pillar',
-    details: 'A secret’s value is masked: see "pillar reveal".',
-    options: { ...TARGET_OPTIONS, 'value-only': { help: 'print the value alone, as JSON' } },
+    details:
+      'A secret’s value is masked, and a secret field is shown as !sealed ID: see "pillar reveal". References are not followed: see "explain".',
+    options: { ...TARGET_OPTIONS, 'value-only': { help: 'print the value alone, as JSON' }, ...FIELD_OPTION },
     examples: [
       ['pillar get motd --root', 'by name and target'],
       ['pillar get 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', 'by pid'],
       ['pillar get motd --root --value-only', 'its value, for a program'],
+      ['pillar get postgres --collection shop --field port', 'one field'],
     ],
     calls: 'GET /pillars/:pid',
-    async shows(session, pillar, { options }) {
-      if (!options['value-only']) return await show(session, pillar, pillarFields);
-      const text = orderedText(pillar.value);
+    async shows(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
+      if (field === undefined && !isValueOnly) return await show(session, pillar, pillarFields);
+      const text =
+        field === undefined
+          ? orderedText(pillar.outline === undefined ? pillar.value : withoutState(pillar.outline))
+          : fieldText(pillar, field, isValueOnly || session.json);
       await session.out.line(session.out.isTerminal ? escapeLine(text) : text);
     },
   }),
   defineCommand({
-    path: 'pillar replace',
-    summary: 'replace the value of a secret in one step',
-    details: `The secret keeps its pid and target. It keeps its type if the input is JSON of that type. ${SECRET_DETAILS}`,
+    path: 'pillar set',
+    summary: 'give a pillar, or one of its fields, another value',
+    details: `${VALUE_DETAILS} ${TAG_DETAILS} It asks before it drops a secret field or a generated value. A secret is changed with "pillar replace". --hidden or --visible alone keeps the value, and reads no input.`,
     args: PILLAR_ARGUMENT,
-    options: { ...TARGET_OPTIONS, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
-    examples: [
-      ['pillar replace db_password --collection shop', 'asked for and not shown'],
-      ['pillar replace tls_key --collection shop --value-file tls.key', 'a text from a file'],
-      ['pillar replace db --collection shop --value-file db.yaml', 'a mapping from a file'],
-    ],
-    async run(session, given) {
-      const api = session.api();
-      const params = { pid: await resolvePid(api, given) };
-      const pillar = await api.call('GET /pillars/:pid', { params });
-      if (!pillar.is_secret) throw new ColonnadeError('conflict', 'this pillar is not a secret');
-      const etag = given.options['if-match'] ?? pillar.etag;
-      // Asked for only when there is something to replace.
-      const typed = await readValue(session.out, given.options, { isSecret: true });
-      const isSealed = hasEncMarker(typed);
-      // An earlier pillar-api has no such route.
-      const found = isSealed ? undefined : await api.tryCall('GET /pillars/:pid/type', { params });
-      const old = found?.type ?? undefined;
-      const value = inOldType(session.out, typed, old, given.options);
-      refuseJsonAsText(value, old, given.options);
-      const text = isSealed ? undefined : typeWarning(value, old, given.options);
-      if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, given.options.yes);
-      const answer = await api.call('POST /pillars/:pid/replace', {
-        params,
-        body: { value },
-        headers: conditionOn(etag),
-      });
-      await show(session, answer, pillarFields);
-      const was = old === undefined || old === typeOfValue(value) ? '' : `; it was ${nameType(old)}`;
-      if (!isSealed) session.out.note(`the secret is saved: ${describeValue(value)}${was}`);
-    },
-  }),
-  apiCommand('pillar reveal', {
-    ...PILLAR,
-    summary: 'show the value of a secret',
-    details:
-      'The audit log records every reveal. Text is printed as it is, and a pipe gets no added newline. Other values are printed as JSON.',
     options: {
       ...TARGET_OPTIONS,
-      'output-file': { value: 'FILE', help: 'write it to a new file of mode 0600 instead' },
+      ...FIELD_OPTION,
+      secret: { help: 'with --field: encrypt the field' },
+      ...PLAIN_VALUE_OPTION,
+      ...VALUE_OPTIONS,
+      ...MARKER_OPTIONS,
+      ...HIDDEN_OPTION,
+      visible: { help: 'minions get a hidden pillar again; needs the permission secret:reveal' },
+      ...IF_MATCH_OPTION,
+      ...YES_OPTION,
     },
-    examples: [
-      ['pillar reveal db_password --collection shop', 'on the terminal'],
-      ['pillar reveal tls_key --collection shop --output-file tls.key', 'into a private file'],
-    ],
-    calls: 'POST /pillars/:pid/reveal',
-    async shows({ out, json }, answer, { options: { 'output-file': file } }) {
-      if (json && file === undefined) return await out.json(answer);
-      const secret = json ? answer : answer.value;
-      const text = typeof secret === 'string' ? secret : orderedText(secret);
-      if (file === undefined) return await out.write(out.isTerminal ? `${escapeText(text)}\n` : text);
-      await writeFile(file, text, { mode: 0o600, flag: 'wx' }).catch(refuseFile(file, 'cannot be created'));
-    },
-  }),
-  apiCommand('pillar set', {
-    ...PILLAR,
-    summary: 'give a plain pillar another value',
-    details: `${VALUE_DETAILS} A secret is changed with "pillar replace".`,
-    options: { ...TARGET_OPTIONS, ...PLAIN_VALUE_OPTION, ...VALUE_OPTIONS },
     examples: [
       [`pillar set motd --root --value '{"text":"hello","level":1}'`, 'a value on the command line'],
       ['pillar set vhosts --collection shop --value-file vhosts.yaml', 'a value from a file'],
+      ['pillar set postgres --collection shop --field port --value 5433', 'one field'],
+      [
+        'pillar set postgres --collection shop --field banner --ref motd',
+        'a field that follows another pillar',
+      ],
+      ['pillar set postgres --collection shop --field admin --generate password', 'a generated field'],
     ],
     calls: 'PUT /pillars/:pid',
-    body: async ({ options }, out) => ({ value: await readValue(out, options) }),
-    fields: pillarFields,
+    async run(session, given) {
+      const { options } = given;
+      const { field, secret, yes } = options;
+      if (options.hidden && options.visible) throw usageError('give --hidden or --visible, not both');
+      if (secret && field === undefined)
+        throw usageError('--secret goes with --field; a whole secret is changed with "pillar replace"');
+      const hidden = options.hidden || options.visible ? options.hidden : undefined;
+      const keys = field === undefined ? undefined : readPath(field);
+      const pillar = await readPillar(session, given);
+      const write = (outline: Value) => writeOutline(session, pillar, outline, { hidden, yes });
+      if (keys !== undefined) {
+        const before = outlineIn(pillar);
+        const content = await readContent(session.out, options);
+        const value = secret ? asSecretFields(session.out, content) : content;
+        refusePlainOverSecret(before, keys, value);
+        return await write(asUsage('--field', () => setField(before, keys, value)));
+      }
+      if (hidden !== undefined && contentOptionsIn(options).length === 0)
+        return await write(outlineIn(pillar));
+      const content = await readContent(session.out, options);
+      const value = plainOf(content);
+      if (isWholeSecret(pillar) && hidden === undefined && value !== undefined) {
+        // pillar-api refuses this, and records the attempt.
+        const answer = await session
+          .api()
+          .call('PUT /pillars/:pid', { ...requestFor(pillar), body: { value } });
+        return await show(session, answer, pillarFields);
+      }
+      if (holdsSecret(outlineIn(pillar)) && value !== undefined) throw plainOverOutline(pillar);
+      await write(content);
+    },
   }),
 ];
+
+/** A generated value counts with its parts, so that a public key can be read. @throws ColonnadeError */
+function fieldText(pillar: Pillar, field: string, isJson: boolean): string {
+  const delivered = mapMarkers(
+    outlineIn(pillar),
+    ({ tag, marker }) => (tag === '!generate' && madeBy(marker)) || marker,
+  );
+  const { value } = requireField(delivered, readPath(field));
+  const plain = plainOf(value);
+  if (plain !== undefined) return orderedText(plain);
+  return isJson ? orderedText(withoutState(value)) : outlineText(value);
+}
+
+function holdsSecret(outline: Value): boolean {
+  return markersIn(outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
+}
+
+/** @throws ColonnadeError `conflict` */
+function refusePlainOverSecret(before: Value, keys: readonly string[], value: Value): void {
+  if (tagOf(findField(before, keys)?.value) !== '!sealed' || plainOf(value) === undefined) return;
+  throw new ColonnadeError(
+    'conflict',
+    `${showPath(keys)} is a secret field: "colonnade pillar replace --field" changes it, and "colonnade pillar unseal --field" makes it plain`,
+  );
+}
+
+function plainOverOutline({ name }: Pillar): ColonnadeError {
+  return new ColonnadeError(
+    'conflict',
+    `${name} has secret fields, and the new value has none: give --field, mark them with !secret in YAML, or use "colonnade pillar edit"`,
+  );
+}

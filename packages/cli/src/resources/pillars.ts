@@ -138,18 +138,6 @@ export const PILLARS = [
     },
     fields: pillarFields,
   }),
-  apiCommand('pillar seal', {
-    ...PILLAR,
-    summary: 'make a plain pillar a secret',
-    details: 'The plain values of its history are removed for good.',
-    examples: [['pillar seal db_password --collection shop', 'by name and target']],
-    calls: 'POST /pillars/:pid/seal',
-    effect: ({ is_secret }, { args: { pillar } }) =>
-      is_secret
-        ? undefined
-        : { text: `the history of ${pillar} loses its plain values, for good`, isLoss: true },
-    fields: pillarFields,
-  }),
   defineCommand({
     path: 'pillar search',
     summary: 'find pillars across all scopes',
@@ -190,15 +178,6 @@ export const PILLARS = [
       };
       await showFound(session, 'POST /pillars/search', filter, limit);
     },
-  }),
-  apiCommand('pillar unseal', {
-    ...PILLAR,
-    summary: 'make a secret a plain pillar',
-    details: 'Every reader of the estate can then see the value. It needs the permission secret:reveal.',
-    examples: [['pillar unseal db_password --collection shop --yes', 'by name and target']],
-    asks: ({ pillar }) => `show the secret ${pillar} to all who may read the estate`,
-    calls: 'POST /pillars/:pid/unseal',
-    fields: pillarFields,
   }),
 ];
 

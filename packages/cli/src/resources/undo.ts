@@ -3,10 +3,19 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { allFields, pillarFields, show, targetText } from '../terminal/answers.ts';
+import type { Session } from '../session.ts';
+import {
+  allFields,
+  isWholeSecret,
+  type Pillar,
+  pillarFields,
+  show,
+  targetText,
+} from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { type Diff, diffLines } from './history.ts';
+import { pathsText, revivedBy } from './outline-losses.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, targetOf } from './target.ts';
 
 /** Commands that take a change of one pillar back. */
@@ -15,7 +24,7 @@ export const UNDO = [
     path: 'pillar restore',
     summary: 'restore an earlier value, or a deleted pillar',
     details:
-      'If several deleted pillars had this name and target, the one deleted last comes back. "pillar deleted" lists them.',
+      'If several deleted pillars had this name and target, the one deleted last comes back. "pillar deleted" lists them. It asks before it brings back an earlier secret field or generated value.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -24,6 +33,7 @@ export const UNDO = [
         help: 'the version, as "history" shows it (default for a deleted pillar: its last)',
       },
       ...IF_MATCH_OPTION,
+      ...YES_OPTION,
     },
     examples: [
       ['pillar restore motd --root --clock 42', 'an earlier value'],
@@ -34,12 +44,15 @@ export const UNDO = [
       const wanted = clock === undefined ? undefined : BigInt(countOf('clock', clock));
       const api = session.api();
       const params = { pid: await resolvePid(api, given, { orDeleted: true }) };
-      const present = etag ?? (await api.tryCall('GET /pillars/:pid', { params }))?.etag;
+      const pillar = await api.tryCall('GET /pillars/:pid', { params });
+      const present = etag ?? pillar?.etag;
       if (wanted === undefined && present !== undefined)
         throw usageError(
           'the pillar is not deleted: give --clock, or revert its last change with "pillar undo"',
         );
       const tick = wanted ?? (await api.call('GET /pillars/:pid/diff', { params })).to.clock;
+      const revival = pillar && (await findRevival(session, pillar, tick));
+      if (revival !== undefined) await confirm(revival, given.options.yes);
       const request = { params, body: { tick }, headers: conditionOn(present) };
       await show(session, await api.call('POST /pillars/:pid/restore', request), pillarFields);
     },
@@ -59,11 +72,14 @@ export const UNDO = [
       const api = session.api();
       const params = { pid: await resolvePid(api, given, { orDeleted: true }) };
       // Read before the diff, so that a later change makes the undo fail.
-      const headers = conditionOn((await api.tryCall('GET /pillars/:pid', { params }))?.etag);
+      const pillar = await api.tryCall('GET /pillars/:pid', { params });
+      const headers = conditionOn(pillar?.etag);
       const diff = await api.call('GET /pillars/:pid/diff', { params });
       const { question, post } = planUndo(diff);
       for (const line of ['the last change:', ...diffLines(diff)]) session.out.note(line);
-      await confirm(question, given.options.yes);
+      const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
+      const revival = isRestore ? await findRevival(session, pillar, diff.from.clock) : undefined;
+      await confirm(revival === undefined ? question : `${question}, and ${revival}`, given.options.yes);
       if (post !== undefined)
         return await show(
           session,
@@ -75,6 +91,15 @@ export const UNDO = [
     },
   }),
 ];
+
+/** The question about the secrets that a version would bring back. Undefined: there are none. */
+async function findRevival(session: Session, pillar: Pillar, clock: bigint): Promise<string | undefined> {
+  const params = { pid: pillar.pid, tick: String(clock) };
+  const version = await session.api().tryCall('GET /pillars/:pid/versions/:tick', { params });
+  const revived = revivedBy(version?.outline ?? null, pillar.outline ?? null);
+  if (revived.length === 0) return undefined;
+  return `bring back the earlier secret at ${pathsText(revived)}, which may be exposed or overdue`;
+}
 
 type Reverting = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;
 type Post = { [Name in Reverting]: { name: Name; body: Body<Name> } }[Reverting];
@@ -92,7 +117,11 @@ function planUndo({ from, to }: Diff): Undo {
   if (to.op === 'delete') return { question: `bring ${name} back`, post: restore(to) };
   if (to.op === 'create' || from.op === 'delete') return { question: `delete ${name}` };
   if (from.clock === to.clock) throw refuse('the history has no earlier version');
-  if (from.is_secret !== to.is_secret)
+  if (to.hidden !== undefined && from.purged)
+    throw refuse('the earlier value is purged; "colonnade pillar unseal --field" makes a secret field plain');
+  if (to.hidden !== undefined && isWholeSecret(from))
+    throw refuse('it was a whole secret; delete the pillar, and create it again with --secret');
+  if (isWholeSecret(from) !== isWholeSecret(to))
     throw refuse(`use "colonnade pillar ${to.is_secret ? 'unseal' : 'seal'}"`);
   if (name === oldName && from.pillarenv === to.pillarenv)
     return { question: `give ${name} its value of clock ${from.clock}`, post: restore(from) };

@@ -1,10 +1,12 @@
 import type { Answer, Item, Request } from '@colonnade/api-client';
 import { LIMITS, type OperationName } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { markersIn } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import type { Session } from '../session.ts';
 import { escapeLine } from './escape.ts';
 import { countOf } from './option-values.ts';
+import { outlineText } from './outline-text.ts';
 import type { Column } from './table.ts';
 
 export type Pillar = Answer<'GET /pillars/:pid'>;
@@ -20,15 +22,18 @@ export function textOf(value: Value | undefined): string {
   return value.every((one) => typeof one === 'string') ? value.join(', ') : orderedText(value);
 }
 
-/** Titles, and below each a field of the row, a number aligned to the right, or a text made from the row. */
+type Cell<Row> = (row: Row) => string;
+
+/** Titles, and below each a field of the row, a number aligned to the right, a text made from the row, or one with another form in CSV. */
 export type Columns<Row> = Readonly<
-  Record<string, keyof Row | { right: keyof Row } | ((row: Row) => string)>
+  Record<string, keyof Row | { right: keyof Row } | Cell<Row> | { of: Cell<Row>; csv: Cell<Row> }>
 >;
 
 /** Columns as a table takes them. */
 function columnsOf<Row>(columns: Columns<Row>): Column<Row>[] {
   return Object.entries(columns).map(([title, cell]) => {
     if (typeof cell === 'function') return { title, of: cell };
+    if (typeof cell === 'object' && 'csv' in cell) return { title, ...cell };
     if (typeof cell === 'object')
       return { title, of: (row) => textOf(row[cell.right] as Value), align: 'right' };
     return { title, of: (row) => textOf(row[cell] as Value) };
@@ -43,21 +48,37 @@ export function showTable<Row>(
   return out.table(columnsOf(columns)).add(rows);
 }
 
-/** The value of a pillar: JSON, so that `"1"` is not `1`. */
-export function valueText({ value, is_secret }: Partial<Pick<Pillar, 'value' | 'is_secret'>>): string {
+/** Whether a pillar or version is encrypted with its keys. One with an outline always has `hidden`. */
+export function isWholeSecret({ is_secret, hidden }: Pick<Pillar, 'is_secret' | 'hidden'>): boolean {
+  return is_secret && hidden === undefined;
+}
+
+/** The value of a pillar: JSON, so that `"1"` is not `1`. An outline has tags. */
+export function valueText({
+  value,
+  is_secret,
+  outline,
+  hidden,
+}: Partial<Pick<Pillar, 'value' | 'is_secret' | 'outline' | 'hidden'>>): string {
+  if (outline !== undefined) return `${hidden ? '(hidden) ' : ''}${outlineText(outline)}`;
   return is_secret === true ? textOf(value) : orderedText(value ?? null);
 }
 
-export function secretText({ is_secret }: Pick<Pillar, 'is_secret'>): string {
-  return is_secret ? 'yes' : 'no';
+export function secretText({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outline'>): string {
+  if (outline === undefined) return is_secret ? 'yes' : 'no';
+  return markersIn(outline).some(({ tag }) => /^!(?:sealed|generate|secret)/u.test(tag)) ? 'fields' : 'no';
 }
 
+/** CSV masks an outline, since an import would store its tags as text. */
 export const PILLAR_COLUMNS: Columns<Pillar> = {
   PID: 'pid',
   TARGET: targetText,
   NAME: 'name',
-  SECRET: secretText,
-  VALUE: valueText,
+  SECRET: {
+    of: secretText,
+    csv: (pillar) => (pillar.outline === undefined ? secretText(pillar) : 'outline'),
+  },
+  VALUE: { of: valueText, csv: ({ value, is_secret }) => valueText({ value, is_secret }) },
   BY: 'updated_by',
   CHANGED: 'updated_at',
 };

@@ -5,6 +5,7 @@ import { ColonnadeError, hasEncMarker, LIMITS } from '@colonnade/contracts';
 import {
   asJson,
   asJsonOrText,
+  asOutlineYaml,
   asText,
   asYaml,
   describeOmission,
@@ -12,19 +13,21 @@ import {
   describeValue,
   doubtName,
   isMapping,
+  type Respelling,
   readTyped,
   type Typed,
   type Value,
   ValueError,
 } from '@colonnade/value';
+import { isInSecret, markerOf, markersIn, outlineOf, plainOf } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import { refusal, refuseFile, usageError } from '../errors.ts';
 import { readPrivate } from '../host/profiles.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
 
-const FORMATS = { json: asJson, yaml: asYaml, text: asText };
-type FormatName = keyof typeof FORMATS;
+const FORMATS = { json: asJson, yaml: asOutlineYaml, text: asText };
+type FormatName = keyof typeof FORMATS | 'binary';
 type NamedValue = { name: string; value: Value; is_secret: boolean };
 type Notes = Pick<Output, 'note'>;
 
@@ -33,7 +36,7 @@ export const VALUE_OPTIONS = {
   'value-file': { value: 'FILE', help: 'read the value from a file; "-": from standard input' },
   as: {
     value: 'FORMAT',
-    choices: ['json', 'yaml', 'text'] as const,
+    choices: ['json', 'yaml', 'text', 'binary'] as const,
     help: 'format of the input (default: by the file’s ending; else text for a secret, and JSON or text for a plain pillar)',
   },
 } satisfies Record<string, OptionSpec>;
@@ -61,7 +64,7 @@ export type ValueOptions = {
 const MOST_POINTED_OUT = 10;
 
 /**
- * Reads the value of a pillar, and points out what is stored otherwise than it was written.
+ * Reads the value of a pillar as an outline, and points out what is stored otherwise than it was written.
  * @param mayBeEmpty empty input is only pointed out, since it replaces nothing
  * @throws ColonnadeError `misconfigured` (nowhere to read from) | `too_large` | `value_invalid` with the place of the fault
  */
@@ -82,7 +85,8 @@ export async function readValue(
       throw new ColonnadeError('value_invalid', `${where} is empty, so nothing was stored; ${how}`);
     out.note(`warning: ${where} is empty`);
   }
-  pointOut(out, where, typed, isSecret);
+  if (isSecret) pointOut(out, where, typed, true);
+  else pointOutOutline(out, where, typed);
   const isCut = format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
   if (isCut && where === options['value-file']) out.note(`${where} has one line; its line end is left out`);
   return value;
@@ -117,17 +121,26 @@ export function formatOfFile(file: string): FormatName | undefined {
   return /\.txt$/iu.test(file) ? 'text' : undefined;
 }
 
-/** @param format undefined: JSON or text @throws ColonnadeError `value_invalid` | `too_large` */
+/** Gives an outline. @param format undefined: JSON or text @throws ColonnadeError `value_invalid` | `too_large` */
 function parseInput(input: string | Buffer, format: FormatName | undefined, where: string): Typed {
   const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
+  if (format === 'binary') return readBytes(Buffer.from(input), where);
   try {
-    return readTyped(input, format === undefined ? asJsonOrText : FORMATS[format], limits);
+    const typed = readTyped(input, format === undefined ? asJsonOrText : FORMATS[format], limits);
+    return format === 'yaml' ? typed : { ...typed, value: outlineOf(typed.value) };
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
     if (Buffer.byteLength(input) > limits.maxBytes) throw tooLarge(where);
+    if (!isUtf8(Buffer.from(input))) throw asInvalid(thrown, where, ' (to store its bytes: --as binary)');
     const mayBeText = format !== 'yaml' && (thrown.code === 'syntax' || thrown.code === 'number_range');
     throw asInvalid(thrown, where, mayBeText ? ' (for plain text: --as text)' : '');
   }
+}
+
+function readBytes(bytes: Buffer, where: string): Typed {
+  const base64 = bytes.toString('base64');
+  if (base64.length > LIMITS.valueBytes) throw tooLarge(`${where}, in base64,`);
+  return { value: markerOf('!binary', base64), respellings: [], isEmpty: bytes.length === 0 };
 }
 
 function tooLarge(where: string): ColonnadeError {
@@ -153,6 +166,27 @@ export function pointOut(
   }
   if (found.length > MOST_POINTED_OUT)
     out.note(`warning: ${where}: ${found.length - MOST_POINTED_OUT} more of that kind`);
+}
+
+/** As `pointOut`, for an outline: only its `!secret` fields are secret. */
+export function pointOutOutline(
+  out: Notes,
+  where: string,
+  { value, respellings, omissions = [] }: Typed,
+): void {
+  const isSecret = ({ path }: Pick<Respelling, 'path'>) => isInSecret(value, path);
+  pointOut(out, where, { respellings: respellings.filter((one) => !isSecret(one)) }, false);
+  pointOut(
+    out,
+    where,
+    { respellings: respellings.filter(isSecret), omissions: omissions.filter(isSecret) },
+    true,
+  );
+  const [lookalike] = markersIn(plainOf(value) ?? null);
+  if (lookalike !== undefined)
+    out.note(
+      `warning: ${where}: the key "${lookalike.tag}" is stored as an ordinary, readable key; only a tag in YAML makes a marker`,
+    );
 }
 
 /** Warns of a name that looks like another name. */
@@ -210,9 +244,15 @@ export async function readDocument(file: string, out?: Notes): Promise<Value> {
   return value;
 }
 
-function parseDocument(file: string, text: string | Buffer): Typed {
+/** As `readDocument`, but YAML may have tags. @returns `isOutline`: it is YAML, and `value` is its outline */
+export async function readTaggedDocument(file: string): Promise<{ value: Value; isOutline: boolean }> {
+  const { value } = parseDocument(file, await readInput(file), asOutlineYaml);
+  return { value, isOutline: formatOfFile(file) !== 'json' };
+}
+
+function parseDocument(file: string, text: string | Buffer, yaml = asYaml): Typed {
   try {
-    return readTyped(text, formatOfFile(file) === 'json' ? asJson : asYaml);
+    return readTyped(text, formatOfFile(file) === 'json' ? asJson : yaml);
   } catch (thrown) {
     throw asInvalid(thrown, file);
   }

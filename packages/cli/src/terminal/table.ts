@@ -4,6 +4,8 @@ import { escapeLine } from './escape.ts';
 export type Column<Row> = {
   title: string;
   of: (row: Row) => string;
+  /** What CSV has instead. */
+  csv?: (row: Row) => string;
   align?: 'right';
 };
 

@@ -100,3 +100,11 @@ export function sealScalars(outline: Value): Value {
   if (isMarker(outline)) return outline;
   return objectOf(entriesOf(outline).map(([key, value]) => [key, sealScalars(value)]));
 }
+
+/** Whether a path of the YAML reader leads to a `!secret`, or into one. */
+export function isInSecret(outline: Value, path: readonly Step[] = []): boolean {
+  if (isMarker(outline)) return tagOf(outline) === '!secret';
+  const [step, ...rest] = path;
+  if (step === undefined || typeof outline !== 'object' || outline === null) return false;
+  return isInSecret(memberOf(outline, step) ?? null, rest);
+}

@@ -3,6 +3,7 @@ export { checkOutline } from './check.ts';
 export {
   type Found,
   findField,
+  isInSecret,
   mapMarkers,
   markersIn,
   memberOf,

@@ -1,0 +1,49 @@
+import { type ExplainedField, SECRET_MASK } from '@colonnade/contracts';
+import { isPlainText } from '@colonnade/value';
+import { tagOf, writeReference } from '@colonnade/value/outline';
+import { outlineText } from '../terminal/outline-text.ts';
+
+/** A longer value, such as a certificate, does not widen its column. */
+const MAX_COLUMN = 40;
+
+/** A row for each field of a key: its path, what the minion gets, and where that comes from. */
+export function fieldRows(name: string, fields: readonly ExplainedField[]): string[] {
+  const rows = fields.map((field) => ({
+    path: pathText(name, field.path),
+    value: fieldValue(field),
+    source: sourceText(field),
+  }));
+  const widthOf = (cell: 'path' | 'value') =>
+    rows.reduce((most, { [cell]: { length } }) => (length > MAX_COLUMN ? most : Math.max(most, length)), 0);
+  const [paths, values] = [widthOf('path'), widthOf('value')];
+  return rows.map(({ path, value, source }) => `${path.padEnd(paths)}  ${value.padEnd(values)}  ${source}`);
+}
+
+function pathText(name: string, path: string): string {
+  return path === '' ? writeReference(name) : `${writeReference(name)}:${path}`;
+}
+
+/** Text has quotes only where it could be taken for something else. */
+function fieldValue({ value, is_secret, fault }: ExplainedField): string {
+  if (fault !== undefined) return '(broken)';
+  if (is_secret && value === SECRET_MASK) return SECRET_MASK;
+  const isBare = typeof value === 'string' && /^[\w/](?:[ -~]*[!-~])?$/u.test(value) && isPlainText(value);
+  return isBare ? value : outlineText(value);
+}
+
+function sourceText({ from, marker, refers_to: targets = [], fault }: ExplainedField): string {
+  const named = targets.map(
+    ({ name, path, from }) => `${pathText(name, path)}${from.length === 0 ? '' : ` in ${scopesText(from)}`}`,
+  );
+  const parts = [
+    scopesText(from),
+    ...(tagOf(marker) === '!generate' ? ['generated'] : []),
+    ...(named.length === 0 ? [] : [`from ${named.join(', ')}`]),
+  ];
+  return `${parts.join(', ')}${fault === undefined ? '' : `: ${fault}`}`;
+}
+
+/** `collection:db;user:ann` is `collection db`. */
+function scopesText(environments: readonly string[]): string {
+  return environments.map((one) => one.replace(/^([a-z]+)(?:_id)?:([^;]*).*$/su, '$1 $2')).join(' and ');
+}

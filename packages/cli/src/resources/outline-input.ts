@@ -1,0 +1,133 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { objectOf, type Value, ValueError, type ValueObject, valueFromSaltYaml } from '@colonnade/value';
+import {
+  contentOf,
+  type Found,
+  mapMarkers,
+  markerOf,
+  markersIn,
+  parsePath,
+  plainOf,
+  sealScalars,
+  showPath,
+  writePath,
+} from '@colonnade/value/outline';
+import type { OptionSpec, Options } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { readValue, type ValueOptions } from '../terminal/input.ts';
+import type { Output } from '../terminal/output.ts';
+import { askHiddenTwice, canAsk } from '../terminal/prompt.ts';
+
+/** Each of these gives the marker of its name, in place of a value. */
+export const MARKER_OPTIONS = {
+  ref: { value: 'PATH', help: 'a reference to the value at this path, such as db:host' },
+  text: { value: 'TEXT', help: `a text in which each \${PATH} is filled in` },
+  'secret-ref': { value: 'PATH', help: 'as --ref, and the target may hold secrets' },
+  'secret-text': { value: 'TEXT', help: 'as --text, and the targets may be secrets; TEXT stays readable' },
+  generate: {
+    value: 'TYPE',
+    help: 'a secret that Colonnade makes: password, ssh-key, or a recipe such as {type: password, length: 40}',
+  },
+} satisfies Record<string, OptionSpec>;
+
+export const FIELD_OPTION = {
+  field: { value: 'PATH', help: 'only this field: keys or list positions, joined by colons' },
+} satisfies Record<string, OptionSpec>;
+
+type MarkerName = keyof typeof MARKER_OPTIONS;
+type ContentOptions = ValueOptions & Options<typeof MARKER_OPTIONS> & { secret: boolean };
+
+const MARKER_NAMES = Object.keys(MARKER_OPTIONS) as MarkerName[];
+const VALUE_NAMES = ['value', 'value-file', 'as', 'secret'] as const;
+
+/** The options that were given about the new content. */
+export function contentOptionsIn(options: ContentOptions): string[] {
+  return [...MARKER_NAMES, ...VALUE_NAMES].filter((name) => (options[name] ?? false) !== false);
+}
+
+/**
+ * The outline that the options or the input give.
+ * @throws ColonnadeError `misconfigured` | `too_large` | `value_invalid`
+ */
+export async function readContent(out: Output, options: ContentOptions, mayBeEmpty = false): Promise<Value> {
+  const name = MARKER_NAMES.find((one) => options[one] !== undefined);
+  if (name === undefined) return await readValue(out, options, { isSecret: options.secret, mayBeEmpty });
+  const other = contentOptionsIn(options).find((one) => one !== name);
+  if (other !== undefined) throw usageError(`give --${name} or --${other}, not both`);
+  const text = options[name] ?? '';
+  return markerOf(`!${name}`, name === 'generate' ? readRecipe(text) : text);
+}
+
+function readRecipe(text: string): Value {
+  if (!text.startsWith('{')) return objectOf([['type', text]]);
+  return asUsage('--generate', () => valueFromSaltYaml(text));
+}
+
+/** The keys of a path on the command line. @throws ColonnadeError `misconfigured` */
+export function readPath(path: string, option = '--field'): string[] {
+  return asUsage(option, () => parsePath(path));
+}
+
+/** Names the option in a ValueError of `work`. @throws ColonnadeError `misconfigured` */
+export function asUsage<Result>(option: string, work: () => Result): Result {
+  try {
+    return work();
+  } catch (thrown) {
+    throw thrown instanceof ValueError ? usageError(`${option}: ${thrown.message}`) : thrown;
+  }
+}
+
+/** A secret that cannot be encrypted as a whole, with each scalar as a secret field. */
+export function asSecretFields(out: Output, outline: Value): Value {
+  const sealed = sealScalars(outline);
+  if (markersIn(sealed).some(({ path }) => path.length > 0))
+    out.note('warning: each field is encrypted by itself, and the keys stay readable');
+  return sealed;
+}
+
+/** The `value` or `outline` of a new pillar. @throws as `askForSecrets` */
+export async function newContent(
+  out: Output,
+  content: Value,
+  { secret, hidden }: Record<'secret' | 'hidden', boolean>,
+): Promise<{ value: Value; is_secret: boolean } | { outline: Value; hidden: boolean }> {
+  const value = hidden ? undefined : plainOf(content);
+  if (value !== undefined) return { value, is_secret: secret };
+  return { outline: await askForSecrets(secret ? asSecretFields(out, content) : content, null), hidden };
+}
+
+/**
+ * Asks for the text of each empty `!secret` that keeps no stored field.
+ * @throws ColonnadeError `misconfigured` without a terminal | `value_invalid`
+ */
+export async function askForSecrets(outline: Value, stored: Value): Promise<Value> {
+  const kept = new Set(
+    markersIn(stored).flatMap((found) =>
+      found.tag === '!sealed' && !isInList(found) ? [writePath(found.path)] : [],
+    ),
+  );
+  const typed = new Map<string, ValueObject>();
+  for (const found of markersIn(outline)) {
+    const path = writePath(found.path);
+    if (found.tag !== '!secret' || contentOf(found.marker) !== null) continue;
+    if (isInList(found) || !kept.has(path)) typed.set(path, markerOf('!secret', await askForSecret(found)));
+  }
+  return mapMarkers(outline, ({ path, marker }) => typed.get(writePath(path)) ?? marker);
+}
+
+async function askForSecret(found: Found): Promise<string> {
+  const path = showPath(found.path);
+  if (!canAsk()) {
+    const how = isInList(found)
+      ? 'in a list, keep a field with the !sealed ID that "pillar get" shows, or write !secret TEXT'
+      : 'no secret field is stored there, so write !secret TEXT';
+    throw usageError(`the !secret at ${path} is empty, and there is no terminal to ask on; ${how} in a file`);
+  }
+  const text = await askHiddenTwice(`Secret for ${path}`);
+  if (text.trim() !== '') return text;
+  throw new ColonnadeError('value_invalid', `the secret for ${path} is empty, so nothing was stored`);
+}
+
+function isInList({ path }: Found): boolean {
+  return path.some((step) => typeof step === 'number');
+}

@@ -1,0 +1,108 @@
+import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { describeValue, type Value, type ValueObject } from '@colonnade/value';
+import {
+  contentOf,
+  findField,
+  markersIn,
+  outlineOf,
+  plainOf,
+  type Step,
+  showPath,
+  tagOf,
+  withoutState,
+} from '@colonnade/value/outline';
+import { conditionOn } from '../api-command.ts';
+import type { Session } from '../session.ts';
+import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { confirmLoss } from '../terminal/losses.ts';
+import type { Output } from '../terminal/output.ts';
+import { confirm } from '../terminal/prompt.ts';
+import { askForSecrets } from './outline-input.ts';
+import { lossesOf, pathsText, recipesOnlyIn, sealsPlainValue } from './outline-losses.ts';
+import { resolvePid, type TargetOptions } from './target.ts';
+
+/** The pillar that a command names. Its `etag` is that of --if-match, if that is given. @throws ColonnadeError */
+export async function readPillar(
+  session: Session,
+  given: { args: { pillar: string }; options: TargetOptions & { 'if-match'?: string | undefined } },
+): Promise<Pillar> {
+  const pid = await resolvePid(session.api(), given);
+  const pillar = await session.api().call('GET /pillars/:pid', { params: { pid } });
+  return { ...pillar, pid, etag: given.options['if-match'] ?? pillar.etag };
+}
+
+/** What a change of this pillar sends beside its body. */
+export function requestFor({ pid, etag }: Pillar) {
+  return { params: { pid }, headers: conditionOn(etag) };
+}
+
+/** The outline of a pillar, also of a plain one. @throws ColonnadeError `secret_immutable` for a whole secret */
+export function outlineIn(pillar: Pillar): Value {
+  if (!isWholeSecret(pillar)) return pillar.outline === undefined ? outlineOf(pillar.value) : pillar.outline;
+  throw new ColonnadeError(
+    'secret_immutable',
+    `${pillar.name} is encrypted as a whole, so it has no fields: "colonnade pillar unseal --except PATH" keeps only the named fields secret`,
+  );
+}
+
+/** @throws ColonnadeError `not_found` */
+export function requireField(outline: Value, keys: readonly string[]): { path: Step[]; value: Value } {
+  const found = findField(outline, keys);
+  if (found !== undefined) return found;
+  throw new ColonnadeError(
+    'not_found',
+    `the pillar has no field ${showPath(keys)}: write its keys from the top, joined by colons`,
+  );
+}
+
+type Write = {
+  /** Undefined: as it is. */
+  hidden?: boolean | undefined;
+  yes: boolean;
+};
+
+/**
+ * Stores an outline, and shows the pillar. It first asks for empty secrets, and about what would be lost. A plain pillar
+ * that stays plain is sent as a value, which every pillar-api takes.
+ * @throws ColonnadeError
+ */
+export async function writeOutline(
+  session: Session,
+  pillar: Pillar,
+  wanted: Value,
+  { hidden, yes }: Write,
+): Promise<void> {
+  const { out } = session;
+  const before = isWholeSecret(pillar) ? null : outlineIn(pillar);
+  const losses = lossesOf(before, wanted);
+  if (losses.length > 0) await confirm(`drop ${losses.join(', and ')}`, yes);
+  const outline = withoutState(await askForSecrets(wanted, before));
+  if (sealsPlainValue(before, outline)) await confirmLoss(out, historyLoss(pillar.name), yes);
+  const value = pillar.is_secret || hidden ? undefined : plainOf(outline);
+  const request = requestFor(pillar);
+  const answer = await (value === undefined
+    ? session.api().call('PUT /pillars/:pid/outline', { ...request, body: { outline, hidden } })
+    : session.api().call('PUT /pillars/:pid', { ...request, body: { value } }));
+  await show(session, answer, pillarFields);
+  describeFields(out, outline, before);
+}
+
+export function historyLoss(name: string) {
+  return { text: `the history of ${name} loses its plain values, for good`, isLoss: true };
+}
+
+/** Says what each written secret field is without showing it, and where a value is generated. */
+export function describeFields(out: Output, sent: Value, before: Value): void {
+  for (const { path, marker } of markersIn(sent).filter(({ tag }) => tag === '!secret')) {
+    const content = contentOf(marker);
+    const what = path.length === 0 ? 'the secret' : `the secret field ${showPath(path)}`;
+    out.note(content === null ? `${what} stays as it is` : `${what} is saved: ${describeScalar(content)}`);
+  }
+  const made = recipesOnlyIn(sent, before);
+  if (made.length > 0) out.note(`newly generated: ${pathsText(made)}`);
+}
+
+function describeScalar(scalar: Value): string {
+  if (tagOf(scalar) !== '!binary') return tagOf(scalar) === '!int' ? 'number' : describeValue(scalar);
+  return `binary, ${quantity(Buffer.byteLength(String(contentOf(scalar as ValueObject)), 'base64'), 'byte')}`;
+}

@@ -1,0 +1,159 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import {
+  mapMarkers,
+  markersIn,
+  outlineOf,
+  type Step,
+  sealScalars,
+  setField,
+  showPath,
+  writePath,
+} from '@colonnade/value/outline';
+import { IF_MATCH_OPTION } from '../api-command.ts';
+import { defineCommand } from '../command.ts';
+import type { Session } from '../session.ts';
+import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
+import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { FIELD_OPTION, readPath } from './outline-input.ts';
+import { pathsText } from './outline-losses.ts';
+import {
+  historyLoss,
+  outlineIn,
+  readPillar,
+  requestFor,
+  requireField,
+  writeOutline,
+} from './outline-write.ts';
+import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
+
+type Keys = readonly string[];
+
+const READERS = 'to all who may read the estate';
+
+/** What makes a stored value secret, or plain. */
+export const PILLAR_SEALING = [
+  defineCommand({
+    path: 'pillar seal',
+    summary: 'make a plain pillar, or one of its fields, a secret',
+    details:
+      'The plain values of its history are removed for good. If the field is a mapping or list, each value in it becomes a secret field.',
+    args: PILLAR_ARGUMENT,
+    options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...IF_MATCH_OPTION, ...LOSS_OPTION },
+    examples: [
+      ['pillar seal db_password --collection shop', 'by name and target'],
+      ['pillar seal postgres --collection shop --field user', 'one field; the others stay readable'],
+    ],
+    calls: 'POST /pillars/:pid/seal',
+    async run(session, given) {
+      const { field, yes } = given.options;
+      const pillar = await readPillar(session, given);
+      if (field !== undefined)
+        return await writeOutline(session, pillar, sealField(outlineIn(pillar), readPath(field)), { yes });
+      if (pillar.outline !== undefined) throw needsField(pillar, 'seal');
+      const tell = () =>
+        confirmLoss(session.out, pillar.is_secret ? undefined : historyLoss(given.args.pillar), yes);
+      if (canAsk()) await tell();
+      const answer = await session.api().call('POST /pillars/:pid/seal', requestFor(pillar));
+      // A request that is refused loses nothing, so a script is warned afterwards.
+      if (!canAsk()) await tell();
+      await show(session, answer, pillarFields);
+    },
+  }),
+  defineCommand({
+    path: 'pillar unseal',
+    summary: 'make a secret, or a secret field, plain',
+    details:
+      'Every reader of the estate can then see the value. It needs the permission secret:reveal. With --except, a whole secret gets secret fields in one write, so these are never stored readable.',
+    args: PILLAR_ARGUMENT,
+    options: {
+      ...TARGET_OPTIONS,
+      ...FIELD_OPTION,
+      except: { value: 'PATH', repeat: true, help: 'keep this field secret; repeatable' },
+      ...IF_MATCH_OPTION,
+      ...YES_OPTION,
+    },
+    examples: [
+      ['pillar unseal db_password --collection shop --yes', 'by name and target'],
+      ['pillar unseal postgres --collection shop --field password --yes', 'one secret field'],
+      ['pillar unseal db --collection shop --except password --yes', 'all of a whole secret but one field'],
+    ],
+    calls: 'POST /pillars/:pid/unseal',
+    async run(session, given) {
+      const { field, yes } = given.options;
+      const except = given.options.except.map((path) => readPath(path, '--except'));
+      const pillar = await readPillar(session, given);
+      if (field === undefined && except.length === 0) {
+        if (pillar.outline !== undefined) throw needsField(pillar, 'unseal');
+        await confirm(`show the secret ${given.args.pillar} ${READERS}`, yes);
+        const answer = await session.api().call('POST /pillars/:pid/unseal', requestFor(pillar));
+        return await show(session, answer, pillarFields);
+      }
+      const outline = await (field === undefined && isWholeSecret(pillar)
+        ? openWhole(session, pillar, except, yes)
+        : openFields(session, pillar, readPath(field ?? ''), except, yes));
+      await writeOutline(session, pillar, outline, { yes: true });
+    },
+  }),
+];
+
+function needsField({ name }: Pillar, verb: string): ColonnadeError {
+  return new ColonnadeError(
+    'conflict',
+    `${name} has an outline: "colonnade pillar ${verb} --field PATH" ${verb}s one field, and --field '' all`,
+  );
+}
+
+/** @throws ColonnadeError `not_found` | `conflict` */
+function sealField(outline: Value, keys: Keys): Value {
+  const sealed = sealScalars(requireField(outline, keys).value);
+  if (markersIn(sealed).some(({ tag }) => tag === '!secret')) return setField(outline, keys, sealed);
+  throw new ColonnadeError(
+    'conflict',
+    `${showPath(keys)} has no plain value to seal: it is empty, a secret already, or a reference`,
+  );
+}
+
+/** The outline of a whole secret in which only the excepted fields are secret. */
+async function openWhole(session: Session, pillar: Pillar, except: Keys[], yes: boolean): Promise<Value> {
+  const kept = pathsText(except.map((path) => ({ path })));
+  await confirm(`show all of the secret ${pillar.name} but ${kept} ${READERS}`, yes);
+  const { value } = await session.api().call('POST /pillars/:pid/reveal', { params: { pid: pillar.pid } });
+  const opened = outlineOf(value);
+  return except.reduce(
+    (outline, keys) => setField(outline, keys, sealScalars(requireField(opened, keys).value)),
+    opened,
+  );
+}
+
+/** The outline with the secret fields at and below a path opened. Only these are revealed. */
+async function openFields(
+  session: Session,
+  pillar: Pillar,
+  keys: Keys,
+  except: Keys[],
+  yes: boolean,
+): Promise<Value> {
+  const outline = outlineIn(pillar);
+  const below = (top: Keys) => {
+    const steps = requireField(outline, top).path;
+    return (path: readonly Step[]) => steps.every((step, i) => path[i] === step);
+  };
+  const [isNamed, exceptions] = [below(keys), except.map(below)];
+  const fields = markersIn(outline).filter(
+    ({ tag, path }) => tag === '!sealed' && isNamed(path) && !exceptions.some((holds) => holds(path)),
+  );
+  if (fields.length === 0)
+    throw new ColonnadeError(
+      'conflict',
+      `${showPath(keys, pillar.name)} has no secret field to unseal; "colonnade pillar get" shows each as !sealed`,
+    );
+  await confirm(`show ${pathsText(fields)} of ${pillar.name} ${READERS}`, yes);
+  const opened = new Map<string, Value>();
+  for (const field of fields.map(({ path }) => writePath(path))) {
+    const request = { params: { pid: pillar.pid }, query: { field } };
+    opened.set(field, (await session.api().call('POST /pillars/:pid/reveal', request)).value);
+  }
+  return mapMarkers(outline, ({ path, marker }) => opened.get(writePath(path)) ?? marker);
+}

@@ -1,0 +1,155 @@
+import { writeFile } from 'node:fs/promises';
+import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
+import {
+  describeValue,
+  nameType,
+  orderedText,
+  typeOfValue,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import {
+  contentOf,
+  isScalarTag,
+  markersIn,
+  plainOf,
+  sealScalars,
+  setField,
+  showPath,
+  tagOf,
+} from '@colonnade/value/outline';
+import { apiCommand, IF_MATCH_OPTION } from '../api-command.ts';
+import { defineCommand } from '../command.ts';
+import { refuseFile } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { escapeText } from '../terminal/escape.ts';
+import { readValue, SECRET_DETAILS, VALUE_OPTIONS, type ValueOptions } from '../terminal/input.ts';
+import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
+import { outlineText } from '../terminal/outline-text.ts';
+import { confirm } from '../terminal/prompt.ts';
+import { asSecretFields, FIELD_OPTION, readPath } from './outline-input.ts';
+import { outlineIn, readPillar, requestFor, requireField, writeOutline } from './outline-write.ts';
+import { inOldType, refuseJsonAsText, typeWarning } from './secret-type.ts';
+import { PILLAR, PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
+
+type ReplaceOptions = ValueOptions & { yes: boolean };
+
+/** What shows or replaces a secret, or a secret field. */
+export const PILLAR_SECRETS = [
+  defineCommand({
+    path: 'pillar replace',
+    summary: 'replace the value of a secret in one step',
+    details: `The secret keeps its pid and target. A whole secret keeps its type if the input is JSON of that type. A field becomes text, unless --as or the file’s ending names another format. ${SECRET_DETAILS}`,
+    args: PILLAR_ARGUMENT,
+    options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
+    examples: [
+      ['pillar replace db_password --collection shop', 'asked for and not shown'],
+      ['pillar replace tls_key --collection shop --value-file tls.key', 'a text from a file'],
+      ['pillar replace db --collection shop --value-file db.yaml', 'a mapping from a file'],
+      ['pillar replace postgres --collection shop --field password', 'one secret field'],
+    ],
+    async run(session, given) {
+      const { field } = given.options;
+      const keys = readPath(field ?? '');
+      const pillar = await readPillar(session, given);
+      if (field !== undefined || pillar.outline !== undefined)
+        return await replaceField(session, pillar, keys, given.options);
+      if (!pillar.is_secret) throw new ColonnadeError('conflict', 'this pillar is not a secret');
+      await replaceWhole(session, pillar, given.options);
+    },
+  }),
+  apiCommand('pillar reveal', {
+    ...PILLAR,
+    summary: 'show the value of a secret',
+    details:
+      'The audit log records every reveal. Text is printed as it is, and a pipe gets no added newline. Bytes go into a pipe or file as they are; a terminal shows them in base64. Other values are printed as JSON. References are not followed.',
+    options: {
+      ...TARGET_OPTIONS,
+      ...FIELD_OPTION,
+      'output-file': { value: 'FILE', help: 'write it to a new file of mode 0600 instead' },
+    },
+    examples: [
+      ['pillar reveal db_password --collection shop', 'on the terminal'],
+      ['pillar reveal tls_key --collection shop --output-file tls.key', 'into a private file'],
+      ['pillar reveal postgres --collection shop --field password', 'one secret field'],
+    ],
+    calls: 'POST /pillars/:pid/reveal',
+    query: ({ options: { field } }) => ({ field }),
+    async shows(session, answer, { options: { 'output-file': file } }) {
+      const { out, json } = session;
+      if (json && file === undefined) return await out.json(answer);
+      const isShown = file === undefined && out.isTerminal;
+      const secret = json ? orderedText(answer) : await printedSecret(session, answer, isShown);
+      if (file === undefined) return await out.write(isShown ? `${escapeText(String(secret))}\n` : secret);
+      await writeFile(file, secret, { mode: 0o600, flag: 'wx' }).catch(refuseFile(file, 'cannot be created'));
+    },
+  }),
+];
+
+/** @param isShown it goes to a terminal, which gets no raw bytes */
+async function printedSecret(
+  session: Session,
+  { pid, value }: { pid: string; value: Value },
+  isShown: boolean,
+): Promise<string | Buffer> {
+  if (typeof value === 'string') return value;
+  if (!isScalarTag(tagOf(value))) return orderedText(value);
+  // In a whole secret, a key such as "!binary" is an ordinary key.
+  const { outline } = await session.api().call('GET /pillars/:pid', { params: { pid } });
+  if (outline === undefined) return orderedText(value);
+  if (isShown || tagOf(value) === '!int') return outlineText(value);
+  return Buffer.from(String(contentOf(value as ValueObject)), 'base64');
+}
+
+async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOptions): Promise<void> {
+  const [api, request] = [session.api(), requestFor(pillar)];
+  // Asked for only when there is something to replace.
+  const read = await readValue(session.out, options, { isSecret: true });
+  const typed = plainOf(read);
+  if (typed === undefined) {
+    await confirm(`turn the whole secret ${pillar.name} into secret fields`, options.yes);
+    return await writeOutline(session, pillar, asSecretFields(session.out, read), options);
+  }
+  const isSealed = hasEncMarker(typed);
+  // An earlier pillar-api has no such route.
+  const found = isSealed
+    ? undefined
+    : await api.tryCall('GET /pillars/:pid/type', { params: request.params });
+  const old = found?.type ?? undefined;
+  const value = inOldType(session.out, typed, old, options);
+  refuseJsonAsText(value, old, options);
+  const text = isSealed ? undefined : typeWarning(value, old, options);
+  if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
+  const answer = await api.call('POST /pillars/:pid/replace', { ...request, body: { value } });
+  await show(session, answer, pillarFields);
+  const was = old === undefined || old === typeOfValue(value) ? '' : `; it was ${nameType(old)}`;
+  if (!isSealed) session.out.note(`the secret is saved: ${describeValue(value)}${was}`);
+}
+
+async function replaceField(
+  session: Session,
+  pillar: Pillar,
+  keys: readonly string[],
+  options: ReplaceOptions,
+): Promise<void> {
+  const before = outlineIn(pillar);
+  const { value: old } = requireField(before, keys);
+  if (tagOf(old) !== '!sealed') throw new ColonnadeError('conflict', whyNotReplaced(pillar, keys, old));
+  const secret = sealScalars(await readValue(session.out, options, { isSecret: true }));
+  if (tagOf(secret) !== '!secret')
+    throw new ColonnadeError(
+      'value_invalid',
+      'a secret field holds one text, number, boolean or binary value, so nothing was stored; for the input as it is, give --as text',
+    );
+  await writeOutline(session, pillar, setField(before, keys, secret), options);
+}
+
+function whyNotReplaced({ name }: Pillar, keys: readonly string[], field: Value): string {
+  const what = showPath(keys, name);
+  if (tagOf(field) === '!generate') return `${what} is generated: "colonnade pillar rotate" replaces it`;
+  const inner = markersIn(field).find(({ tag }) => tag === '!sealed');
+  if (inner !== undefined)
+    return `${what} has secret fields: name one, as in --field ${showPath([...keys, ...inner.path])}`;
+  return `${what} is no secret field: "colonnade pillar set --field" changes it, and with --secret encrypts it`;
+}

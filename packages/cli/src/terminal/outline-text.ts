@@ -1,0 +1,29 @@
+import { entriesOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { contentOf, readKey, recipeOf, tagOf } from '@colonnade/value/outline';
+
+/** An outline on one line, as YAML with tags. A `!generate` shows only its recipe. */
+export function outlineText(outline: Value): string {
+  if (typeof outline !== 'object' || outline === null) return orderedText(outline);
+  if (Array.isArray(outline)) return `[${outline.map(outlineText).join(', ')}]`;
+  if (tagOf(outline) !== undefined) return markerText(outline);
+  const members = entriesOf(outline).map(
+    ([key, member]) => `${orderedText(readKey(key) ?? key)}: ${outlineText(member)}`,
+  );
+  return `{${members.join(', ')}}`;
+}
+
+function markerText(marker: ValueObject): string {
+  const [tag, content] = [tagOf(marker), contentOf(marker)];
+  switch (tag) {
+    case '!int':
+      return String(content);
+    case '!binary':
+      return `!!binary ${orderedText(content)}`;
+    case '!sealed':
+      return `${tag} ${String(content)}`;
+    case '!secret':
+      return tag;
+    default:
+      return `${tag} ${outlineText(tag === '!generate' ? recipeOf(marker) : content)}`;
+  }
+}

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { runAsOnTerminal } from './in-process.ts';
+import { type Cli, privateFile } from './support.ts';
+
+/** Tests of secret fields, references and generated values. They need the collection `shop` with the minion `web-1`. */
+export function testOutlines(cli: () => Cli): void {
+  /** Runs a command about a pillar of `shop`. @returns standard output, then standard error */
+  const run = async (line: string, { code = 0, stdin = '', env = {} } = {}) => {
+    const target = /^(?:explain|import)/u.test(line) ? [] : ['--collection', 'shop'];
+    const ended = await cli().pipe([...line.split(' '), ...target], { stdin, env });
+    assert.equal(ended.code, code, `${line}: ${ended.stdout}${ended.stderr}`);
+    return ended.stdout + ended.stderr;
+  };
+  const create = (name: string, stdin: string) => run(`pillar create ${name} --as yaml`, { stdin });
+  const refused = async (line: string, code: number, says: RegExp, stdin = '') =>
+    assert.match(await run(line, { code, stdin }), says);
+
+  test('a file with tags keeps its secrets while plain fields change', async () => {
+    const made = await create('pg', 'port: 5432\npassword: !secret s3 #cret\n6379: 18446744073709551615\n');
+    assert.match(made, /value +\{"port": 5432, "password": !sealed \w{12}, 6379: 18446744073709551615\}/u);
+    assert.match(made, /line 2: a comment after.*\nthe secret field password is saved: text, 2 characters/u);
+    await run('pillar set pg --field port --value 5433');
+    assert.equal(await run('pillar get pg --field port'), '5433\n');
+    const kept = await run('pillar set pg --as yaml', { stdin: 'port: 1\npassword: !secret\n' });
+    assert.match(kept, /password stays as it is/u);
+    assert.equal(await run('pillar reveal pg --field password'), 's3');
+    await run('pillar replace pg --field password', { stdin: 'a\r\nb\n' });
+    assert.equal(await run('pillar reveal pg --field password'), 'a\r\nb\n');
+  });
+
+  test('what would lose a secret field is refused, with the command to use', async () => {
+    await create('kept', '{port: 1, password: !secret one}');
+    await refused('pillar set kept --field password --value x', 5, /replace --field/u);
+    await refused('pillar set kept --value 1', 5, /give --field/u);
+    await refused('pillar set kept --as yaml', 2, /drop the secret at password: add --yes/u, '{a: !text b}');
+    await refused('pillar set kept --as yaml --yes', 2, /at a:0 is empty.*!sealed ID/u, 'a:\n- !secret\n');
+    await refused('pillar replace kept', 5, /--field password/u, 'x');
+    await refused('pillar replace kept --field port', 5, /no secret field/u, 'x');
+    await refused('pillar replace kept --field password --as json', 7, /holds one text/u, 'null');
+    await refused('pillar seal kept', 5, /seal --field/u);
+    await refused('pillar unseal kept --yes', 5, /unseal --field/u);
+    await refused('pillar get kept --field prot', 3, /no field prot/u);
+    await refused('pillar set kept --field port:x --value 1', 2, /port is no mapping/u);
+    await refused('pillar set kept --ref a --value 1', 2, /--ref or --value, not both/u);
+    assert.equal(await run('pillar reveal kept --field password'), 'one');
+  });
+
+  test('a person is asked for a new secret field', async () => {
+    await privateFile(cli().dir, 'asked.yaml', 'pin: !secret\n');
+    const words = 'pillar create asked --collection shop --value-file asked.yaml'.split(' ');
+    const types = ['Secret for pin: ', 'again: '].map((expect) => ({ expect, send: 'hunter2\r' }));
+    const { code, output } = await cli().terminal(words, { types });
+    assert.equal(code, 0, output);
+    assert.doesNotMatch(output, /hunter2/u);
+    assert.equal(await run('pillar reveal asked --field pin'), 'hunter2');
+  });
+
+  test('a field of a plain pillar is set, sealed and unsealed', async () => {
+    await create('nginx', '{workers: 4, "!odd": 1, auth: {pin: 12, on_call: [ann]}}');
+    assert.match(await run('pillar set nginx --field workers --value 24'), /is_secret +false/u);
+    assert.match(await run('pillar seal nginx --field auth'), /warning: the history of nginx loses/u);
+    assert.doesNotMatch(await run('history nginx'), /ann/u);
+    await run('pillar unseal nginx --field auth --yes');
+    const whole = '{"workers":24,"!odd":1,"auth":{"pin":12,"on_call":["ann"]}}\n';
+    assert.equal(await run('pillar get nginx --value-only'), whole);
+  });
+
+  test('a whole secret becomes an outline in one write', async () => {
+    await run('pillar create legacy --secret --as yaml', { stdin: '{user: app, password: hunter2}' });
+    await refused('pillar set legacy --field user --value x', 5, /unseal --except/u);
+    await refused('pillar unseal legacy --except pasword --yes', 3, /no field pasword/u);
+    assert.match(await run('pillar unseal legacy --except password --yes'), /"app", "password": !sealed/u);
+    assert.doesNotMatch(await run('history legacy'), /hunter2/u);
+    assert.equal(await run('pillar reveal legacy --field password'), 'hunter2');
+  });
+
+  test('a binary file comes back byte for byte', async () => {
+    const bytes = Buffer.from([0, 255, 10, 200, 10]);
+    await writeFile(path.join(cli().dir, 'keytab'), bytes);
+    await refused('pillar create keytab --secret --value-file keytab', 7, /--as binary/u);
+    assert.match(
+      await run('pillar create keytab --secret --value-file keytab --as binary'),
+      /binary, 5 bytes/u,
+    );
+    await run('pillar reveal keytab --output-file keytab.out');
+    assert.deepEqual(await readFile(path.join(cli().dir, 'keytab.out')), bytes);
+    const words = 'pillar reveal keytab --collection shop'.split(' ');
+    const { output } = await runAsOnTerminal(words, { env: cli().env, cwd: cli().dir });
+    assert.equal(output, '!!binary "AP8KyAo="\n');
+  });
+
+  test('a generated value is dropped only after a question', async () => {
+    await create('mail', '{port: 25}');
+    assert.match(
+      await run('pillar set mail --field a --generate password --hidden'),
+      /\(hidden\) .*generated: a/su,
+    );
+    const made = await run('pillar reveal mail --field a');
+    const says = /drop the generated value at a, and generate a new one at b: add --yes/u;
+    await refused('pillar set mail --as yaml', 2, says, 'b: !generate password');
+    assert.match(
+      await run('pillar set mail --visible'),
+      /value +\{"port": 25, "a": !generate \{"type": "password"\}\}/u,
+    );
+    assert.equal(await run('pillar reveal mail --field a'), made);
+  });
+
+  test('the editor moves a secret with its list item, and takes no text of a secret', async () => {
+    await create('users', '[!secret one, !secret two]');
+    await run('pillar edit users', { env: { EDITOR: "sed -i '1{h;d};2G'" } });
+    assert.equal(await run('pillar reveal users --field 0'), 'two');
+    const env = { EDITOR: "sed -i '$a- !secret hunter2'", TMPDIR: cli().dir };
+    const said = await run('pillar edit users', { code: 2, env });
+    assert.match(said, /^2: a secret does not belong in this file/u);
+    assert.doesNotMatch(await readFile(/your text is in (\S+)/u.exec(said)?.[1] ?? '', 'utf8'), /hunter2/u);
+  });
+
+  test('CSV masks an outline, and its import skips it', async () => {
+    await create('linked', '{a: !text b}');
+    const { stdout } = await cli().pipe('pillar list --name linked --csv'.split(' '));
+    assert.match(stdout, /,linked,outline,\*{7},/u);
+    await privateFile(cli().dir, 'linked.csv', stdout);
+    await refused('import linked.csv --dry-run', 2, /:2: skipped: a table cannot hold an outline/u);
+  });
+}
