@@ -14,6 +14,7 @@ export {
 export {
   GENERATED_PREFIX,
   generatedNameOf,
+  isGeneratedName,
   madeBy,
   recipeOf,
   sealedIn,
