@@ -118,6 +118,43 @@ export function testOutlines(cli: () => Cli): void {
     assert.doesNotMatch(await readFile(/your text is in (\S+)/u.exec(said)?.[1] ?? '', 'utf8'), /hunter2/u);
   });
 
+  test('undo goes between plain values and outlines, and names an earlier secret', async () => {
+    await create('back', '{host: a}');
+    await run('pillar set back --field host --text b');
+    assert.match(await run('diff back'), /\n- \/host: "a"\n\+ \/host: !text "b"\n$/u);
+    assert.match(await run('pillar undo back --yes'), /is_secret +false/u);
+    for (const stdin of ['one', 'two']) await run('pillar set back --field pin --secret', { stdin });
+    await refused('pillar undo back', 2, /bring back the earlier secret at pin, .*add --yes/u);
+    await run('pillar undo back --yes');
+    assert.equal(await run('pillar reveal back --field pin'), 'one');
+  });
+
+  test('explain has a row for each field, also of a preview', async () => {
+    await privateFile(cli().dir, 'web-1.yaml', 'app: {host: !ref "db:host", password: !secret one, 80: "1"}');
+    await run('pillar create db --hidden --value {"host":"db-1.example"}');
+    assert.doesNotMatch(
+      await run('import --minion-yaml web-1.yaml --master salt --yes'),
+      /may hold secrets/u,
+    );
+    const shown = await run('explain web-1');
+    assert.match(shown, /app:host +db-1\.example +minion web-1, from db:host in collection shop\n/u);
+    assert.match(shown, /app:password +\*{7} +minion web-1\n.*app:80 +"1" /u);
+    assert.match(shown, /─ db {2}\(hidden/u);
+    const change = '- {op: set, tgt_type: root, name: next, value: {a: !ref "db:port", b: !secret two}}';
+    await privateFile(cli().dir, 'next.yaml', change);
+    assert.match(
+      await run('explain web-1 --with next.yaml --name next'),
+      /next:a +\(broken\) +base.*db:port/u,
+    );
+  });
+
+  test('a file of records may have tags', async () => {
+    const record = 'kind: pillar\ntgt_type: collection\ncollection_id: shop\nname: filed\n';
+    await privateFile(cli().dir, 'filed.yaml', `${record}outline: {80: !secret one}\n`);
+    await run('import filed.yaml --yes');
+    assert.equal(await run('pillar reveal filed --field 80'), 'one');
+  });
+
   test('CSV masks an outline, and its import skips it', async () => {
     await create('linked', '{a: !text b}');
     const { stdout } = await cli().pipe('pillar list --name linked --csv'.split(' '));

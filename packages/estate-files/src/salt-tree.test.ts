@@ -73,7 +73,7 @@ test('what cannot be taken is named with its file and line, and no value is repe
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': 'x: 1\ny: {{ pillar.hunter2 }}\n' }, 'a.sls', 2, /Jinja/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '{% set x = "hunter2" %}\n' }, 'a.sls', 1, /Jinja/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '#!yaml|gpg\nx: hunter2\n' }, 'a.sls', 1, /renderer/u],
-    [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': 'x:\n  on: hunter2\n' }, 'a.sls', 2, /an integer/u],
+    [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': 'x:\n  on: hunter2\n' }, 'a.sls', 2, /a boolean/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '- hunter2\n' }, 'a.sls', 1, /mapping/u],
     [{ 'top.sls': "base:\n  '*': [a]\n" }, 'top.sls', undefined, /"a" is not in the tree/u],
     [

@@ -33,7 +33,7 @@ function fieldValue({ value, is_secret, fault }: ExplainedField): string {
 
 function sourceText({ from, marker, refers_to: targets = [], fault }: ExplainedField): string {
   const named = targets.map(
-    ({ name, path, from }) => `${pathText(name, path)}${from.length === 0 ? '' : ` in ${scopesText(from)}`}`,
+    ({ path, from }) => `${path}${from.length === 0 ? '' : ` in ${scopesText(from)}`}`,
   );
   const parts = [
     scopesText(from),
