@@ -14,6 +14,7 @@ export * from './port-bulk.ts';
 export type * from './port-history.ts';
 export type * from './port-keys.ts';
 export type { MinionFilter } from './reads/records.ts';
+export type { Remembered, State } from './records/former.ts';
 export type * from './records/pillars.ts';
 export type * from './records/records.ts';
 export { TASK_STATES } from './records/records.ts';

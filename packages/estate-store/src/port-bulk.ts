@@ -22,7 +22,13 @@ export interface ImportWrites {
    */
   applyImport(
     id: string,
-    batch: { changes: number; by: string; atMs: number; events: readonly OutboxDraft[] },
+    batch: {
+      changes: number;
+      by: string;
+      atMs: number;
+      events: readonly OutboxDraft[];
+      reason?: string | undefined;
+    },
   ): Promise<{ clock: Clock }>;
   /** Forgets what is staged under this id, also when there is nothing. */
   dropImport(id: string): Promise<void>;
@@ -31,7 +37,7 @@ export interface ImportWrites {
 }
 
 /** What one moment of the estate holds, in the order of their keys; pillars by target type, target, name and environment. */
-export type ViewRows = Omit<Records, 'tokens'> & { pillars: PillarRecord };
+export type ViewRows = Omit<Records, 'tokens' | 'former' | 'notes'> & { pillars: PillarRecord };
 
 /** One moment of the estate, however long it takes to read it. To be disposed of: it holds on to what it reads. */
 export interface EstateView extends AsyncDisposable {

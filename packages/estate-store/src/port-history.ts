@@ -1,3 +1,4 @@
+import type { Remembered, State } from './records/former.ts';
 import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars.ts';
 import type { Clock } from './records/traces.ts';
 import type { Page, PageAsk } from './rules/page.ts';
@@ -26,7 +27,7 @@ export type ScopePage = {
 export type Retention = {
   /** Newest versions, the one it is now among them; undefined: all. */
   keep: number | undefined;
-  /** Versions that were replaced before this time go, and pillars deleted before it; undefined: none. Epoch ms. */
+  /** Versions that were replaced before this time go, with deleted pillars and former records; undefined: none. Epoch ms. */
   beforeMs: number | undefined;
 };
 
@@ -57,6 +58,14 @@ export interface HistoryStore {
     pillarenv: string,
     options: { pids: readonly string[] | undefined; afterMs: number },
   ): Promise<{ clock: Clock; tick: number | undefined }>;
+  /**
+   * What a minion, collection or master was and is, the oldest first. An earlier program keeps no former record, so a
+   * state may begin later than the one before it ended.
+   * @param key an id, or `master/id`
+   */
+  readStates<T extends keyof Remembered>(table: T, key: string): Promise<readonly State<Remembered[T]>[]>;
+  /** The reasons of those ticks that have one. */
+  readReasons(ticks: readonly number[]): Promise<ReadonlyMap<number, string>>;
   /**
    * Removes what the retention does not keep, of pillars after a pid in their order, a small batch at a time; the oldest
    * first, so that what is left of a history has no gaps. It is no change of the estate, and makes no tick.

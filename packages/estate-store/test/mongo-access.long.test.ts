@@ -91,6 +91,9 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     }));
     await db.command({ createRole: 'earlier', privileges: earlier, roles: [] });
     await db.command({ createUser: 'earlier', pwd: 'earlier-password', roles: ['earlier'] });
+    const older = privileges.filter(({ resource }) => resource.collection !== 'colonnade_former');
+    await db.command({ createRole: 'older', privileges: older, roles: [] });
+    await db.command({ createUser: 'older', pwd: 'older-password', roles: ['older'] });
     asksUsers = true;
     await mongo.members[0]?.restart();
 
@@ -101,6 +104,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
       await using store = await openMongoStore(as(user));
       assert.equal((await store.readDisk?.()) !== undefined, user === 'api', `${user} and the disk`);
     }
+    assert.match(await refusal(openMongoStore(as('older'))), /colonnade_former: .*mongo-roles.*updateRole/u);
     await using reader = await openMongoReader(as('merger'));
     await reader.snapshot(look);
     await reader.listMasters();

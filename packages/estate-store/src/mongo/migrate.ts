@@ -6,7 +6,7 @@ import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { checkNotNewer } from './clock.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
-import { addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
+import { addCollections, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
 import type { Group } from './transaction.ts';
 
 const LOOK_AGAIN_MS = 100;
@@ -28,6 +28,7 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
     if (lock === undefined) await delay(LOOK_AGAIN_MS);
     else await runMigrations(connection, options);
   }
+  await addCollections(connection.db);
   await addIndexes(connection.db);
 }
 

@@ -38,12 +38,14 @@ export async function putMinions(
     return known[table]?.get(key) as never;
   };
   const documents: Document[] = [];
+  const former: Document[] = [];
   const rows: Rows = {
     ...tx.rows,
     get: read,
     getTick: read,
     getAll: (table, ids) => new Map(ids.map((id) => [id, read(table, id)] as const)),
     async put(table, record) {
+      if (table === 'former') return void former.push(toDocument(table, record));
       if (table !== 'minions') throw new Error(`a row of ${table} cannot be written with minions`);
       const document = toDocument(table, record);
       known.minions?.set(document._id, record);
@@ -59,4 +61,5 @@ export async function putMinions(
     replaceOne: { filter: { _id: replacement._id }, replacement, upsert: true },
   }));
   await collectionOf(tables, 'minions').bulkWrite(writes, within);
+  if (former.length > 0) await collectionOf(tables, 'former').insertMany(former, within);
 }

@@ -24,6 +24,7 @@ const API: Actions = {
   writers: ALL,
   outbox: QUEUE,
   changes: QUEUE,
+  notes: KEEP,
   answers: KEEP,
   leases: KEEP,
   meta: KEEP,

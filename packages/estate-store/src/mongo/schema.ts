@@ -124,6 +124,26 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
 
+const UNAUTHORIZED = 13;
+
+/**
+ * The collections that came after schema 7. Without the right to them, every change of a minion would fail later.
+ * @throws ColonnadeError `misconfigured` for the role of an earlier release
+ */
+export async function addCollections(db: Db): Promise<void> {
+  for (const table of ['former', 'notes'] as const) {
+    const name = TABLE_NAMES[table];
+    try {
+      await ensureCollection(db, table);
+      await db.collection(name).findOne({ _id: '' as never });
+    } catch (thrown) {
+      if (Number((thrown as { code?: unknown }).code) !== UNAUTHORIZED) throw thrown;
+      const how = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole for createRole`;
+      throw new ColonnadeError('misconfigured', `the MongoDB user lacks a privilege on ${name}: ${how}`);
+    }
+  }
+}
+
 /** The indexes that came after schema 7. Earlier programs keep them up to date without knowing them. */
 export async function addIndexes(db: Db): Promise<void> {
   const pillars = db.collection(TABLE_NAMES.pillars);

@@ -4,6 +4,7 @@ import type { Await, Rows } from '../records/rows.ts';
 import { packText } from '../records/text.ts';
 import type { AnswerDraft, Clock, OutboxDraft } from '../records/traces.ts';
 import { kidsOf, refuseClosed } from '../rules/key-use.ts';
+import { keepReason } from './former.ts';
 import {
   applyMutation,
   type Mutation,
@@ -22,6 +23,8 @@ export type WriteBatch = {
   /** Milliseconds since the epoch. */
   atMs: number;
   idempotency?: AnswerDraft;
+  /** Why the user writes it. */
+  reason?: string | undefined;
 };
 
 /**
@@ -33,7 +36,9 @@ export type WriteResult =
   | { replayed: true; clock: Clock; response: Value; tick: number };
 
 /** The user and time of a write, and the events that it publishes. */
-export type BatchHead = Pick<WriteBatch, 'by' | 'atMs'> & { events: readonly Packed<OutboxDraft>[] };
+export type BatchHead = Pick<WriteBatch, 'by' | 'atMs' | 'reason'> & {
+  events: readonly Packed<OutboxDraft>[];
+};
 
 /** A batch with its values as they are kept. */
 export type PackedBatch = BatchHead & {
@@ -61,10 +66,11 @@ export function packEvents(events: readonly OutboxDraft[]): BatchHead['events'] 
  * @throws ColonnadeError `value_invalid` for a value that has no canonical text.
  */
 export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknown): PackedBatch {
-  const { mutations, events, by, atMs, idempotency } = batch;
+  const { mutations, events, by, atMs, idempotency, reason } = batch;
   return {
     by,
     atMs,
+    reason,
     events: packEvents(events),
     kids: kidsOf(mutations.map(pillarValueOf)),
     mutations: mutations.map((mutation) => packMutation(mutation, packValue)),
@@ -90,6 +96,7 @@ export async function applyBatch(transaction: Transaction, batch: PackedBatch): 
   if (kids.length > 0) refuseClosed(kids, await transaction.readClosedKids());
   const clock = await transaction.makeTick(batch, async (tx) => {
     for (const mutation of mutations) await applyMutation(tx, mutation);
+    await keepReason(tx, batch.reason);
     if (answer !== undefined) await rows.put('answers', { ...answer, tick: tx.tick });
   });
   return { replayed: false, clock };

@@ -4,6 +4,7 @@ import type { Await } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 import { refuseClosed } from '../rules/key-use.ts';
 import type { BatchHead, Transaction } from './batch.ts';
+import { keepReason } from './former.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
 import type { Packed, Tx } from './tx.ts';
 
@@ -73,6 +74,7 @@ export async function applyImport(
     } catch (thrown) {
       throw asImportError(thrown);
     }
+    await keepReason(tx, batch.reason);
     await staged.forget();
   });
 }

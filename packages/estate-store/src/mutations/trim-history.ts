@@ -16,13 +16,23 @@ export async function trimHistory(
   let done = after;
   for (let looked = 0; looked < TRIM_PILLARS; looked++) {
     const [next] = await rows.find('marks', { where: { pid: { above: done ?? '' } }, limit: 1 });
-    if (next === undefined) return { removed, next: undefined };
+    if (next === undefined) {
+      removed += await trimFormer(rows, retention, TRIM_VERSIONS - removed);
+      return { removed, next: removed === TRIM_VERSIONS ? (done ?? '') : undefined };
+    }
     removed += await trimOne(rows, next.pid, retention, TRIM_VERSIONS - removed);
     // The pillar may have more to remove: the next batch begins with it.
     if (removed === TRIM_VERSIONS) return { removed, next: done ?? '' };
     done = next.pid;
   }
   return { removed, next: done };
+}
+
+/** Former minions, collections and masters go after the versions of pillars, and only for their age. */
+async function trimFormer(rows: Rows, { beforeMs }: Retention, room: number): Promise<number> {
+  if (beforeMs === undefined) return 0;
+  const old = await rows.find('former', { where: { endedAtMs: { below: beforeMs } }, limit: room });
+  return old.length === 0 ? 0 : await rows.remove('former', { id: old.map(({ id }) => id) });
 }
 
 async function trimOne(

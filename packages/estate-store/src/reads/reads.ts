@@ -7,6 +7,7 @@ import type { Await, Rows, Where } from '../records/rows.ts';
 import type { ReadClock } from '../rules/clock.ts';
 import { checkLimit, type PageAsk } from '../rules/page.ts';
 import { listDeleted } from './deleted.ts';
+import { readReasons, readStates } from './former.ts';
 import { createRecordReads, type Read, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, readScopeHistory, readScopePage } from './scope-history.ts';
 
@@ -15,7 +16,7 @@ type Reads = RecordReads &
   Pick<
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
-    | ('readScopeHistory' | 'readScopePage' | 'findScopeChange' | 'getBranch')
+    | ('readScopeHistory' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
     | ('findIdempotent' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines')
   >;
 
@@ -63,6 +64,8 @@ export function createReads(
     readScopeHistory: (scope, ask) => readMoment((rows, clock) => readScopeHistory(rows, clock, scope, ask)),
     readScopePage: (scope, ask) => readMoment((rows, clock) => readScopePage(rows, clock, scope, ask)),
     findScopeChange: (scope, ask) => readMoment((rows, clock) => findScopeChange(rows, clock, scope, ask)),
+    readStates: (table, key) => readMoment((rows) => readStates(rows, table, key)),
+    readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),
     getBranch: (id) => readMoment((rows) => readBranch(rows, id)),
     findIdempotent: (scope) =>
       read(async (rows) => {

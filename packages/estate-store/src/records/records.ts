@@ -1,5 +1,6 @@
 import type { ScopedRole } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
+import type { FormerRow, NoteRow } from './former.ts';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
 import type { KeptAnswer, Lease, OutboxRow } from './traces.ts';
 
@@ -137,6 +138,8 @@ export type Records = {
   tasks: TaskRecord;
   inventories: InventoryRecord;
   services: ServiceRecord;
+  former: FormerRow;
+  notes: NoteRow;
 };
 
 /** All that makes an estate, beside its clock. */
@@ -233,6 +236,15 @@ const TABLES = {
     tick: 'number',
   },
   services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
+  former: {
+    id: 'text',
+    was: 'text',
+    isDeleted: 'flag',
+    endedBy: 'text',
+    endedAtMs: 'time',
+    tick: 'number',
+  },
+  notes: { id: 'text', reason: 'text', tick: 'number' },
   marks: {
     ...place,
     isSecret: 'flag',

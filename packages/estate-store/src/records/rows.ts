@@ -53,7 +53,7 @@ export type Rows = {
   ): Await<void>;
   delete(table: RecordTable, key: string): Await<void>;
   /** @returns how many */
-  remove(table: 'versions', where: Where): Await<number>;
+  remove(table: 'versions' | 'former', where: Where): Await<number>;
   /** The pillars of each of these scopes, by name and pid. */
   readScopes(pillarenvs: readonly string[]): Await<Map<string, PillarRecord[]>>;
   /** What changed after a tick; `undefined`: more than `max` keys. */

@@ -285,6 +285,16 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   'pillar_versions.key_order': 'ALTER TABLE pillar_versions ADD COLUMN key_order TEXT',
   'import_rows.key_order': 'ALTER TABLE import_rows ADD COLUMN key_order TEXT',
   'services.subscription': 'ALTER TABLE services ADD COLUMN subscription TEXT',
+  former: `CREATE TABLE former (
+    id TEXT NOT NULL PRIMARY KEY,
+    was TEXT NOT NULL,
+    is_deleted INTEGER NOT NULL,
+    ended_by TEXT NOT NULL,
+    ended_at_ms INTEGER NOT NULL,
+    tick INTEGER NOT NULL
+  ) STRICT, WITHOUT ROWID`,
+  notes:
+    'CREATE TABLE notes (id TEXT NOT NULL PRIMARY KEY, reason TEXT NOT NULL, tick INTEGER NOT NULL) STRICT',
   // 1 for an outline that a user wrote: see hasWrittenOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (

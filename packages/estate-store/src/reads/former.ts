@@ -1,0 +1,27 @@
+import { formerPrefix, type Remembered, type State, tickKey } from '../records/former.ts';
+import type { Rows } from '../records/rows.ts';
+
+/** The states of a record that are kept, the oldest first. */
+export async function readStates<T extends keyof Remembered>(
+  rows: Rows,
+  table: T,
+  key: string,
+): Promise<State<Remembered[T]>[]> {
+  const prefix = formerPrefix(table, key);
+  // The colon follows the digits.
+  const former = await rows.find('former', { where: { id: { above: prefix, below: `${prefix}:` } } });
+  const states = former.map(
+    ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }): State<Remembered[T]> => ({
+      record: JSON.parse(was),
+      end: { tick, by, atMs, isDeleted },
+    }),
+  );
+  const record = (await rows.get(table, key)) as Remembered[T] | undefined;
+  return record === undefined ? states : [...states, { record, end: undefined }];
+}
+
+export async function readReasons(rows: Rows, ticks: readonly number[]): Promise<Map<number, string>> {
+  if (ticks.length === 0) return new Map();
+  const notes = await rows.find('notes', { where: { id: [...new Set(ticks)].map(tickKey) } });
+  return new Map(notes.map(({ tick, reason }) => [tick, reason]));
+}

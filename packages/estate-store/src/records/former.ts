@@ -1,0 +1,42 @@
+import type { CollectionRecord, MasterRecord, MinionRecord } from './records.ts';
+
+/** The records that have a history beside pillars, by their tables. */
+export type Remembered = {
+  minions: MinionRecord;
+  collections: CollectionRecord;
+  masters: Omit<MasterRecord, 'tokenIds'>;
+};
+
+/** A record that was changed or deleted. */
+export type FormerRow = {
+  /** `formerPrefix` and `tickKey`, so that the rows of a record stand together, the oldest first. */
+  id: string;
+  /** The record as JSON. It held from its own tick on. */
+  was: string;
+  isDeleted: boolean;
+  endedBy: string;
+  /** Milliseconds since the epoch. */
+  endedAtMs: number;
+  /** The first tick at which it did not hold any more. */
+  tick: number;
+};
+
+/** Why a tick was made. `id` is its `tickKey`. */
+export type NoteRow = { id: string; reason: string; tick: number };
+
+/** A record as it was or is. */
+export type State<R> = {
+  record: R;
+  /** Undefined: it is the present one. */
+  end: { tick: number; by: string; atMs: number; isDeleted: boolean } | undefined;
+};
+
+/** No key holds a control character, so no prefix begins with another. */
+export function formerPrefix(table: keyof Remembered, key: string): string {
+  return `${table}:${key}\n`;
+}
+
+/** A tick as text that sorts like the number. */
+export function tickKey(tick: number): string {
+  return String(tick).padStart(16, '0');
+}

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { EstateStore, Remembered } from '@colonnade/estate-store';
+import * as h from './harness.ts';
+
+/** Each state as its first tick, its end, and one field. */
+async function statesOf<T extends keyof Remembered>(
+  store: EstateStore,
+  table: T,
+  key: string,
+  field: keyof Remembered[T],
+) {
+  const states = await store.readStates(table, key);
+  return states.map(({ record, end }) => [record.tick, end?.tick, record[field]]);
+}
+
+export function testFormer(create: h.CreateHarness): void {
+  test('former memberships are kept through changes, rules, imports and a deletion, with their reasons', async () => {
+    await h.withStore(create, async (store) => {
+      const start = [h.putMaster('m'), h.putCollection('a'), h.putCollection('b')];
+      await h.writeTick(store, ...start, h.putMinion('m', 'web', ['a']), h.putMinion('m', 'web1'));
+      assert.deepEqual(await statesOf(store, 'minions', 'm/web', 'collections'), [[1, undefined, ['a']]]);
+      const change = { ...h.putMinion('m', 'web'), expect: 1 };
+      await store.write(h.batch([change], [], { by: 'bob', reason: 'Außer Dienst' }));
+      const name = { master: 'm', id: 'web' };
+      await h.writeTick(store, { kind: 'minion.ruled', ...name, expect: 2, collections: ['b'] });
+      await store.stageImport('i', [{ ...h.putMinion('m', 'web', ['a']), expect: 3 }]);
+      await store.applyImport('i', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [], reason: 'moved in' });
+      await h.writeTick(store, { kind: 'minion.delete', ...name, expect: 4 });
+      assert.deepEqual(await statesOf(store, 'minions', 'm/web', 'collections'), [
+        [1, 2, ['a']],
+        [2, 3, []],
+        [3, 4, ['b']],
+        [4, 5, ['b', 'a']],
+      ]);
+      const ends = (await store.readStates('minions', 'm/web')).map(({ end }) => end);
+      assert.deepEqual(ends[0], { tick: 2, by: 'bob', atMs: h.NOW_MS, isDeleted: false });
+      assert.equal(ends[3]?.isDeleted, true);
+      assert.equal((await store.readStates('minions', 'm/web1')).length, 1);
+      const reasons = await store.readReasons([1, 2, 4, 4]);
+      assert.deepEqual(Object.fromEntries(reasons), { 2: 'Außer Dienst', 4: 'moved in' });
+    });
+  });
+
+  test('former collections and masters are kept, without tokens, until they are too old', async () => {
+    await h.withStore(create, async (store) => {
+      await h.writeTick(
+        store,
+        h.putMaster('m'),
+        h.putCollection('a'),
+        h.putCollection('b', { parentId: 'a' }),
+      );
+      const owned = { ...h.putCollection('a', { owner: 'bob' }), expect: 1 };
+      await h.writeTick(store, owned, { ...h.putMaster('m', { envs: [] }), expect: 1 });
+      await h.writeTick(store, { kind: 'collection.rule', id: 'b', expect: 2, rule: '{}' });
+      const gone = [
+        { kind: 'collection.delete', id: 'b', expect: 3 },
+        { kind: 'master.delete', id: 'm', expect: 2 },
+      ] as const;
+      await store.write(h.batch(gone, [], { atMs: h.NOW_MS + 10 }));
+      assert.deepEqual(await statesOf(store, 'collections', 'b', 'owner'), [
+        [1, 2, 'ada'],
+        [2, 3, 'bob'],
+        [3, 4, 'bob'],
+      ]);
+      const [first] = await store.readStates('masters', 'm');
+      assert.deepEqual(first?.record, { id: 'm', envs: ['prod'], onUnknownMinion: 'register', tick: 1 });
+      const trim = (beforeMs?: number) => store.trimHistory({ keep: 1, beforeMs }, { after: undefined });
+      assert.deepEqual(await trim(), { removed: 0, next: undefined });
+      assert.deepEqual(await trim(h.NOW_MS + 1), { removed: 4, next: undefined });
+      assert.deepEqual(await statesOf(store, 'masters', 'm', 'envs'), [[2, 4, []]]);
+    });
+  });
+}
