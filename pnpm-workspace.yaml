@@ -11,6 +11,7 @@ catalog:
   "@nats-io/transport-node": 3.4.0
   "@opentelemetry/api": 1.10.0
   "@opentelemetry/sdk-node": 0.302.0
+  "@peculiar/x509": 3.1.0
   "@types/ssh2": 1.15.6
   ajv: 8.20.0
   commander: 15.1.0
@@ -22,9 +23,11 @@ catalog:
   ioredis: 6.0.0
   jose: 6.2.18
   lru-cache: 11.6.6
+  micro-key-producer: 0.8.6
   mongodb: 7.9.0
   pino: 10.4.0
   prom-client: 15.1.3
+  reflect-metadata: 0.2.2
   ssh2: 1.17.0
   string-width: 8.2.1
   yaml: 2.9.1

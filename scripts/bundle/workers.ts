@@ -2,4 +2,5 @@
 export const WORKERS = {
   'writer-worker': 'packages/estate-store/src/sqlite/writer-worker.ts',
   'schema-worker': 'services/pillar-api/src/schemas/worker.ts',
+  'key-worker': 'services/crypto-kms/src/generate/worker.ts',
 } as const;

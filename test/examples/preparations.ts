@@ -66,6 +66,11 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/motd --collection shop/u, 'c pillar create motd --collection shop --value one'],
   [/old_motd/u, 'c pillar rename motd old_motd --root; c pillar delete old_motd --root -y'],
   [/^pillar seal/u, 'c pillar unseal db_password --collection shop -y'],
+  [
+    /^pillar rotate/u,
+    `echo 'password: !generate {type: password}' > cache.yaml; c pillar create cache --root --value-file cache.yaml`,
+  ],
+  [/^ca rotate/u, `c ca create internal --names '*.svc.example'`],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
   [/^service create/u, 'c service delete shop -y'],
   [/^service unenrol/u, `c service enrol shop; ID=$(c service get shop | jq -r '.enrolment_ids[0]')`],

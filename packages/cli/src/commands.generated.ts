@@ -18,6 +18,7 @@ import { compliance } from './policies/compliance.ts';
 import { TECHNIQUE_EDITOR } from './policies/editor.ts';
 import { RULES } from './policies/rules.ts';
 import { TECHNIQUES } from './policies/techniques.ts';
+import { AUTHORITIES } from './resources/authorities.ts';
 import { changes } from './resources/changes.ts';
 import { COLLECTIONS } from './resources/collections.ts';
 import { EVENTS_AS_SERVICE } from './resources/events-as-service.ts';
@@ -34,6 +35,7 @@ import { MEMBERSHIPS } from './resources/memberships.ts';
 import { MINIONS } from './resources/minions.ts';
 import { OVERVIEW } from './resources/overview.ts';
 import { pillarEdit } from './resources/pillar-edit.ts';
+import { PILLAR_ROTATION } from './resources/pillar-rotate.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
@@ -64,6 +66,7 @@ export const FOUND_COMMANDS = [
   TECHNIQUE_EDITOR,
   RULES,
   TECHNIQUES,
+  AUTHORITIES,
   changes,
   COLLECTIONS,
   EVENTS_AS_SERVICE,
@@ -80,6 +83,7 @@ export const FOUND_COMMANDS = [
   MINIONS,
   OVERVIEW,
   pillarEdit,
+  PILLAR_ROTATION,
   PILLAR_VALUES,
   PILLARS,
   scopeRestore,

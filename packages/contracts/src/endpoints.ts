@@ -42,6 +42,8 @@ export const GRANT_ACTS = [
   'key.undestroy',
   'task.issue',
   'enrolment.make',
+  'authority.create',
+  'authority.rotate',
 ] as const;
 export type GrantAct = (typeof GRANT_ACTS)[number];
 

@@ -24,6 +24,25 @@ export const estateRegisterMinion = defineEndpoint({
 });
 
 /**
+ * A merger misses generated values of a minion. pillar-api makes those whose recipes it finds in the minion's scopes.
+ * Idempotent. Errors: unauthorized, unknown_master.
+ */
+export const estateGenerate = defineEndpoint({
+  subject: subjectOf('estate', 'generate'),
+  server: 'pillar-api',
+  callers: ['pillar-merger'],
+  request: z.strictObject({
+    token: z.string().min(1).max(8192),
+    master: zMasterId,
+    minion_id: zMinionId,
+    /** Of the missing pillars `generated/ID`. */
+    names: z.array(z.string().max(64)).min(1),
+  }),
+  /** The values that cannot be made, and why. */
+  response: z.strictObject({ refused: z.array(z.strictObject({ name: z.string(), reason: z.string() })) }),
+});
+
+/**
  * The minions that a change touches: all of them, the members of a collection and of its descendants, or one minion.
  */
 export const zTouched = z.discriminatedUnion('kind', [

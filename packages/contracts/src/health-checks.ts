@@ -32,6 +32,11 @@ export const HEALTH_CHECKS = {
     summary: 'Events are @, because their hooks failed.',
   },
   generation: { kind: 'generation', alert: 'GenerationFails', summary: 'The @ generation failed.' },
+  generated: {
+    kind: 'service',
+    alert: 'GeneratedValueIsOverdue',
+    summary: 'A generated value of @ is overdue.',
+  },
   own_certificate: {
     kind: 'certificate',
     alert: 'OwnCertificateExpires',

@@ -14,6 +14,9 @@ export function durationMs(duration: string): number {
   return Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
 }
 
+/** The life of a certificate whose recipe has no `valid`. */
+export const DEFAULT_VALID = '30d';
+
 const COMMON = {
   /** Each minion gets a value of its own. */
   per: z.literal('minion').optional(),

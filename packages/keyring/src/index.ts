@@ -27,4 +27,4 @@ export { moveToFolder, moveToStream } from './state/move.ts';
 export { COPY_FILE, type ReplicaOptions } from './state/replica.ts';
 export { readOrCreate, removeExpired, type State } from './state/state.ts';
 export { openStreamState } from './state/stream.ts';
-export { type RootKey, toRootKey, versionRef, zKeyName } from './versions.ts';
+export { openKey, type RootKey, sealKey, toRootKey, versionRef, zKeyName, zSealedKey } from './versions.ts';

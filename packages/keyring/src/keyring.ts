@@ -35,6 +35,8 @@ export type Keyring = Keys & {
    * root key must make it.
    */
   ageMs(): number | undefined;
+  /** Whether another process has changed the root key, so that this one must seal no new key. */
+  isMoved(): boolean;
   /**
    * Makes the next version, which seals after the time it takes every replica to know it.
    * @throws ColonnadeError `conflict` while a next version waits already, `unavailable`
@@ -153,6 +155,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     versions: view,
     minVersion: () => log.rules().minVersion,
     ageMs: () => (stored.isMoved() ? undefined : ageOfActiveMs(files(), nowMs(), farMs)),
+    isMoved: stored.isMoved,
     async rotate() {
       await refresh();
       const next = Math.max(...files().map(({ version }) => version)) + 1;

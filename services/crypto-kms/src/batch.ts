@@ -24,7 +24,7 @@ const SLICE_MS = 5;
 export async function answerEach<I, R>(
   items: readonly I[],
   call: Call,
-  answer: (item: I) => R,
+  answer: (item: I) => R | Promise<R>,
 ): Promise<ItemResult<R>[]> {
   const results: ItemResult<R>[] = [];
   let sliceMs = performance.now();
@@ -35,19 +35,21 @@ export async function answerEach<I, R>(
     }
     if (remainingMs(call) === 0)
       throw new ColonnadeError('expired', 'the time budget of the request is used up');
-    results.push(answerOne(item, answer));
+    try {
+      const answered = answer(item);
+      // Merges come through here too, and their items need no wait.
+      results.push({ ok: true, result: answered instanceof Promise ? await answered : answered });
+    } catch (thrown) {
+      results.push(asItemError(thrown));
+    }
   }
   return results;
 }
 
-function answerOne<I, R>(item: I, answer: (item: I) => R): ItemResult<R> {
-  try {
-    return { ok: true, result: answer(item) };
-  } catch (thrown) {
-    const { code, message } = toColonnadeError(thrown);
-    if (code === 'internal') throw thrown;
-    return { ok: false, error: { code, message } };
-  }
+function asItemError(thrown: unknown): ItemResult<never> {
+  const { code, message } = toColonnadeError(thrown);
+  if (code === 'internal') throw thrown;
+  return { ok: false, error: { code, message } };
 }
 
 /** How many items of a batch ended how: `ok` or an error code. */

@@ -1,9 +1,10 @@
-import { randomBytes, randomInt } from 'node:crypto';
-import { ColonnadeError, type FieldsChange, type Recipe } from '@colonnade/contracts';
+import { randomBytes } from 'node:crypto';
+import { ColonnadeError, type FieldsChange, GENERATED_PARTS, type Recipe } from '@colonnade/contracts';
 import { type Keys, openValue } from '@colonnade/keyring';
 import { isMapping, objectOf, type Value, type ValueObject } from '@colonnade/value';
 import { FIELD_ID, markerOf } from '@colonnade/value/outline';
 import { aadOf } from './context.ts';
+import type { Generate, Made } from './generate/recipes.ts';
 
 /**
  * The named secret fields of an opened `$enc`.
@@ -16,9 +17,15 @@ export function pickFields(plaintext: Value, ids: readonly string[]): ValueObjec
   return objectOf(ids.map((id) => [id, plaintext[id] as Value]));
 }
 
-/** The plaintext of an outline's `$enc` after a change, and an outline of each value that was generated for it. */
-export function changeFields(keys: Keys, change: FieldsChange): { plaintext: Value; made: Value[] } {
-  const { context, keep, set, generate } = change;
+/**
+ * The plaintext of an outline's `$enc` after a change, and an outline of each value that was generated for it.
+ * @throws ColonnadeError as `openValue`, `pickFields` and `generate`
+ */
+export async function changeFields(
+  keys: Keys,
+  generate: Generate,
+  { context, keep, set, generate: recipes }: FieldsChange,
+): Promise<{ plaintext: Value; made: Value[] }> {
   const fields =
     keep === undefined ? objectOf([]) : pickFields(openValue(keys, aadOf(context), keep.enc), keep.ids);
   for (const { id, value } of set) fields[id] = value;
@@ -27,16 +34,15 @@ export function changeFields(keys: Keys, change: FieldsChange): { plaintext: Val
     fields[id] = text;
     return markerOf('!sealed', id);
   };
-  const made = generate.map((recipe) => make(recipe, seal));
+  const made: Value[] = [];
+  for (const recipe of recipes) made.push(outlineOfMade(recipe, await generate(recipe, context), seal));
   return { plaintext: Object.keys(fields).length === 0 ? null : fields, made };
 }
 
-const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
-
-function make(recipe: Recipe, seal: (text: string) => Value): Value {
-  if (recipe.type !== 'password')
-    throw new ColonnadeError('value_invalid', `cannot generate a ${recipe.type}`);
-  return seal(
-    Array.from({ length: recipe.length ?? 32 }, () => ALPHABET[randomInt(ALPHABET.length)]).join(''),
+function outlineOfMade({ type }: Recipe, made: Made, seal: (text: string) => Value): Value {
+  if (typeof made === 'string') return seal(made);
+  const parts = Object.entries(GENERATED_PARTS[type as keyof typeof GENERATED_PARTS]);
+  return objectOf(
+    parts.map(([part, kind]) => [part, kind === 'public' ? String(made[part]) : seal(String(made[part]))]),
   );
 }

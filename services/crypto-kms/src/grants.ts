@@ -59,6 +59,8 @@ const RIGHTS_FOR: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
   'key.undestroy': ['admin'],
   'task.issue': ['task', 'admin'],
   'enrolment.make': ['admin'],
+  'authority.create': ['admin'],
+  'authority.rotate': ['admin'],
 };
 
 /** Seconds by which clocks of two hosts may differ. */

@@ -22,6 +22,7 @@ import { onRecord, pillarRef, type Trail } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkOpenContext, checkSealContext } from './context.ts';
 import { changeFields } from './fields.ts';
+import type { Generate } from './generate/recipes.ts';
 import type { GrantGuard } from './grants.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -29,7 +30,12 @@ import type { Telemetry } from './telemetry.ts';
 const ITEM_OVERHEAD = 512;
 
 /** The routes with which pillar-api maintains its stored values, without a user. */
-export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Route[] {
+export function upkeepRoutes(
+  keys: Keys,
+  trail: Trail,
+  telemetry: Telemetry,
+  startGenerating: () => Generate,
+): Route[] {
   /** One record of the whole batch; an item that fails has its own error. */
   const answer = async <R>(
     verb: string,
@@ -56,9 +62,10 @@ export function upkeepRoutes(keys: Keys, trail: Trail, telemetry: Telemetry): Ro
       answer('seal', kmsFields, call, async () => {
         checkBatchBytes(items.flatMap(({ keep }) => keep ?? []));
         await keys.prepare(items.length);
-        return answerEach(items, call, (change) => {
+        const generate = startGenerating();
+        return answerEach(items, call, async (change) => {
           checkSealContext(change.context);
-          const { plaintext, made } = changeFields(keys, change);
+          const { plaintext, made } = await changeFields(keys, generate, change);
           return { enc: sealOne(keys, change.context, plaintext), made };
         });
       }),

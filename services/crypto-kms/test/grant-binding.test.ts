@@ -7,6 +7,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   ENDPOINTS,
   type GrantedEndpoint,
+  kmsCreateAuthority,
   kmsDeleteReader,
   kmsDestroyKey,
   kmsIssueMaster,
@@ -17,6 +18,7 @@ import {
   kmsPutReader,
   kmsReseal,
   kmsRevokeIdentity,
+  kmsRotateAuthority,
   kmsRotateKey,
   kmsSetMinVersion,
   kmsUndestroyKey,
@@ -73,6 +75,12 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
   [kmsSetMinVersion, version, versionChanges],
   [kmsDestroyKey, version, versionChanges],
   [kmsUndestroyKey, version, versionChanges],
+  [
+    kmsCreateAuthority,
+    { name: 'internal', hosts: [], names: ['a.example'] },
+    [{ name: 'other' }, { hosts: ['m1/*'] }, { names: ['*'] }],
+  ],
+  [kmsRotateAuthority, { name: 'internal', step: 1 }, [{ name: 'other' }, { step: 2 }]],
   [
     kmsPermitDelivery,
     { task: 't1', template: 'deploy', algorithm: 'ES256' },

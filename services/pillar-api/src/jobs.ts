@@ -8,6 +8,7 @@ import type { PillarApiConfig } from './config.ts';
 import type { Changes } from './estate/changes/changes.ts';
 import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
+import type { Generator } from './generated/generator.ts';
 import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
@@ -31,6 +32,7 @@ export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiCon
     retention: { store, name: 'history-retention', ttlMs: 30_000 },
     rewrap: { store, name: 'key-rewrap', ttlMs: 10_000 },
     delivery: { store, name: 'deliver-events', ttlMs: relayLeaseMs },
+    generator: { store, name: 'generate-values', ttlMs: 10_000 },
   };
 }
 
@@ -42,6 +44,7 @@ export type JobParts = {
   changes: Changes;
   retention: HistoryRetention;
   rewrap: Rewrap;
+  generator: Generator;
   subscriptions: Subscriptions;
   room: Room;
   denials: DenialLimit;
@@ -98,6 +101,15 @@ export function pillarApiJobs(parts: JobParts) {
       lease: leases.rewrap,
       run: (round) => rewrap.run(round),
       logFailure: (error) => events.rewrapFailed({ error: toColonnadeError(error) }),
+    },
+    // Woken by each write. A pass runs at the start, after a change of recipes or members, and when a value is due.
+    generateValues: {
+      everyMs: 1000,
+      when: () => parts.generator.isDue(),
+      lease: leases.generator,
+      run: (round) => parts.generator.run(round),
+      backoff: { firstMs: 1000, maxMs: 30_000 },
+      logFailure: (error) => events.jobFailed('generateValues', error),
     },
     // Runs until it has succeeded once. After that, the client reconnects by itself.
     connectExchange: {

@@ -19,10 +19,12 @@ import { createWorkloads } from './auth/workload.ts';
 import type { PillarApiConfig } from './config.ts';
 import { serveConsole } from './console/serve.ts';
 import { createChanges } from './estate/changes/changes.ts';
-import { createEstate } from './estate/estate.ts';
+import { createEstate, type Estate } from './estate/estate.ts';
 import { createRelay } from './estate/outbox-relay.ts';
 import { createRetention } from './estate/retention.ts';
 import { totalsRoute } from './estate/totals.ts';
+import { generateRoute } from './generated/generate-route.ts';
+import { createGenerator } from './generated/generator.ts';
 import { createExaminer } from './health/examine.ts';
 import { createOwnVitals } from './health/own-vitals.ts';
 import { createApp } from './http/app.ts';
@@ -124,7 +126,9 @@ export async function createPillarApi(
         ),
     }),
   );
-  const examine = createExaminer({ store, bus, subscriptions, config, events });
+  const write: Estate['write'] = (batch) => estate.write(batch);
+  const generator = createGenerator(store, { estate: { write }, kms, auditor });
+  const examine = createExaminer({ store, bus, subscriptions, config, events, generator });
   const wakeDelivery = (): void => jobs.deliverEvents.wake();
   const jobs = stack.use(
     startJobs(
@@ -136,6 +140,7 @@ export async function createPillarApi(
         changes,
         retention,
         rewrap,
+        generator,
         subscriptions,
         room,
         denials,
@@ -147,7 +152,9 @@ export async function createPillarApi(
     ),
   );
 
-  const estate = createEstate(store, () => {
+  const estate = createEstate(store, (mutations) => {
+    generator.notice(mutations);
+    jobs.generateValues.wake();
     jobs.relayOutbox.wake();
     jobs.publishTaskStates.wake();
     jobs.streamChanges.wake();
@@ -159,7 +166,10 @@ export async function createPillarApi(
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
-  stack.use(await serveBus(bus, [register, listTouchedRoute(store), totalsRoute(store)], config, events));
+  const generate = generateRoute({ estate, kms, keys, auditor });
+  stack.use(
+    await serveBus(bus, [register, generate, listTouchedRoute(store), totalsRoute(store)], config, events),
+  );
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config);
   const idempotency = createIdempotency(store, kms);
@@ -173,6 +183,7 @@ export async function createPillarApi(
     idempotency,
     retention,
     rewrap,
+    generator,
     rates,
     eventRates,
     events,

@@ -30,6 +30,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /pillars/:pid/seal': ['editor', 'admin'],
   'POST /pillars/:pid/replace': ['editor', 'admin'],
   'GET /pillars/:pid/type': ['editor', 'admin'],
+  'POST /pillars/:pid/rotate': ['editor', 'admin'],
   'POST /pillars/:pid/rename': ['editor', 'admin'],
   'POST /pillars/:pid/move': ['editor', 'admin'],
   'POST /pillars/:pid/restore': ['editor', 'admin'],

@@ -39,6 +39,7 @@ function start() {
       await opened.promise;
       return { items: [{ ok: true, result: 'opened' }] };
     },
+    askGenerate: () => assert.fail('the minion lacks nothing'),
     askAccepted: () => assert.fail('the master serves the live merge'),
     registerMinion: async () => ({}),
     policy: 'entitled',

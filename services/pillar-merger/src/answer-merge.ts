@@ -20,6 +20,7 @@ import type { z } from 'zod';
 import { buildPillar } from './build-pillar.ts';
 import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
+import { type AskGenerate, planWithGenerated } from './lacking-values.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 import { withPolicies } from './policies.ts';
 import { type AskAccepted, acceptedKeys, servesGeneration } from './serve-generation.ts';
@@ -43,6 +44,7 @@ export type MergeDeps = {
   openFromBundles: OpenFromBundles;
   askKms: AskKms;
   askAccepted: AskAccepted;
+  askGenerate: AskGenerate;
   /** Asks pillar-api to register an unknown minion, or only which memberships it would get. */
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
   policy: PillarenvPolicy;
@@ -62,7 +64,8 @@ type MergedPlan = Extract<Plan, { kind: 'merged' }> & { fromGeneration: boolean 
  */
 export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: Call): Promise<MergeAnswer> {
   const { tokenId } = await deps.verifyToken(request.token, request.master);
-  const { clock, plan } = await planOrRegister(request, tokenId, deps, call);
+  const readPlan = () => planOrRegister(request, tokenId, deps, call);
+  const { clock, plan } = await planWithGenerated(request, readPlan, deps.askGenerate, call);
   const { keys, ...served } = plan.fromGeneration
     ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
     : { keys: layeredKeys(plan.merged) };

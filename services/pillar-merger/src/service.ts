@@ -1,6 +1,7 @@
 import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, route } from '@colonnade/bus';
 import {
+  estateGenerate,
   estateRegisterMinion,
   hooksAccepted,
   kmsJwks,
@@ -137,6 +138,7 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }:
     openFromBundles: createBundleOpener(bus, config.cacheBytes * BUNDLES_SHARE),
     askKms: (request, call) => bus.request(kmsOpenForMerger, request, call),
     askAccepted: (minion, call) => bus.request(hooksAccepted, minion, call),
+    askGenerate: (request, call) => bus.request(estateGenerate, request, call),
     registerMinion: (request, call) =>
       registerMinion(request, (message, c) => bus.request(estateRegisterMinion, message, c), call),
     policy: config.pillarenvPolicy,

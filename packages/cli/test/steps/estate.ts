@@ -195,6 +195,13 @@ export const ESTATE_STEPS: readonly Step[] = [
     json: 'none',
   },
   { command: 'key undestroy', args: () => ['pillars', '1'], code: 5, shows: /not destroyed/, json: 'none' },
+  {
+    command: 'ca create',
+    args: (m) => [m.own('ca'), '--hosts', 'salt/*.example', '--names', '*.svc.example'],
+    shows: /state +steady/,
+  },
+  { command: 'ca list', args: () => [], shows: /NAME +STATE[\s\S]*-ca +steady/, reads: true },
+  { command: 'ca rotate', args: (m) => [m.own('ca')], shows: /state +trusting-new/ },
   { command: 'revocation list', args: () => [], shows: /USER[\s\S]*-eve/, reads: true },
   {
     command: 'revocation delete',

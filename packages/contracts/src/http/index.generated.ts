@@ -1,4 +1,5 @@
 // Written by `npm run generate`.
+import { AUTHORITY_OPERATIONS } from './authorities.ts';
 import { COLLECTION_OPERATIONS } from './collections.ts';
 import { EXPLAIN_OPERATIONS } from './explain.ts';
 import { HISTORY_OPERATIONS } from './history.ts';
@@ -11,6 +12,7 @@ import { MASTER_OPERATIONS } from './masters.ts';
 import { MINION_OPERATIONS } from './minions.ts';
 import { OVERVIEW_OPERATIONS } from './overview.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
+import { ROTATION_OPERATIONS } from './rotation.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
@@ -20,6 +22,7 @@ import { TASK_OPERATIONS } from './tasks.ts';
 import { TEMPLATE_OPERATIONS } from './templates.ts';
 import { TOKEN_OPERATIONS } from './tokens.ts';
 
+export * from './authorities.ts';
 export * from './collections.ts';
 export * from './common.ts';
 export * from './explain.ts';
@@ -36,6 +39,7 @@ export * from './operation.ts';
 export * from './overview.ts';
 export * from './pillars.ts';
 export * from './roles.ts';
+export * from './rotation.ts';
 export * from './search.ts';
 export * from './self.ts';
 export * from './services.ts';
@@ -68,6 +72,8 @@ export const OPERATIONS = [
   ...EXPLAIN_OPERATIONS,
   ...OVERVIEW_OPERATIONS,
   ...HOOK_OPERATIONS,
+  ...AUTHORITY_OPERATIONS,
+  ...ROTATION_OPERATIONS,
 ] as const;
 
 /** `DELETE /services/:id` */

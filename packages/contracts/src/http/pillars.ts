@@ -107,6 +107,14 @@ export const PILLAR_OPERATIONS = [
         body: { tgt_type: 'root', name: 'mail', outline: { port: 25, password: { '!secret': 'example' } } },
         keep: { mail: 'pid' },
       },
+      {
+        body: {
+          tgt_type: 'root',
+          name: 'cache',
+          outline: { password: { '!generate': { type: 'password' } } },
+        },
+        keep: { generated: 'pid' },
+      },
     ],
   }),
   operation('PUT /pillars/:pid', {

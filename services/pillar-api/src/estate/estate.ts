@@ -19,7 +19,10 @@ export type Estate = {
 
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
-export function createEstate(store: EstateStore, wakeRelay: () => void): Estate {
+export function createEstate(
+  store: EstateStore,
+  onWritten: (mutations: readonly Mutation[]) => void,
+): Estate {
   return {
     store,
     incarnation: async () => (await store.snapshot(NOTHING)).clock.incarnation,
@@ -34,7 +37,7 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
         const result = await inSpan('store write', { kind: 'client' }, () =>
           store.write({ by, mutations, events: withTrace(events), atMs, ...kept }),
         );
-        wakeRelay();
+        onWritten(mutations);
         notePillars(events);
         return { ...result, atMs };
       } catch (thrown) {

@@ -10,11 +10,13 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
+import type { Generator } from '../generated/generator.ts';
 import type { Events } from '../telemetry.ts';
 import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeDisks } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
+import { judgeGenerated } from './judge-generated.ts';
 import { judgeRotation } from './judge-rotation.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
@@ -26,6 +28,7 @@ type Parts = SubscriberParts & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs'>;
   events: Pick<Events, 'examined'>;
+  generator: Pick<Generator, 'lastPass'>;
 };
 
 /** `survey` is undefined if NATS could not be asked. */
@@ -56,6 +59,7 @@ export function createExaminer(parts: Parts): Examine {
     ]);
     const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers.reached)));
     findings.push(...[ofBus, ...others, subscribers.findings].flatMap((some) => some ?? []));
+    findings.push(...judgeGenerated(parts.generator.lastPass()));
     parts.events.examined(findings);
     return { findings, survey };
   };

@@ -11,6 +11,7 @@ import {
   type GrantedEndpoint,
   keepOrder,
   kmsCheck,
+  kmsCreateAuthority,
   kmsDeleteReader,
   kmsDeliverTask,
   kmsDestroyKey,
@@ -20,6 +21,7 @@ import {
   kmsIssueMaster,
   kmsIssueTask,
   kmsJwks,
+  kmsListAuthorities,
   kmsListKeys,
   kmsMac,
   kmsMakeEnrolment,
@@ -31,6 +33,7 @@ import {
   kmsReseal,
   kmsRevokeIdentity,
   kmsRewrap,
+  kmsRotateAuthority,
   kmsRotateKey,
   kmsSeal,
   kmsSetMinVersion,
@@ -126,17 +129,26 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       changes: readonly PlacedChange[],
       call: Call,
     ): Promise<{ enc: Value; made: Value[] }[]> {
+      return (await this.tryChangeFields(changes, call)).map((done) => {
+        if (done instanceof ColonnadeError) throw done;
+        return done;
+      });
+    },
+    /** As changeFields, but each change has its own error. */
+    async tryChangeFields(changes: readonly PlacedChange[], call: Call) {
       const asked = changes.map((change) => ({ ...change, context: toWire(change.context) }));
       const { items } = await ask(kmsFields, { items: asked }, call);
       checkCount(items, changes);
-      const done = items.map((item) => {
-        if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
-        return { enc: encodeTree(zEnc, item.result.enc), made: item.result.made };
-      });
-      const sealed = done.map(({ enc }, i) => ({
-        context: changes[i]?.context as PillarContext,
-        value: enc,
-      }));
+      const done = items.map((item) =>
+        item.ok
+          ? { enc: encodeTree(zEnc, item.result.enc), made: item.result.made }
+          : new ColonnadeError(item.error.code, item.error.message),
+      );
+      const sealed = done.flatMap((one, i) =>
+        one instanceof ColonnadeError
+          ? []
+          : [{ context: changes[i]?.context as PillarContext, value: one.enc }],
+      );
       await requireOpening({ check }, sealed, call);
       return done;
     },
@@ -212,6 +224,11 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     async undestroyKey(by: Granter, asked: Ungranted<typeof kmsUndestroyKey.request>, call: Call) {
       return (await askFor(by, kmsUndestroyKey, asked, call)).version;
     },
+    listAuthorities: async (call: Call) => (await ask(kmsListAuthorities, {}, call)).authorities,
+    createAuthority: (by: Granter, asked: Ungranted<typeof kmsCreateAuthority.request>, call: Call) =>
+      askFor(by, kmsCreateAuthority, asked, call),
+    rotateAuthority: (by: Granter, asked: Ungranted<typeof kmsRotateAuthority.request>, call: Call) =>
+      askFor(by, kmsRotateAuthority, asked, call),
     jwks: (call: Call) => ask(kmsJwks, {}, call),
   };
 }

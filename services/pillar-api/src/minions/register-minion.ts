@@ -41,15 +41,9 @@ export function registerMinionRoute(parts: {
   const { minionsPerMinute: perMinute } = parts;
   // The holder of a master's token could name any number of minions.
   const registrations = createRateLimiter({ perMinute, burst: perMinute });
-  const verify = createMasterVerifier({
-    findKey: keys.findOfMasters,
-    verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE }),
-  });
+  const checkMaster = createMasterCheck(estate.store, keys);
   return route(estateRegisterMinion, async ({ token, master: masterId, minion_id: id, register = true }) => {
-    const claims = await verify(token);
-    const master = await estate.store.getMaster(masterId);
-    if (master === undefined) throw new ColonnadeError('unknown_master', 'there is no such master');
-    checkClaims(claims, master);
+    const master = await checkMaster(token, masterId);
     if ((await estate.store.getMinion(masterId, id)) !== undefined) return {};
     if (master.onUnknownMinion === 'refuse') {
       throw new ColonnadeError('unknown_minion', 'the master refuses unregistered minions');
@@ -99,6 +93,21 @@ function describe(master: string, id: string): Parameters<Auditor['begin']>[0] {
 function failureOf(thrown: unknown): { code: number; reason: string } {
   const { code } = toColonnadeError(thrown);
   return { code: PROBLEMS[code].status, reason: code };
+}
+
+/** @returns what gives the master of a valid token, or throws ColonnadeError `unauthorized` | `unknown_master` */
+export function createMasterCheck(store: Pick<Estate['store'], 'getMaster'>, keys: KeySet) {
+  const verify = createMasterVerifier({
+    findKey: keys.findOfMasters,
+    verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE }),
+  });
+  return async (token: string, id: string): Promise<MasterRecord> => {
+    const claims = await verify(token);
+    const master = await store.getMaster(id);
+    if (master === undefined) throw new ColonnadeError('unknown_master', 'there is no such master');
+    checkClaims(claims, master);
+    return master;
+  };
 }
 
 function checkClaims(claims: MasterCredential, master: MasterRecord): void {

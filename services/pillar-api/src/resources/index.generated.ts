@@ -1,6 +1,7 @@
 // Written by `npm run generate`.
 import type { Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
+import { authorityRoutes } from './authorities.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
 import { eventRoutes } from './events.ts';
@@ -17,6 +18,7 @@ import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
 import { relocateRoutes } from './relocate.ts';
 import { revocationRoutes } from './revocations.ts';
+import { rotateRoutes } from './rotate.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
 import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
@@ -30,6 +32,7 @@ import { versionRoutes } from './versions.ts';
 
 /** The route of every operation. */
 export const allRoutes = (parts: Parts): readonly Route[] => [
+  ...authorityRoutes(parts),
   ...bulkRoutes(parts),
   ...collectionRoutes(parts),
   ...eventRoutes(parts),
@@ -47,6 +50,7 @@ export const allRoutes = (parts: Parts): readonly Route[] => [
   ...secrecyRoutes(parts),
   ...relocateRoutes(parts),
   ...revocationRoutes(parts),
+  ...rotateRoutes(parts),
   ...scopeRestoreRoutes(parts),
   ...searchRoutes(parts),
   ...selfRoutes(parts),

@@ -11,6 +11,8 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionMovedEvent, pillarMovedEvent } from '../estate/estate-events.ts';
+import { removeGenerated } from '../generated/remove.ts';
+import { isGenerated } from '../generated/slots.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { resealAll } from '../secrets/seal.ts';
@@ -35,16 +37,22 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
       for (const pillar of pillars) await requireOn(principal, 'pillar:write', pillar);
       const values = await sealedFor(kms, principal, pillars, body.master, call);
       const moved = { ...rest, id, collections: namedCollections(minion), master: body.master };
+      const replaced = await removeGenerated(estate.store, moved);
       const { clock } = await estate.write({
         by: principal.sub,
         mutations: [
           { kind: 'minion.put', expect, record: moved },
+          ...replaced.mutations,
           ...(await inventoryFor(estate, minion, body.master)),
           ...pillars.map((pillar, i) => movePillar(pillar, body.master, values[i] as Value)),
           // Refused while a pillar is left, so one that was made meanwhile makes it all fail.
           { kind: 'minion.delete', master: from, id, expect: tick },
         ],
-        events: [minionMovedEvent(moved, from), ...pillars.map((pillar) => movedEvent(pillar, body.master))],
+        events: [
+          minionMovedEvent(moved, from),
+          ...replaced.events,
+          ...pillars.map((pillar) => movedEvent(pillar, body.master)),
+        ],
       });
       const view = await settledView(estate, moved, clock, principal.sub);
       return { body: view, location: minionPath(moved) };
@@ -53,7 +61,8 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 /**
- * A minion that has already asked its new master was registered there without data. That record is replaced.
+ * A minion that has already asked its new master was registered there without data. That record is replaced, with
+ * the values that were generated for it.
  * @returns what the write must find there
  */
 async function checkDestination(estate: Estate, master: string, id: string): Promise<number | 'absent'> {
@@ -61,7 +70,10 @@ async function checkDestination(estate: Estate, master: string, id: string): Pro
     throw new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
   const there = await estate.store.getMinion(master, id);
   if (there === undefined) return 'absent';
-  if (namedCollections(there).length === 0 && (await pillarsOf(estate, minionEnv(id, master))).length === 0)
+  if (
+    namedCollections(there).length === 0 &&
+    (await pillarsOf(estate, minionEnv(id, master))).every(isGenerated)
+  )
     return there.tick;
   const how =
     'that master has a minion of this id with collections or pillars of its own: delete or move those first';

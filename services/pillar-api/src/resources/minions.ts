@@ -4,6 +4,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionEvent } from '../estate/estate-events.ts';
+import { removeGenerated } from '../generated/remove.ts';
 import { type Conditions, checkIfMatch } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -59,9 +60,10 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
         const { master, id, tick: expect } = minion;
         const facts = await lifecycle.factsOf(master, id);
         await lifecycle.beforeDeletion(minion, facts, principal.sub, call);
+        const generated = await removeGenerated(estate.store, minion);
         return {
-          mutations: [{ kind: 'minion.delete', master, id, expect }],
-          events: [minionEvent('minion.deleted', minion, facts)],
+          mutations: [...generated.mutations, { kind: 'minion.delete', master, id, expect }],
+          events: [...generated.events, minionEvent('minion.deleted', minion, facts)],
         };
       }),
     ),

@@ -5,6 +5,7 @@ import type { PillarApiConfig } from '../config.ts';
 import type { Changes } from '../estate/changes/changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { HistoryRetention } from '../estate/retention.ts';
+import type { Generator } from '../generated/generator.ts';
 import type { Examine } from '../health/examine.ts';
 import type { Idempotency } from '../http/idempotency.ts';
 import type { Kms } from '../kms/kms.ts';
@@ -34,6 +35,7 @@ export type Parts = {
   idempotency: Idempotency;
   retention: HistoryRetention;
   rewrap: Rewrap;
+  generator: Generator;
   /** Undefined: no issuer is configured. */
   oidc: Oidc | undefined;
   changes: Changes;

@@ -25,6 +25,7 @@ import {
   stateOf,
   withState,
 } from '@colonnade/value/outline';
+import { fillFacts, isOtherCertificate, retireValue } from './made.ts';
 
 /** What a write of an outline needs from crypto-kms. It is computed without it. */
 export type OutlinePlan = {
@@ -34,6 +35,8 @@ export type OutlinePlan = {
   set: { id: string; value: Value }[];
   /** The recipes whose shared value is to be made, with their markers in `outline`. */
   generate: { recipe: Recipe; marker: ValueObject }[];
+  /** The CAs of new and changed certificates for each minion, which are made later. */
+  authorities: string[];
 };
 
 export function newFieldId(): string {
@@ -49,7 +52,7 @@ export function planOutline(sent: Value, stored: Value): OutlinePlan {
   checkSent(sent);
   const before = new Map(markersIn(stored).map((found) => [JSON.stringify(found.path), found]));
   const storedIds = new Set(sealedIn(stored).map(({ id }) => id));
-  const plan: Omit<OutlinePlan, 'outline'> = { set: [], generate: [] };
+  const plan: Omit<OutlinePlan, 'outline'> = { set: [], generate: [], authorities: [] };
   const outline = mapMarkers(sent, (found) => {
     const { tag, marker, path } = found;
     const was = before.get(JSON.stringify(path));
@@ -91,21 +94,29 @@ function keptField(found: Found, was: Found | undefined): Value {
 }
 
 /** A value stays while its path, `type` and `per` stay. The state that a client sends does not count. */
-function planRecipe(found: Found, was: Found | undefined, plan: Pick<OutlinePlan, 'generate'>): Value {
+function planRecipe(found: Found, was: Found | undefined, plan: Omit<OutlinePlan, 'outline'>): Value {
   const options = recipeOf(found.marker);
   const recipe = readRecipe(found);
   const earlier = was?.tag === '!generate' ? was.marker : undefined;
   const isSame = earlier && recipeOf(earlier).type === recipe.type && recipeOf(earlier).per === recipe.per;
   const kept = isSame ? stateOf(earlier) : undefined;
   const marker = withState(options, kept ?? objectOf([['id', newFieldId()]]));
-  if (kept === undefined && recipe.per === undefined) plan.generate.push({ recipe, marker });
-  return marker;
+  if (earlier && kept && !isOtherCertificate(earlier, marker)) return marker;
+  if (recipe.per === 'minion') {
+    if (recipe.type === 'certificate') plan.authorities.push(recipe.ca);
+    return marker;
+  }
+  const emptied = retireValue(marker);
+  plan.generate.push({ recipe, marker: emptied });
+  return emptied;
 }
 
 /** @throws ColonnadeError `value_invalid` */
 export function readRecipe(found: Pick<Found, 'path' | 'marker'>): Recipe {
   try {
-    return decodeTree(zRecipe, recipeOf(found.marker));
+    const recipe = decodeTree(zRecipe, recipeOf(found.marker));
+    fillFacts(recipe, { minion: 'm', host: 'h', master: 'm' });
+    return recipe;
   } catch (thrown) {
     throw thrown instanceof ColonnadeError ? refuse(found, `!generate: ${thrown.message}`) : thrown;
   }

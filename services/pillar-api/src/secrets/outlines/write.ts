@@ -1,28 +1,19 @@
 import {
   type Call,
+  ColonnadeError,
   isWholeSecret,
   joinOutline,
   type PillarContext,
   readOutline,
   sealedPart,
 } from '@colonnade/contracts';
-import { canonicalText, entriesOf, objectOf, type Value } from '@colonnade/value';
-import {
-  isMarker,
-  isScalarTag,
-  mapMarkers,
-  outlineOf,
-  plainOf,
-  recipeOf,
-  sealedIn,
-  stateOf,
-  tagOf,
-  withState,
-} from '@colonnade/value/outline';
+import { canonicalText, type Value } from '@colonnade/value';
+import { isMarker, isScalarTag, outlineOf, plainOf, sealedIn, tagOf } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
 import { requireOn } from '../../auth/rights.ts';
 import type { Kms } from '../../kms/kms.ts';
 import { checkOpenValue } from '../pillar-value.ts';
+import { fillMade, recipeAt } from './made.ts';
 import { checkSent, checkStoredSize, type OutlinePlan, planOutline, requireOutlinePlace } from './plan.ts';
 import { requireOutlineRights } from './rights.ts';
 
@@ -40,7 +31,7 @@ export type OutlineWrite = Stored & {
  * @throws ColonnadeError `value_invalid` | `unprocessable` | `forbidden` | of crypto-kms
  */
 export async function prepareOutline(
-  kms: Pick<Kms, 'changeFields'>,
+  kms: Pick<Kms, 'changeFields' | 'listAuthorities'>,
   { principal, call }: { principal: Principal; call: Call },
   place: PillarContext,
   stored: Stored | undefined,
@@ -61,6 +52,7 @@ export async function prepareOutline(
     return { value: plain, isSecret: false, purgesHistory: false };
   }
   requireOutlinePlace(place);
+  await requireAuthorities(kms, plan.authorities, call);
   const { enc, outline } = await sealFields(kms, place, before && stored?.value, plan, call);
   const value = joinOutline(enc, { value: outline, hidden });
   checkStoredSize(value);
@@ -80,20 +72,21 @@ async function sealFields(
   const isSame = set.length === 0 && generate.length === 0 && ids.length === storedIds.size;
   if (stored !== undefined && isSame) return { enc: stored, outline };
   const keep = ids.length === 0 ? undefined : { enc: sealedPart(stored ?? null), ids };
-  const recipes = generate.map(({ recipe }) => recipe);
+  const recipes = generate.map(({ recipe }) => recipeAt(recipe, context));
   const [{ enc = null, made = [] } = {}] = await kms.changeFields(
     [{ context, keep, set, generate: recipes }],
     call,
   );
-  const results = new Map(generate.map(({ marker }, i) => [marker, made[i] ?? null]));
-  const madeAt = new Date().toISOString();
-  const filled = mapMarkers(outline, ({ marker }) => {
-    const current = results.get(marker);
-    if (current === undefined) return marker;
-    const state = entriesOf(stateOf(marker) ?? {});
-    return withState(recipeOf(marker), objectOf([...state, ['made_at', madeAt], ['current', current]]));
-  });
-  return { enc, outline: filled };
+  const markers = generate.map(({ marker }) => marker);
+  return { enc, outline: fillMade(outline, markers, made) };
+}
+
+/** A recipe with an unknown CA would fail the merges of all its minions. @throws ColonnadeError `unprocessable` */
+async function requireAuthorities(kms: Pick<Kms, 'listAuthorities'>, names: readonly string[], call: Call) {
+  const known = names.length === 0 ? [] : (await kms.listAuthorities(call)).map(({ name }) => name);
+  if (names.every((name) => known.includes(name))) return;
+  const why = 'outline: a certificate names a CA that does not exist; "colonnade ca create" creates it';
+  throw new ColonnadeError('unprocessable', why, { field: 'outline' });
 }
 
 /** Whether a new secret equals a plain value of the last version. */

@@ -1,0 +1,56 @@
+import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { pillarFields, show } from '../terminal/answers.ts';
+import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, type TargetOptions } from './target.ts';
+
+export const PILLAR_ROTATION = [
+  defineCommand({
+    path: 'pillar rotate',
+    summary: 'replace a generated value',
+    details:
+      'Colonnade changes no database: apply your states afterwards. With "per: minion", the values of all minions are replaced in the background. --minion MASTER/ID replaces the value of one minion at once.',
+    args: PILLAR_ARGUMENT,
+    options: {
+      ...TARGET_OPTIONS,
+      minion: {
+        value: 'ID',
+        help: 'the target is this minion (with --master); MASTER/ID: rotate only its value',
+      },
+      field: { value: 'PATH', help: 'the generated field (default: the only one)' },
+      'drop-previous': { help: 'do not keep the replaced value as "previous"' },
+      ...IF_MATCH_OPTION,
+    },
+    examples: [
+      ['pillar rotate cache --root --field password', 'a new password'],
+      [
+        'pillar rotate cache --root --field password --drop-previous',
+        'after a leak: the old one goes at once',
+      ],
+    ],
+    async run(session, { args, options }) {
+      const api = session.api();
+      const { target, minion } = splitMinion(options);
+      const params = { pid: await resolvePid(api, { args, options: target }) };
+      const etag = options['if-match'] ?? (await api.call('GET /pillars/:pid', { params })).etag;
+      const body = { field: options.field, minion, drop_previous: options['drop-previous'] };
+      const answer = await api.call('POST /pillars/:pid/rotate', {
+        params,
+        body,
+        headers: conditionOn(etag),
+      });
+      await show(session, answer, pillarFields);
+    },
+  }),
+];
+
+/** `--minion` names the pillar's target, unless it has the form MASTER/ID or stands beside another target. */
+function splitMinion(options: TargetOptions): { target: TargetOptions; minion: string | undefined } {
+  const { root, env, collection, minion, master } = options;
+  const hasTarget = root || env !== undefined || collection !== undefined;
+  const target = { ...options, minion: undefined, master: undefined };
+  if (minion?.includes('/') && master === undefined) return { target, minion };
+  if (minion === undefined || !hasTarget) return { target: options, minion: undefined };
+  if (master === undefined) throw usageError('give the minion as --minion MASTER/ID');
+  return { target, minion: `${master}/${minion}` };
+}

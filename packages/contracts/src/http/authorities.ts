@@ -1,0 +1,49 @@
+import { z } from 'zod';
+import { AUTHORITY_RULES, AUTHORITY_STATES, zAuthorityName } from '../kms-authorities.ts';
+import { pageOf, zPageQuery, zTime } from './common.ts';
+import { operation } from './operation.ts';
+
+const zAuthorityView = z.strictObject({
+  name: z.string(),
+  ...AUTHORITY_RULES,
+  state: z.enum(AUTHORITY_STATES),
+  /** When the root that signs ends. */
+  expires_at: zTime,
+  /** The trusted roots as PEM. */
+  bundle: z.string(),
+});
+
+export const AUTHORITY_OPERATIONS = [
+  operation('POST /authorities', {
+    summary: 'Creates a certificate authority in crypto-kms',
+    permission: 'key:write',
+    scope: 'estate',
+    body: z.strictObject({
+      name: zAuthorityName,
+      hosts: AUTHORITY_RULES.hosts.optional(),
+      names: AUTHORITY_RULES.names.optional(),
+    }),
+    answer: zAuthorityView,
+    status: 201,
+    fields: {
+      name: 'What recipes give as `ca`.',
+      hosts: 'Minions that may have their own ids as names, as `MASTER/ID`. A `*` stands for any text.',
+      names: 'Names that any certificate may have. A `*` stands for any text.',
+    },
+    example: { body: { name: 'internal', hosts: ['salt-east/*.example'], names: ['*.svc.example'] } },
+  }),
+  operation('GET /authorities', {
+    summary: 'Lists the certificate authorities, with their root certificates',
+    permission: 'estate:read',
+    scope: 'estate',
+    query: zPageQuery,
+    answer: pageOf(zAuthorityView),
+  }),
+  operation('POST /authorities/:name/rotate', {
+    summary: 'Takes the next of three steps that replace the root of a certificate authority',
+    permission: 'key:write',
+    scope: 'estate',
+    answer: zAuthorityView,
+    example: { params: { name: 'internal' } },
+  }),
+] as const;

@@ -1,0 +1,73 @@
+import { X509Certificate } from 'node:crypto';
+import { type Authority, ColonnadeError } from '@colonnade/contracts';
+import type { Keyring } from '@colonnade/keyring';
+import type { Root } from '../generate/key-pairs.ts';
+import type { KeyThread } from '../generate/thread.ts';
+import type { Entries, Opened } from './entries.ts';
+
+const ROOT_VALID_MS = 3650 * 86_400_000;
+
+export type Signer = { authority: Authority; root: Root };
+
+/** The certificate authorities. Each function also throws the faults of the state. */
+export type Authorities = {
+  list(): Promise<Authority[]>;
+  /** @throws ColonnadeError `unprocessable`: there is no such CA */
+  signer(name: string): Promise<Signer>;
+  /** @throws ColonnadeError `already_exists` | `conflict` */
+  create(asked: Pick<Authority, 'name' | 'hosts' | 'names'>): Promise<Authority>;
+  /** Takes the step after `step`. @throws ColonnadeError `not_found` | `conflict` */
+  rotate(name: string, step: number): Promise<Authority>;
+};
+
+/** @param entries undefined without a root key, as `keyring` is */
+export function createAuthorities(
+  entries: Entries | undefined,
+  keyring: Pick<Keyring, 'refresh' | 'isMoved'> | undefined,
+  thread: KeyThread,
+): Authorities {
+  const find = async (name: string) => (await entries?.read())?.find((one) => one.name === name);
+  const makeRoot = (name: string) => thread.make('root', { name, validMs: ROOT_VALID_MS });
+  const add = async (authority: Opened): Promise<boolean> => {
+    if (entries === undefined || keyring === undefined)
+      throw new ColonnadeError('conflict', 'a CA needs a keyring: start crypto-kms with KMS_ROOT_KEY_FILE');
+    await keyring.refresh();
+    if (keyring.isMoved())
+      throw new ColonnadeError(
+        'conflict',
+        'the root key has changed: restart every crypto-kms with the new one',
+      );
+    return await entries.add(authority);
+  };
+  const stepAfter = async ({ name, state, roots }: Opened): Promise<Pick<Opened, 'state' | 'roots'>> => {
+    if (state === 'steady') return { state: 'trusting-new', roots: [...roots, await makeRoot(name)] };
+    if (state === 'trusting-new') return { state: 'signing-with-new', roots: roots.toReversed() };
+    return { state: 'steady', roots: roots.slice(0, 1) };
+  };
+  return {
+    list: async () => (await entries?.read())?.map(viewOf) ?? [],
+    async signer(name) {
+      const found = await find(name);
+      if (found !== undefined) return { authority: viewOf(found), root: found.roots[0] as Root };
+      throw new ColonnadeError('unprocessable', 'there is no such CA; "colonnade ca create" creates it');
+    },
+    async create({ name, hosts, names }) {
+      const first: Opened = { name, hosts, names, state: 'steady', step: 1, roots: [await makeRoot(name)] };
+      if ((await find(name)) === undefined && (await add(first))) return viewOf(first);
+      throw new ColonnadeError('already_exists', `the CA ${name} exists`);
+    },
+    async rotate(name, step) {
+      const now = await find(name);
+      if (now === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
+      const next = now.step === step ? { ...now, ...(await stepAfter(now)), step: step + 1 } : undefined;
+      if (next !== undefined && (await add(next))) return viewOf(next);
+      throw new ColonnadeError('conflict', `another request has just taken this step of the CA ${name}`);
+    },
+  };
+}
+
+function viewOf({ name, hosts, names, state, step, roots }: Opened): Authority {
+  const bundle = roots.map(({ cert }) => cert).join('');
+  const expiresAtMs = new X509Certificate(bundle).validToDate.getTime();
+  return { name, hosts, names, state, step, bundle, expires_at_ms: expiresAtMs };
+}

@@ -1,0 +1,106 @@
+import { hash } from 'node:crypto';
+import { AUTHORITY_RULES, AUTHORITY_STATES, int, zAuthorityName } from '@colonnade/contracts';
+import { openKey, type RootKey, type State, sealKey, zSealedKey } from '@colonnade/keyring';
+import { z } from 'zod';
+import type { Root } from '../generate/key-pairs.ts';
+
+/**
+ * A CA in the state: one entry `authorities/NAME.STEP.json`. Each step of a change creates the next entry and removes
+ * the last, so the state refuses the second of two processes that take the same step.
+ */
+const GROUP = 'authorities';
+
+const zEntry = z.strictObject({
+  format: z.literal('colonnade-authority/1'),
+  name: zAuthorityName,
+  ...AUTHORITY_RULES,
+  state: z.enum(AUTHORITY_STATES),
+  step: int({ min: 1 }),
+  /** The first one signs. */
+  roots: z.array(z.strictObject({ cert: z.string(), key: zSealedKey })).min(1),
+});
+type Entry = z.output<typeof zEntry>;
+
+/** A CA with its keys. */
+export type Opened = Omit<Entry, 'format' | 'roots'> & { roots: readonly Root[] };
+
+export type Entries = {
+  /** In the order of their names. @throws ColonnadeError `misconfigured`: a changed entry, or another root key */
+  read(): Promise<Opened[]>;
+  /** @returns false if this step exists */
+  add(authority: Opened): Promise<boolean>;
+};
+
+/** Opens all entries, and seals those of the old root key again. @throws ColonnadeError `misconfigured` */
+export async function openEntries(
+  state: State,
+  root: RootKey,
+  oldRoot: RootKey | undefined,
+): Promise<Entries> {
+  state.open(GROUP);
+  // A key that was read once stays usable when another process changes the root key.
+  const secrets = new Map<string, Uint8Array>();
+  const open = (entry: Entry): Opened => ({
+    ...entry,
+    roots: entry.roots.map(({ cert, key }) => {
+      const context = contextOf(entry, cert);
+      const secret =
+        secrets.get(context) ??
+        new Uint8Array(openKey(key.root === oldRoot?.id ? oldRoot : root, context, key));
+      secrets.set(context, secret);
+      return { cert, secret };
+    }),
+  });
+  const seal = (authority: Opened): Entry => ({
+    ...authority,
+    format: 'colonnade-authority/1',
+    roots: authority.roots.map(({ cert, secret }) => ({
+      cert,
+      key: sealKey(root, contextOf(authority, cert), secret),
+    })),
+  });
+  for (const entry of await readLatest(state)) {
+    const opened = open(entry);
+    if (entry.roots.some(({ key }) => key.root !== root.id))
+      await state.replace(placeOf(entry), zEntry, seal(opened));
+    await removeEarlier(state, entry);
+  }
+  return {
+    read: async () => (await readLatest(state)).map(open),
+    async add(authority) {
+      if (!(await state.create(placeOf(authority), zEntry, seal(authority)))) return false;
+      await removeEarlier(state, authority);
+      return true;
+    },
+  };
+}
+
+async function readLatest(state: State): Promise<Entry[]> {
+  await state.refresh();
+  const files = state.list(GROUP).sort();
+  const latest = new Map(files.map((file) => [file.slice(0, file.indexOf('.')), file]));
+  const entries = await Promise.all(
+    [...latest.values()].map((file) => state.read(`${GROUP}/${file}`, zEntry)),
+  );
+  const found = entries.filter((entry) => entry !== undefined);
+  // Another process has taken a step since the list was read.
+  if (found.length < entries.length && state.list(GROUP).sort().join() !== files.join())
+    return readLatest(state);
+  return found.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+async function removeEarlier(state: State, latest: Pick<Entry, 'name' | 'step'>): Promise<void> {
+  for (const file of state.list(GROUP)) {
+    const place = `${GROUP}/${file}`;
+    if (file.startsWith(`${latest.name}.`) && place < placeOf(latest)) await state.remove(place);
+  }
+}
+
+function placeOf({ name, step }: Pick<Entry, 'name' | 'step'>): string {
+  return `${GROUP}/${name}.${String(step).padStart(6, '0')}.json`;
+}
+
+/** A key opens only beside its certificate and its allowed names, so an edit of the entry cannot widen them. */
+function contextOf({ name, hosts, names }: Pick<Entry, 'name' | 'hosts' | 'names'>, cert: string): string {
+  return `authority:${name}:${hash('sha256', JSON.stringify([hosts, names, cert]))}`;
+}

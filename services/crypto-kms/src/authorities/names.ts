@@ -1,0 +1,50 @@
+import { isIP } from 'node:net';
+import { type Authority, ColonnadeError, type OpenContext, parseEnv } from '@colonnade/contracts';
+
+const HOST_NAME = /^(?=.{1,253}$)[\w-]{1,63}(?:\.[\w-]{1,63})*$/u;
+
+/**
+ * The names of a certificate whose key is sealed for this place. The place is part of the AAD, so only that minion gets
+ * the key. A wildcard is never signed, because a minion chooses its own id.
+ * @param asked undefined: the minion's id
+ * @throws ColonnadeError `unprocessable`
+ */
+export function allowedNames(
+  { name: ca, hosts, names }: Pick<Authority, 'name' | 'hosts' | 'names'>,
+  asked: readonly string[] | undefined,
+  { pillarenv }: Pick<OpenContext, 'pillarenv'>,
+): string[] {
+  const env = parseEnv(pillarenv);
+  const minion = env.kind === 'minion' ? env : undefined;
+  const wanted = asked ?? (minion && [minion.minionId]);
+  if (wanted === undefined) throw refuse('a certificate needs names, or per: minion');
+  const isHost = minion && hosts.some((pattern) => matches(pattern, `${minion.master}/${minion.minionId}`));
+  for (const name of wanted) {
+    if (!HOST_NAME.test(name) && (isIP(name) === 0 || name.includes('%')))
+      throw refuse('a name of a certificate must be a host name or an IP address, without a wildcard');
+    if (isHost && name === minion.minionId) continue;
+    if (!names.some((pattern) => matches(pattern.toLowerCase(), name.toLowerCase())))
+      throw refuse(
+        `the CA ${ca} does not allow the name ${name} here; "colonnade ca list" shows what it allows`,
+      );
+  }
+  return [...new Set(wanted)];
+}
+
+/** A `*` stands for any text. */
+function matches(pattern: string, text: string): boolean {
+  const [first = '', ...rest] = pattern.split('*');
+  const last = rest.pop();
+  if (last === undefined) return pattern === text;
+  let at = first.length;
+  for (const piece of rest) {
+    const found = text.indexOf(piece, at);
+    if (found === -1) return false;
+    at = found + piece.length;
+  }
+  return text.startsWith(first) && text.slice(at).endsWith(last);
+}
+
+function refuse(why: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', why);
+}

@@ -1,0 +1,24 @@
+import { type Route, route } from '@colonnade/bus';
+import { kmsCreateAuthority, kmsListAuthorities, kmsRotateAuthority } from '@colonnade/contracts';
+import { changeOnRecord } from '../audit-trail.ts';
+import type { GrantGuard } from '../grants.ts';
+import type { Authorities } from './authorities.ts';
+
+/** Only an admin's grant changes a CA, so a stolen pillar-api cannot widen its names. */
+export function authorityRoutes(authorities: Authorities, guard: GrantGuard): Route[] {
+  return [
+    route(kmsListAuthorities, async () => ({ authorities: await authorities.list() })),
+    route(kmsCreateAuthority, (message, call) => {
+      const objectRef = { resource: 'authorities', name: message.name };
+      return guard({ endpoint: kmsCreateAuthority, message, call, objectRef }, changeOnRecord, () =>
+        authorities.create(message),
+      );
+    }),
+    route(kmsRotateAuthority, (message, call) => {
+      const objectRef = { resource: 'authorities', name: message.name, subresource: 'rotate' };
+      return guard({ endpoint: kmsRotateAuthority, message, call, objectRef }, changeOnRecord, () =>
+        authorities.rotate(message.name, message.step),
+      );
+    }),
+  ];
+}

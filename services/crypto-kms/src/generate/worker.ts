@@ -1,0 +1,12 @@
+// The thread that makes key pairs and certificates. Each takes milliseconds, in which merges would wait.
+import { parentPort } from 'node:worker_threads';
+import { KEY_PAIRS } from './key-pairs.ts';
+import type { Question, Reply } from './thread.ts';
+
+parentPort?.on('message', async ({ id, kind, asked }: Question) => {
+  const reply: Reply = await KEY_PAIRS[kind](asked as never).then(
+    (made) => ({ id, made }),
+    (error: unknown) => ({ id, error }),
+  );
+  parentPort?.postMessage(reply);
+});

@@ -1,0 +1,115 @@
+import { ColonnadeError, LIMITS, minionEnv, readOutline } from '@colonnade/contracts';
+import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
+import {
+  AUTO_ENV,
+  createCollectionTree,
+  layeredKeys,
+  mergeScopes,
+  neededKeys,
+  resolveScopes,
+} from '@colonnade/merge';
+import { everyRow } from '../estate/estate.ts';
+import { type MinionKey, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
+
+type Store = Pick<
+  EstateStore,
+  'snapshot' | 'listOutlines' | 'listMinions' | 'listMasters' | 'listCollections'
+>;
+
+const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
+
+/** All slots of the estate, in groups: the shared slots of one pillar, or the own slots of some minions. */
+export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
+  let hasOwn = false;
+  for await (const pillar of everyRow((page) => store.listOutlines(page))) {
+    const sources = sourcesIn(pillar);
+    const shared = sources.filter(({ recipe }) => recipe.per === undefined);
+    hasOwn ||= shared.length < sources.length;
+    if (sources.length > 0) yield shared.map(sharedSlot);
+  }
+  if (!hasOwn) return;
+  const find = await openFinder(store);
+  let after: string | undefined;
+  do {
+    const { rows, next } = await store.listMinions({}, { after, limit: LIMITS.batchPillars });
+    yield await find(rows);
+    after = next;
+  } while (after !== undefined);
+}
+
+/**
+ * The own slots of these minions, in groups. An unregistered id has none.
+ * @param asked names of pillars `generated/ID` that count as needed
+ */
+export async function* findSlotsOf(
+  store: Store,
+  minions: readonly MinionKey[],
+  asked?: readonly string[],
+): AsyncGenerator<Slot[]> {
+  const find = await openFinder(store);
+  for (let at = 0; at < minions.length; at += LIMITS.batchPillars) {
+    const found = await store.snapshot({ ...NOTHING, minions: minions.slice(at, at + LIMITS.batchPillars) });
+    const registered = [...found.minions.values()].filter((minion) => minion !== undefined);
+    yield await find(registered, asked);
+  }
+}
+
+/** The pillars of a minion's own scope. */
+export async function readOwnPillars(
+  store: Pick<Store, 'snapshot'>,
+  { master, id }: MinionKey,
+): Promise<readonly PillarRecord[]> {
+  const scope = minionEnv(id, master);
+  return (await store.snapshot({ ...NOTHING, scopes: [scope] })).scopes.get(scope) ?? [];
+}
+
+/**
+ * A minion has a slot for each recipe in its scopes, in any environment of its master. An empty slot counts only if the
+ * minion's pillar needs it, so an overridden recipe makes nothing. Shared scopes are read once.
+ */
+async function openFinder(store: Store) {
+  const tree = createCollectionTree(await store.listCollections());
+  const envsOf = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
+  const scopes = new Map<string, ReturnType<typeof scopeOf>>();
+  const viewsOf = (minion: MinionRecord) => {
+    // A collection may be newer than the tree. The write of that membership brings another look.
+    const known = { ...minion, collections: minion.collections.filter((id) => tree.get(id) !== undefined) };
+    const pillarenvs = [AUTO_ENV, ...(envsOf.get(minion.master) ?? []).map((env) => `${AUTO_ENV},${env}`)];
+    return pillarenvs.map((pillarenv) => resolveScopes(pillarenv, known, tree).scopes);
+  };
+  const pillarsOf = (scope: string) => scopes.get(scope)?.pillars ?? [];
+
+  return async (minions: readonly MinionRecord[], asked?: readonly string[]): Promise<Slot[]> => {
+    const all = minions.map((minion) => ({ minion, views: viewsOf(minion) }));
+    const unread = [...new Set(all.flatMap(({ views }) => views.flat()))].filter((one) => !scopes.has(one));
+    const read = await store.snapshot({ ...NOTHING, scopes: unread });
+    for (const scope of unread) scopes.set(scope, scopeOf(read.scopes.get(scope) ?? []));
+    return all.flatMap(({ minion, views }) => {
+      const ownScope = minionEnv(minion.id, minion.master);
+      const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
+      // An import can copy a recipe with its id. The nearest copy counts.
+      const found = sources.map((source) => ownSlot(source, minion, pillarsOf(ownScope)));
+      const slots = [...new Map(found.map((slot) => [slot.place.name, slot])).values()];
+      const isFull = slots.every(({ stored }) => stored !== undefined);
+      const needed = asked ?? (isFull ? [] : views.flatMap((view) => namesNeededBy(view, pillarsOf)));
+      scopes.delete(ownScope);
+      return slots.filter(({ stored, place }) => stored !== undefined || needed.includes(place.name));
+    });
+  };
+}
+
+function scopeOf(pillars: readonly PillarRecord[]) {
+  return { pillars, sources: pillars.flatMap(sourcesIn).filter(({ recipe }) => recipe.per === 'minion') };
+}
+
+/** The names that a merge of these scopes refers to. A merge that fails needs none. */
+function namesNeededBy(scopes: readonly string[], pillarsOf: (scope: string) => readonly PillarRecord[]) {
+  try {
+    return neededKeys(layeredKeys(mergeScopes(scopes, pillarsOf)))
+      .flatMap(({ layers }) => layers)
+      .flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])]);
+  } catch (thrown) {
+    if (thrown instanceof ColonnadeError) return [];
+    throw thrown;
+  }
+}

@@ -1,0 +1,32 @@
+import type { Auditor } from '@colonnade/audit';
+import { type Route, route } from '@colonnade/bus';
+import { estateGenerate, LIMITS, masterSubject } from '@colonnade/contracts';
+import type { KeySet } from '@colonnade/identity';
+import type { Estate } from '../estate/estate.ts';
+import { createMasterCheck } from '../minions/register-minion.ts';
+import { findSlotsOf } from './find.ts';
+import { isRaced, type MakeParts, makeOnRecord } from './make.ts';
+
+const NO_SLOT = 'only a registered minion gets it, from a recipe in its own collections and environments';
+
+/** The bus endpoint by which a merger gets the values that a minion lacks. It never replaces a value. */
+export function generateRoute(parts: MakeParts & { estate: Estate; keys: KeySet; auditor: Auditor }): Route {
+  const { store } = parts.estate;
+  const checkMaster = createMasterCheck(store, parts.keys);
+  return route(estateGenerate, async ({ token, master, minion_id: id, names }, call) => {
+    await checkMaster(token, master);
+    const slots = (await Array.fromAsync(findSlotsOf(store, [{ master, id }], names))).flat();
+    const refused = names
+      .filter((name) => !slots.some(({ place }) => place.name === name))
+      .map((name) => ({ name, reason: NO_SLOT }));
+    const lacking = slots.filter(({ stored }) => stored === undefined);
+    while (lacking.length > 0) {
+      const some = lacking.splice(0, LIMITS.batchPillars);
+      for (const [{ place }, error] of await makeOnRecord(parts, some, call, masterSubject(master))) {
+        if (error.retryable) throw error;
+        if (!isRaced(error)) refused.push({ name: place.name, reason: error.message });
+      }
+    }
+    return { refused };
+  });
+}

@@ -1,0 +1,112 @@
+import { readOutline } from '@colonnade/contracts';
+import type { Mutation } from '@colonnade/estate-store';
+import { backoffMs } from '@colonnade/service-kit/backoff';
+import type { Round } from '@colonnade/service-kit/jobs';
+import { markersIn, recipeOf } from '@colonnade/value/outline';
+import type { Estate } from '../estate/estate.ts';
+import { findAllSlots, findSlotsOf } from './find.ts';
+import { type Pass, type PassParts, runPass } from './pass.ts';
+import { type MinionKey, scheduledMs } from './slots.ts';
+
+/** Decides when this process looks for generated values that are missing or due. */
+export type Generator = {
+  /** Call it after each write of the estate. */
+  notice(mutations: readonly Mutation[]): void;
+  /** Asks for a pass over the whole estate. */
+  ask(): void;
+  isDue(): Promise<boolean>;
+  /** One round of the job, under the lease. */
+  run(round: Round): Promise<void>;
+  /** What this process found in its last pass over the whole estate. */
+  lastPass(): Pick<Pass, 'overdue' | 'authorities'> | undefined;
+};
+
+/** The period finds imports, and what a killed process has left. */
+const PERIOD_MS = 600_000;
+const RETRY = { firstMs: 2000, maxMs: PERIOD_MS };
+/** In a large estate, something is always due. The rest after a pass keeps the search below a fifth of the time. */
+const REST_FACTOR = 4;
+
+export function createGenerator(store: Estate['store'], parts: PassParts): Generator {
+  /** Minions whose memberships have changed. */
+  const minions = new Map<string, MinionKey>();
+  let nextMs = 0;
+  let restUntilMs = 0;
+  let failedPasses = 0;
+  let notices = 0;
+  let last: Pass | undefined;
+  const askAt = (atMs: number): void => {
+    notices += 1;
+    nextMs = Math.min(nextMs, atMs);
+  };
+  const isPassDue = () => Date.now() >= Math.max(nextMs, restUntilMs);
+  const startOver = (): void => {
+    minions.clear();
+    nextMs = Date.now() + PERIOD_MS;
+  };
+
+  const noticeOne = (mutation: Mutation): void => {
+    const fields = 'record' in mutation ? mutation.record : mutation;
+    if (mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled') {
+      const { master, id } = fields as MinionKey;
+      minions.set(`${master}/${id}`, { master, id });
+      notices += 1;
+    }
+    const outline = 'value' in fields ? readOutline(fields.value) : undefined;
+    const recipes = markersIn(outline?.value ?? null).filter(({ tag }) => tag === '!generate');
+    for (const { marker } of recipes) {
+      const { per, every } = recipeOf(marker);
+      askAt(
+        per === undefined && mutation.kind !== 'pillar.restore' ? scheduledMs(marker, every as string) : 0,
+      );
+    }
+    // A new reference, a deleted override or a moved collection can make a recipe count.
+    const mayUncover = outline
+      ? !outline.generated
+      : /^(?:pillar\.delete|collection\.|master\.)/u.test(mutation.kind);
+    if (mayUncover && last?.hasRecipes) askAt(0);
+  };
+
+  const passOverAll = async (round: Round): Promise<void> => {
+    startOver();
+    const startedMs = performance.now();
+    last = await runPass(findAllSlots(store), parts, round);
+    restUntilMs = Date.now() + REST_FACTOR * (performance.now() - startedMs - last.makingMs);
+    failedPasses = last.isUnfinished ? failedPasses + 1 : 0;
+    askAt(last.nextMs);
+    if (last.isUnfinished) askAt(Date.now() + backoffMs(failedPasses, RETRY));
+  };
+  const passOverMinions = async (round: Round): Promise<void> => {
+    const changed = [...minions.values()];
+    minions.clear();
+    const pass = await runPass(findSlotsOf(store, changed), parts, round);
+    // Only a pass over all reports to health.
+    askAt(pass.isUnfinished ? 0 : pass.nextMs);
+  };
+
+  return {
+    notice(mutations) {
+      for (const mutation of mutations) noticeOne(mutation);
+    },
+    ask: () => askAt(0),
+    async isDue() {
+      if (minions.size === 0 && !isPassDue()) return false;
+      const seen = notices;
+      const { rows } = await store.listOutlines({ after: undefined, limit: 1 });
+      if (rows.length > 0) return true;
+      // An estate without outlines costs no lease.
+      if (seen === notices) startOver();
+      last = undefined;
+      return false;
+    },
+    async run(round) {
+      try {
+        await (isPassDue() ? passOverAll(round) : passOverMinions(round));
+      } catch (thrown) {
+        askAt(0);
+        throw thrown;
+      }
+    },
+    lastPass: () => last,
+  };
+}

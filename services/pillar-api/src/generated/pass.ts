@@ -1,0 +1,102 @@
+import type { Auditor } from '@colonnade/audit';
+import { type Authority, ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
+import type { Round } from '@colonnade/service-kit/jobs';
+import type { Kms } from '../kms/kms.ts';
+import { type Failures, isRaced, type MakeParts, makeOnRecord } from './make.ts';
+import { dueAtMs, type Slot, showSlot, showSource, timeIn } from './slots.ts';
+
+export type PassParts = MakeParts & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
+
+/** The values of one recipe that are due, and could not be made. */
+export type Overdue = {
+  count: number;
+  /** The first of them, and its error. */
+  example: string;
+  /** A minion lacks its value, or a certificate has ended. */
+  isUrgent: boolean;
+};
+
+export type Pass = {
+  hasRecipes: boolean;
+  /** When the first of the values that were left alone is due, milliseconds since 1970. */
+  nextMs: number;
+  /** By the place of the recipe. */
+  overdue: Map<string, Overdue>;
+  /** Something failed, or was changed meanwhile. */
+  isUnfinished: boolean;
+  /** Empty unless the estate has certificates. */
+  authorities: readonly Authority[];
+  /** Milliseconds spent on making values. */
+  makingMs: number;
+};
+
+/** Enough for a full batch of certificates on a busy host. */
+const BATCH_BUDGET_MS = 60_000;
+const LIST_BUDGET_MS = 5000;
+
+/**
+ * Makes the values of all slots that are due. A value that was made is not due again, so an interrupted pass starts over.
+ * @throws ColonnadeError `unavailable`: the store cannot be read | `conflict`: the lease is lost
+ */
+export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, round: Round): Promise<Pass> {
+  const pass: Pass = {
+    hasRecipes: false,
+    nextMs: Infinity,
+    overdue: new Map(),
+    isUnfinished: false,
+    authorities: [],
+    makingMs: 0,
+  };
+  // After an outage the pass only counts what is overdue, instead of waiting for each batch.
+  let outage: ColonnadeError | undefined;
+  const noteOutage = (thrown: unknown): undefined => {
+    if (!(thrown instanceof ColonnadeError)) throw thrown;
+    outage = thrown;
+    pass.isUnfinished = true;
+  };
+  let listing: Promise<Authority[] | undefined> | undefined;
+  const bundleOf = async ({ source: { recipe } }: Slot) => {
+    if (recipe.type !== 'certificate') return undefined;
+    listing ??= parts.kms.listAuthorities(startCall(LIST_BUDGET_MS)).catch(noteOutage);
+    pass.authorities = (await listing) ?? [];
+    return pass.authorities.find(({ name }) => name === recipe.ca)?.bundle;
+  };
+  const make = async (slots: readonly Slot[]): Promise<Failures> => {
+    round.signal.throwIfAborted();
+    round.checkLease();
+    const startedMs = performance.now();
+    const failures = outage
+      ? undefined
+      : await makeOnRecord(parts, slots, startCall(BATCH_BUDGET_MS)).catch(noteOutage);
+    pass.makingMs += performance.now() - startedMs;
+    return failures ?? new Map(slots.map((slot) => [slot, outage as ColonnadeError]));
+  };
+
+  for await (const slots of groups) {
+    round.signal.throwIfAborted();
+    pass.hasRecipes = true;
+    const due: Slot[] = [];
+    for (const slot of slots) {
+      const atMs = dueAtMs(slot, await bundleOf(slot));
+      if (atMs <= Date.now()) due.push(slot);
+      else pass.nextMs = Math.min(pass.nextMs, atMs);
+    }
+    while (due.length > 0)
+      for (const [slot, error] of await make(due.splice(0, LIMITS.batchPillars)))
+        noteFailure(pass, slot, error);
+  }
+  return pass;
+}
+
+function noteFailure(pass: Pass, slot: Slot, error: ColonnadeError): void {
+  pass.isUnfinished = true;
+  if (isRaced(error)) return;
+  const about = showSource(slot.source);
+  const known = pass.overdue.get(about);
+  const isUrgent = slot.held === undefined || (timeIn(slot.held, 'expires_at') ?? Infinity) <= Date.now();
+  pass.overdue.set(about, {
+    count: (known?.count ?? 0) + 1,
+    example: known?.example ?? `${showSlot(slot)}: ${error.message}`,
+    isUrgent: isUrgent || known?.isUrgent === true,
+  });
+}

@@ -1,0 +1,17 @@
+import type { EstateStore } from '@colonnade/estate-store';
+import { pillarEvent } from '../estate/estate-events.ts';
+import type { Write } from '../http/records.ts';
+import { readOwnPillars } from './find.ts';
+import { isGenerated, type MinionKey } from './slots.ts';
+
+/** What deletes a minion's generated values. No user can delete them, so they go in one batch with their minion. */
+export async function removeGenerated(
+  store: Pick<EstateStore, 'snapshot'>,
+  minion: MinionKey,
+): Promise<Write> {
+  const pillars = (await readOwnPillars(store, minion)).filter(isGenerated);
+  return {
+    mutations: pillars.map(({ pid }) => ({ kind: 'pillar.delete', pid, expectTick: undefined })),
+    events: pillars.map((pillar) => pillarEvent('pillar.deleted', pillar)),
+  };
+}

@@ -1,0 +1,22 @@
+import { quantity } from '@colonnade/contracts';
+import type { Generator } from '../generated/generator.ts';
+import type { Finding } from './finding.ts';
+import { judgeEnd } from './judge-ends.ts';
+
+/** The generated values that the last pass could not make, and the ends of the CAs. */
+export function judgeGenerated(pass: ReturnType<Generator['lastPass']>): Finding[] {
+  const overdue = Array.from(pass?.overdue ?? [], ([about, { count, example, isUrgent }]): Finding => {
+    const title = `${quantity(count, 'generated value')} of ${about} cannot be made`;
+    const detail = `${example}. Colonnade keeps trying.`;
+    return { check: 'generated', about, problem: { urgency: isUrgent ? 'now' : 'soon', title, detail } };
+  });
+  const roots = (pass?.authorities ?? []).map(({ name, expires_at_ms }) =>
+    judgeEnd(
+      'own_certificate',
+      `of the CA ${name}`,
+      expires_at_ms,
+      `Replace it with "colonnade ca rotate ${name}".`,
+    ),
+  );
+  return [...overdue, ...roots];
+}

@@ -1,0 +1,88 @@
+import { ColonnadeError, joinOutline, type Outline, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { findField, generatedNameOf, mapMarkers, showPath } from '@colonnade/value/outline';
+import { type Estate, whileRaced } from '../estate/estate.ts';
+import { pillarEvent } from '../estate/estate-events.ts';
+import { findSlotsOf } from '../generated/find.ts';
+import { makeValues } from '../generated/make.ts';
+import { type Slot, type Source, sharedSlot, sourcesIn, timeIn } from '../generated/slots.ts';
+import { type InputOf, implement, type Route } from '../http/route.ts';
+import { changeState } from '../secrets/outlines/made.ts';
+import { readFieldPath } from '../secrets/outlines/reveal.ts';
+import type { Parts } from './parts.ts';
+import { pillarsOf } from './pillars.ts';
+
+type Input = InputOf<'POST /pillars/:pid/rotate'>;
+
+/** A rotation shows no secret and moves none, so an editor may ask for it. */
+export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
+  const pillars = pillarsOf(estate);
+  const rotate = async (input: Input): Promise<void> => {
+    const { principal, body, call, conditions } = input;
+    const { sub: by } = principal;
+    const pillar = await pillars.findToChange({
+      ...input,
+      needsIfMatch: true,
+      conditions: { ...conditions, ifMatch: conditions.ifMatch ?? '*' },
+    });
+    const source = findSource(pillar, body.field);
+    const dropsPrevious = body.drop_previous === true;
+    if (source.recipe.per === 'minion' && body.minion === undefined)
+      return await rotateAll(estate, source, by, dropsPrevious);
+    const slot = body.minion === undefined ? sharedSlot(source) : await slotOf(estate, source, body.minion);
+    const [failure] = (await makeValues({ estate, kms }, [slot], { by, call, dropsPrevious })).values();
+    if (failure !== undefined) throw failure;
+  };
+  return [
+    implement('POST /pillars/:pid/rotate', async (input) => {
+      await whileRaced(() => rotate(input));
+      return await pillars.get(input);
+    }),
+  ];
+}
+
+/** @throws ColonnadeError `conflict` | `unprocessable` */
+function findSource(pillar: PillarRecord, field: string | undefined): Source {
+  const sources = sourcesIn(pillar);
+  if (sources.length === 0)
+    throw new ColonnadeError(
+      'conflict',
+      'this pillar has no !generate; give a secret a new value with "pillar replace"',
+    );
+  if (field === undefined && sources.length === 1) return sources[0] as Source;
+  const outline = readOutline(pillar.value)?.value ?? null;
+  const named = field === undefined ? undefined : findField(outline, readFieldPath(field));
+  const source = sources.find(({ marker }) => marker === named?.value);
+  if (source !== undefined) return source;
+  const choices = sources.slice(0, 10).map(({ path }) => showPath(path));
+  throw refuse('field', `name one of the generated fields: ${choices.join(', ')}`);
+}
+
+/** @throws ColonnadeError `unprocessable` */
+async function slotOf({ store }: Estate, source: Source, minion: string): Promise<Slot> {
+  const name = generatedNameOf(source.marker);
+  if (name === undefined) throw refuse('minion', 'all minions share this value; rotate it without a minion');
+  const [master = '', id = ''] = minion.split('/');
+  const slots = (await Array.fromAsync(findSlotsOf(store, [{ master, id }], [name]))).flat();
+  const slot = slots.find(({ place }) => place.name === name);
+  if (slot === undefined) throw refuse('minion', 'it is not registered, or does not get this pillar');
+  return slot;
+}
+
+/** Stores the time of the rotation in the recipe. The generator then replaces the values. */
+async function rotateAll(estate: Estate, { pillar, marker }: Source, by: string, dropsPrevious: boolean) {
+  const at = new Date(Math.max(Date.now(), (timeIn(marker, 'rotated_at') ?? 0) + 1)).toISOString();
+  const rotated = changeState(marker, { rotated_at: at, ...(dropsPrevious ? { dropped_at: at } : {}) });
+  const outline = readOutline(pillar.value) as Outline;
+  const changed = mapMarkers(outline.value, (found) => (found.marker === marker ? rotated : found.marker));
+  const value = joinOutline(pillar.value, { ...outline, value: changed });
+  await estate.write({
+    by,
+    mutations: [{ kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true }],
+    events: [pillarEvent('pillar.updated', pillar)],
+  });
+}
+
+function refuse(field: string, why: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+}

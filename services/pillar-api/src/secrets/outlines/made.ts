@@ -1,0 +1,90 @@
+import { X509Certificate } from 'node:crypto';
+import { ColonnadeError, type PillarContext, parseEnv, type Recipe } from '@colonnade/contracts';
+import { type Facts, factsOf } from '@colonnade/merge';
+import {
+  canonicalText,
+  entriesOf,
+  isMapping,
+  objectOf,
+  type Value,
+  ValueError,
+  type ValueObject,
+} from '@colonnade/value';
+import { mapMarkers, parseText, recipeOf, stateOf, withState } from '@colonnade/value/outline';
+
+/**
+ * The state of a `!generate` that holds a value: `made_at`, `current` and perhaps `previous`. A certificate also has
+ * `renew_at` and `expires_at`. Times are ISO text.
+ */
+
+/** The marker with these members of its state changed. Undefined removes a member. */
+export function changeState(marker: ValueObject, changes: Record<string, Value | undefined>): ValueObject {
+  const members = new Map([...entriesOf(stateOf(marker) ?? {}), ...Object.entries(changes)]);
+  const kept = [...members].filter((member): member is [string, Value] => member[1] !== undefined);
+  return withState(recipeOf(marker), objectOf(kept));
+}
+
+/** The marker without its value, ready for the next. It keeps the value as `previous` only if its recipe delivers that. */
+export function retireValue(marker: ValueObject, dropsPrevious = false): ValueObject {
+  const keeps = recipeOf(marker).previous === true && !dropsPrevious;
+  return changeState(marker, { current: undefined, previous: keeps ? stateOf(marker)?.current : undefined });
+}
+
+/** The outline with what crypto-kms has just made for each of these markers. */
+export function fillMade(outline: Value, markers: readonly ValueObject[], made: readonly Value[]): Value {
+  const nowMs = Date.now();
+  return mapMarkers(outline, ({ marker }) => {
+    const current = made[markers.indexOf(marker)];
+    if (current === undefined) return marker;
+    return changeState(marker, {
+      made_at: new Date(nowMs).toISOString(),
+      ...lifeOf(current, nowMs),
+      current,
+    });
+  });
+}
+
+/** The random point spreads the renewals of certificates that were made together. */
+function lifeOf(current: Value, nowMs: number): Record<string, string> {
+  if (!isMapping(current) || typeof current.cert !== 'string') return {};
+  const end = new X509Certificate(current.cert).validToDate;
+  const renewMs = nowMs + (end.getTime() - nowMs) * (1 / 2 + Math.random() / 6);
+  return { renew_at: new Date(renewMs).toISOString(), expires_at: end.toISOString() };
+}
+
+/** Whether two markers ask for different certificates. Other changes of a recipe wait for the next rotation. */
+export function isOtherCertificate(a: ValueObject, b: ValueObject): boolean {
+  const subjectOf = (marker: ValueObject) => {
+    const { ca = null, names = null, valid = null } = recipeOf(marker);
+    return canonicalText([ca, names, valid]);
+  };
+  return subjectOf(a) !== subjectOf(b);
+}
+
+/** The recipe as crypto-kms gets it for a value at this place. @throws ColonnadeError `value_invalid` */
+export function recipeAt(recipe: Recipe, { pillarenv }: Pick<PillarContext, 'pillarenv'>): Recipe {
+  const env = parseEnv(pillarenv);
+  return fillFacts(recipe, env.kind === 'minion' ? factsOf(env.master, env.minionId) : undefined);
+}
+
+/** The recipe with the facts in its names filled in. @throws ColonnadeError `value_invalid` */
+export function fillFacts(recipe: Recipe, facts: Facts | undefined): Recipe {
+  if (recipe.type !== 'certificate' || recipe.names === undefined) return recipe;
+  const refuse = (why: string) => new ColonnadeError('value_invalid', `names: ${why}`);
+  const fill = (name: string) =>
+    parseText(name).map((piece) => {
+      if (typeof piece === 'string') return piece;
+      if (facts === undefined) throw refuse('facts need per: minion');
+      const [fact = '', ...more] = piece.keys;
+      if (piece.name === 'colonnade' && more.length === 0 && Object.hasOwn(facts, fact))
+        return facts[fact as keyof Facts];
+      throw refuse('only colonnade:minion, colonnade:host and colonnade:master can be filled in');
+    });
+  try {
+    const names = recipe.names.map((name) => fill(name).join(''));
+    if (names.some((name) => name.length > 253)) throw refuse('a name has more than 253 characters');
+    return { ...recipe, names };
+  } catch (thrown) {
+    throw thrown instanceof ValueError ? refuse(thrown.message) : thrown;
+  }
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BULK_MEDIA_TYPES, minionEnv } from '@colonnade/contracts';
+import { openEstateReader } from '@colonnade/estate-store';
+import { isSoakTest } from '../../../test/support/generated-cases.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { sendPlain, startWorld } from './support.ts';
+
+const MINIONS = isSoakTest ? 10_000 : 800;
+
+test(`pillar-api is killed while it generates for ${MINIONS} minions, and each gets exactly one value`, async () => {
+  await using world = await startWorld();
+  await sendPlain(world.admin, 'POST', '/masters', { id: 'east' });
+  const ids = Array.from({ length: MINIONS }, (_, i) => `web-${String(i).padStart(5, '0')}`);
+  const lines = ids.map(
+    (id) => `${JSON.stringify({ kind: 'minion', master: 'east', id, collections: [] })}\n`,
+  );
+  const imported = await world.admin.stream('POST', '/import?format=json', {
+    body: new Blob(lines).stream(),
+    headers: { 'content-type': BULK_MEDIA_TYPES.json },
+  });
+  assert.equal(imported.status, 200, await imported.text());
+  await using reader = await openEstateReader({ kind: 'sqlite', path: world.storePath });
+  const pillarsOf = async (some: readonly string[]) => {
+    const scopes = some.map((id) => minionEnv(id, 'east'));
+    const read = await reader.snapshot({
+      since: undefined,
+      scopes,
+      collections: false,
+      masters: [],
+      minions: [],
+    });
+    return scopes.flatMap((scope) => read.scopes.get(scope) ?? []);
+  };
+
+  const outline = { '!generate': { type: 'password', per: 'minion' } };
+  await sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name: 'agent', outline });
+  await waitFor('the first batch', async () => (await pillarsOf(ids.slice(0, 1))).length > 0, { everyMs: 5 });
+  await world.api.kill('SIGKILL');
+  const early = await pillarsOf(ids);
+  await Promise.all([world.api.restart(), world.startApi()]);
+  await waitFor('the last batch', async () => (await pillarsOf(ids.slice(-1))).length > 0, {
+    limitMs: 300_000,
+  });
+
+  const all = await pillarsOf(ids);
+  assert.deepEqual(
+    all.map(({ tgtId }) => tgtId),
+    ids,
+  );
+  assert.deepEqual(all.slice(0, early.length), early);
+  assert.ok(all.every(({ createdAtMs, updatedAtMs }) => createdAtMs === updatedAtMs));
+});

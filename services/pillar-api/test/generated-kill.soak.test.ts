@@ -1,0 +1,2 @@
+// The same with 10,000 minions.
+import './generated-kill.long.test.ts';

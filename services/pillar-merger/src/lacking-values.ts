@@ -1,0 +1,103 @@
+import { type Call, ColonnadeError, type estateGenerate, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import {
+  BASE_ENV,
+  createResolver,
+  type Fault,
+  factsOf,
+  faultError,
+  isHidden,
+  isOutlined,
+  layeredKeys,
+  type Merged,
+  neededKeys,
+} from '@colonnade/merge';
+import { GENERATED_PREFIX } from '@colonnade/value/outline';
+import type { z } from 'zod';
+
+/** Asks pillar-api. */
+export type AskGenerate = (
+  request: z.output<typeof estateGenerate.request>,
+  call: Call,
+) => Promise<z.output<typeof estateGenerate.response>>;
+
+type Request = { token: string; master: string; minionId: string };
+type Planned = { plan: { merged: Merged; envs: readonly string[]; fromGeneration: boolean } };
+
+/**
+ * Plans a merge. If the minion lacks its own generated values, pillar-api makes them, and the merge is planned once more.
+ * This comes before any secret is opened, so the merge has one audit record.
+ * @throws ColonnadeError `value_invalid`: a value cannot be made | `unavailable` | of `read`
+ */
+export async function planWithGenerated<P extends Planned>(
+  request: Request,
+  read: () => Promise<P>,
+  ask: AskGenerate,
+  call: Call,
+): Promise<P> {
+  const first = await read();
+  const { merged, envs, fromGeneration } = first.plan;
+  const lack = fromGeneration ? undefined : findLack(merged, request);
+  if (lack === undefined) return first;
+  const { fault, names } = lack;
+  if (!envs.includes(BASE_ENV))
+    throw faultError({ ...fault, reason: 'a value with per: minion needs base or auto in the pillarenv' });
+  const { token, master, minionId } = request;
+  const { refused } = await ask({ token, master, minion_id: minionId, names }, call).catch((cause) => {
+    throw new ColonnadeError('unavailable', "the minion's own values could not be generated", { cause });
+  });
+  const second = await read();
+  const left = refused[0] && findLack(second.plan.merged, request);
+  if (left === undefined) return second;
+  const { reason } = refused.find(({ name }) => left.ofFault.includes(name)) ?? left.fault;
+  throw faultError({ ...left.fault, reason });
+}
+
+/** The first marker without its value, and the names of the missing pillars: all, and those of that marker's name. */
+function findLack(
+  merged: Merged,
+  { master, minionId }: Request,
+): { fault: Fault; names: string[]; ofFault: string[] } | undefined {
+  if (!mayLack(merged)) return undefined;
+  const keys = new Map(neededKeys(layeredKeys(merged)).map((key) => [key.name, key]));
+  const missingIn = (layers: readonly PillarRecord[]) =>
+    layers.flatMap(generatedNamesOf).filter((name) => !merged.has(name));
+  const names = [...new Set([...keys.values()].flatMap(({ layers }) => missingIn(layers)))];
+  if (names.length === 0) return undefined;
+  // A deep merge may override a recipe, and only the resolver knows.
+  const resolver = createResolver((name) => keys.get(name), { facts: factsOf(master, minionId) });
+  for (const key of keys.values()) if (isOutlined(key) && !isHidden(key)) resolver.resolve(key.name);
+  const [fault] = resolver.faults;
+  if (!fault?.lacksGenerated) return undefined;
+  const ofFault = missingIn(keys.get(fault.name)?.layers ?? []);
+  return { fault, names, ofFault: ofFault.length > 0 ? ofFault : names };
+}
+
+/** Every merge asks this, so it looks at each record only once. */
+function mayLack(merged: Merged): boolean {
+  const lacks = (record: PillarRecord) =>
+    record.isSecret && generatedNamesOf(record).some((name) => !merged.has(name));
+  for (const { winner, overrode } of merged.values()) if (lacks(winner) || overrode.some(lacks)) return true;
+  return false;
+}
+
+/** Stored records do not change. */
+const known = new WeakMap<PillarRecord, readonly string[]>();
+
+function generatedNamesOf(record: PillarRecord): readonly string[] {
+  let names = known.get(record);
+  if (names === undefined) {
+    names = [...referredBy(record)].filter((name) => name.startsWith(GENERATED_PREFIX));
+    known.set(record, names);
+  }
+  return names;
+}
+
+/** A damaged outline fails only the merges in which it counts. */
+function referredBy({ value }: PillarRecord): Iterable<string> {
+  try {
+    return readOutline(value)?.refersTo ?? [];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,296 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { text } from 'node:stream/consumers';
+import { after, before, test } from 'node:test';
+import tls from 'node:tls';
+import { promisify } from 'node:util';
+import type { BridgeClient } from '@colonnade/embedded';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { Redis } from 'ioredis';
+import { redisForTests } from '../support/servers.ts';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+type Pair = { current: string; previous: string };
+type Tls = { key: string; cert: string; ca: string };
+
+const run = promisify(execFile);
+const generate = (recipe: object) => ({ '!generate': recipe });
+const ANY = { 'if-match': '*' };
+
+let world: TestStack;
+let bridges: Record<string, BridgeClient>;
+let write: ReturnType<typeof writeEstate>;
+before(async () => {
+  world = await stackForTests();
+  bridges = {
+    east: world.bridge(await world.addMaster('east')),
+    west: world.bridge(await world.addMaster('west')),
+  };
+  write = writeEstate(world.api);
+  await send('POST', '/authorities', {
+    name: 'internal',
+    hosts: ['east/*.example'],
+    names: ['*.svc.example'],
+  });
+});
+after(() => world?.[Symbol.asyncDispose]());
+
+async function trySend(method: string, url: string, body?: object) {
+  const headers = method === 'GET' ? {} : ANY;
+  const { status, value } = await world.api.send(method, url, body && fromPlain(body), headers);
+  return { status, body: toPlain(value ?? null) as Record<string, unknown> };
+}
+
+async function send(method: string, url: string, body?: object) {
+  const answer = await trySend(method, url, body);
+  assert.ok(answer.status < 300, JSON.stringify(answer.body));
+  return answer.body;
+}
+
+/** A collection with these members, and a pillar of the same name in it. @returns the pillar's path */
+async function share(name: string, outline: object, members: readonly string[]): Promise<string> {
+  await write.collection(name);
+  for (const id of members) await write.minion('east', id, [name]);
+  const { pid } = await send('POST', '/pillars', {
+    tgt_type: 'collection',
+    collection_id: name,
+    name,
+    outline,
+  });
+  return `/pillars/${pid}`;
+}
+
+const ask = (minionId: string, master = 'east') =>
+  (bridges[master] as BridgeClient).ask({ minionId, pillarenv: 'auto' });
+
+async function received<T>(minionId: string, name: string, master?: string): Promise<T> {
+  const reply = await ask(minionId, master);
+  assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
+  return (toPlain(reply.pillar) as Record<string, T>)[name] as T;
+}
+
+async function ownPillars(id: string, master = 'east') {
+  const { items } = await send('POST', '/pillars/list', { tgt_type: 'minion', master, minion_id: id });
+  return (items as { pid: string; name: string; tgt_type: string }[]).filter(
+    (one) => one.tgt_type === 'minion',
+  );
+}
+
+test('Redis accepts its clients throughout a rotation, and not after the previous password is dropped', async () => {
+  const password = generate({ type: 'password', previous: true, length: 40 });
+  const pillar = await share('cache', { password, token: { '!secret': 'kept' } }, ['cache-1']);
+  const read = () => received<{ password: Pair; token: string }>('cache-1', 'cache');
+  await using server = await redisForTests();
+  const { host, port } = server;
+  const command = async (username: string, password: string, ...words: [string, ...string[]]) => {
+    const redis = new Redis({
+      host,
+      port,
+      username,
+      password,
+      enableReadyCheck: false,
+      retryStrategy: () => null,
+    });
+    redis.on('error', () => {});
+    return await redis.call(...words).finally(() => redis.disconnect());
+  };
+  const apply = async (): Promise<Pair> => {
+    const { password: pair, token } = await read();
+    assert.equal(token, 'kept');
+    const rules = ['on', '+ping', 'resetpass', `>${pair.current}`, `>${pair.previous}`];
+    await command(server.adminUser, server.adminPassword, 'ACL', 'SETUSER', 'app', ...rules);
+    return pair;
+  };
+  const first = await apply();
+  assert.match(first.current, /^[A-Za-z0-9]{40}$/u);
+  assert.equal(first.previous, first.current);
+
+  await send('POST', `${pillar}/rotate`, {});
+  const second = await apply();
+  assert.notEqual(second.current, first.current);
+  for (const { current } of [first, second]) assert.equal(await command('app', current, 'PING'), 'PONG');
+
+  await send('POST', `${pillar}/rotate`, { field: 'password', drop_previous: true });
+  const third = await apply();
+  assert.equal(third.previous, third.current);
+  await assert.rejects(command('app', second.current, 'PING'), /WRONGPASS|closed/u);
+
+  for (const [body, detail] of [
+    [{ field: 'token' }, /name one of the generated fields: password/u],
+    [{ minion: 'east/cache-1' }, /all minions share this value/u],
+  ] as const)
+    assert.match(String((await trySend('POST', `${pillar}/rotate`, body)).body.detail), detail);
+});
+
+test('OpenSSH reads a generated key', async () => {
+  await share('backup', generate({ type: 'ssh-key' }), ['backup-1']);
+  const pair = await received<{ private: string; public: string }>('backup-1', 'backup');
+  const file = path.join(world.stack.dir, 'id_ed25519');
+  await writeFile(file, pair.private, { mode: 0o600 });
+  assert.equal((await run('ssh-keygen', ['-y', '-f', file])).stdout.trim(), pair.public);
+});
+
+test('a schedule rotates a shared value', async () => {
+  const pillar = await share('often', generate({ type: 'password', every: '1s' }), ['often-1']);
+  const first = await received('often-1', 'often');
+  await waitFor('the next password', async () => (await received('often-1', 'often')) !== first, {
+    everyMs: 200,
+  });
+  await send('DELETE', pillar);
+});
+
+test('each minion has its own value, which is rotated, moved and deleted with it', async () => {
+  const pillar = await share('agent', generate({ type: 'password', per: 'minion', previous: true }), [
+    'a-1',
+    'a-2',
+  ]);
+  await waitFor('the worker', async () => (await ownPillars('a-2')).length === 1);
+  const read = (id: string, master?: string) => received<Pair>(id, 'agent', master);
+  const [one, two] = [await read('a-1'), await read('a-2')];
+  assert.notEqual(one.current, two.current);
+
+  await send('POST', `${pillar}/rotate`, { minion: 'east/a-1' });
+  assert.equal((await read('a-1')).previous, one.current);
+  assert.notEqual((await read('a-1')).current, one.current);
+  assert.deepEqual(await read('a-2'), two);
+
+  await send('POST', `${pillar}/rotate`, { drop_previous: true });
+  await waitFor('the rotation', async () => (await read('a-2')).current !== two.current);
+  const rotated = await read('a-1');
+  assert.equal(rotated.previous, rotated.current);
+
+  const [own] = await ownPillars('a-1');
+  assert.equal((await trySend('DELETE', `/pillars/${own?.pid}`)).status, 409);
+  await send('POST', '/masters/east/minions/a-1/move', { master: 'west' });
+  assert.deepEqual(await read('a-1', 'west'), rotated);
+  await send('DELETE', '/masters/west/minions/a-1');
+  assert.equal((await trySend('GET', `/pillars/${own?.pid}`)).status, 404);
+});
+
+test('the first requests of a new minion race with the worker, and all get its one certificate', async () => {
+  const outline = generate({ type: 'certificate', per: 'minion', ca: 'internal' });
+  const { pid } = await send('POST', '/pillars', { tgt_type: 'root', name: 'host', outline });
+  try {
+    const answers = await Promise.all(Array.from({ length: 6 }, () => received<Tls>('new.example', 'host')));
+    assert.equal(new Set(answers.map(({ key }) => key)).size, 1);
+    assert.equal(new X509Certificate(answers[0]?.cert ?? '').subjectAltName, 'DNS:new.example');
+    assert.equal((await ownPillars('new.example')).length, 1);
+
+    // It asks its new master before it is moved, and gets values there.
+    await send('PUT', `/pillars/${pid}/outline`, { outline: generate({ type: 'password', per: 'minion' }) });
+    const password = await received('new.example', 'host');
+    assert.notEqual(await received('new.example', 'host', 'west'), password);
+    await send('POST', '/masters/east/minions/new.example/move', { master: 'west' });
+    assert.equal(await received('new.example', 'host', 'west'), password);
+  } finally {
+    await send('DELETE', `/pillars/${pid}`);
+  }
+});
+
+test('crypto-kms refuses the name of another minion, and the merge and health say so', async () => {
+  const recipe = { type: 'certificate', per: 'minion', ca: 'internal', names: ['db-1.example'] };
+  const pillar = await share('db', generate(recipe), ['db-1.example', 'db-2.example']);
+  assert.ok((await ask('db-1.example')).ok);
+  const reply = await ask('db-2.example');
+  assert.match(
+    reply.ok ? '' : reply.error.message,
+    /^db: the CA internal does not allow the name db-1\.example/u,
+  );
+  const isReported = async () =>
+    JSON.stringify(await send('GET', '/health')).includes('for east/db-2.example');
+  await waitFor('the problem', isReported, { everyMs: 200 });
+
+  const unknown = await trySend('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, ca: 'none' }) });
+  assert.match(String(unknown.body.detail), /names a CA that does not exist/u);
+  const names = [['$', '{colonnade:host}.svc.example'].join(''), 'db.svc.example'];
+  await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, names }) });
+  await waitFor('the new names', async () => {
+    const { cert } = await received<Tls>('db-1.example', 'db');
+    return new X509Certificate(cert).subjectAltName === 'DNS:db-1.svc.example, DNS:db.svc.example';
+  });
+  await waitFor('the end of the problem', async () => !(await isReported()), { everyMs: 200 });
+});
+
+test('a shared certificate is issued again in the write that changes its names', async () => {
+  const recipe = (name: string) => generate({ type: 'certificate', ca: 'internal', names: [name] });
+  const pillar = await share('shop', recipe('a.svc.example'), ['shop-1']);
+  await send('PUT', `${pillar}/outline`, { outline: recipe('b.svc.example') });
+  const { cert } = await received<Tls>('shop-1', 'shop');
+  assert.equal(new X509Certificate(cert).subjectAltName, 'DNS:b.svc.example');
+  assert.equal((await trySend('PUT', `${pillar}/outline`, { outline: recipe('shop.example') })).status, 422);
+});
+
+/** Connects two hosts that check each other's certificates. */
+async function assertMutualTls(server: Tls, client: Tls): Promise<void> {
+  await using listener = tls.createServer({ ...server, requestCert: true }, (socket) =>
+    socket.end(String(socket.getPeerCertificate().subjectaltname)),
+  );
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  const { port } = listener.address() as AddressInfo;
+  const socket = tls.connect({ ...client, host: '127.0.0.1', port, servername: 'left.example' });
+  assert.equal(await text(socket), 'DNS:right.example');
+}
+
+test('two minions keep mutual TLS through a renewal and all three steps of a change of the CA', async () => {
+  await send('POST', '/authorities', { name: 'mesh', hosts: ['east/*'] });
+  const recipe = { type: 'certificate', per: 'minion', ca: 'mesh' };
+  const pillar = await share('mesh', generate(recipe), ['left.example', 'right.example']);
+  const read = async () => ({
+    left: await received<Tls>('left.example', 'mesh'),
+    right: await received<Tls>('right.example', 'mesh'),
+  });
+  const first = await read();
+  let applied = first;
+  const waitForNext = (what: string, last: typeof first, part: keyof Tls) =>
+    waitFor(what, async () => {
+      const now = await read();
+      return now.left[part] !== last.left[part] && now.right[part] !== last.right[part] ? now : undefined;
+    });
+  /** Either minion may apply its states first. */
+  const apply = async (next: typeof first) => {
+    await assertMutualTls(next.left, applied.right);
+    await assertMutualTls(applied.left, next.right);
+    await assertMutualTls(next.left, next.right);
+    applied = next;
+  };
+
+  // A certificate that lives for seconds may end before a slow host has tried it.
+  await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, valid: '3s' }) });
+  const short = await waitForNext('short certificates', first, 'key');
+  await waitForNext('their renewal', short, 'key');
+  await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, valid: '1d' }) });
+  const lasts = ({ cert }: Tls) => new X509Certificate(cert).validToDate.getTime() > Date.now() + 3_600_000;
+  await waitFor('lasting certificates', async () => Object.values(await read()).every(lasts));
+  await apply(await read());
+
+  for (const state of ['trusting-new', 'signing-with-new', 'steady']) {
+    assert.equal((await send('POST', '/authorities/mesh/rotate')).state, state);
+    await apply(await waitForNext(state, applied, 'ca'));
+  }
+  await assert.rejects(
+    assertMutualTls(first.left, applied.right),
+    /unable to verify|self-signed|unable to get/u,
+  );
+
+  const file = (name: string) => path.join(world.stack.dir, name);
+  for (const part of ['ca', 'cert'] as const) await writeFile(file(part), applied.left[part]);
+  await run('openssl', ['verify', '-x509_strict', '-CAfile', file('ca'), file('cert')]);
+});
+
+test('a step of a change of the CA is refused while a certificate has not followed the last one', async () => {
+  await send('POST', '/authorities', { name: 'slow', hosts: ['east/*'] });
+  const recipe = { type: 'certificate', per: 'minion', ca: 'slow' };
+  const pillar = await share('slow', generate(recipe), ['slow-1']);
+  await received('slow-1', 'slow');
+  await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, names: ['refused.example'] }) });
+  await send('POST', '/authorities/slow/rotate');
+  const { status, body } = await trySend('POST', '/authorities/slow/rotate');
+  assert.equal(status, 409);
+  assert.match(String(body.detail), /has not reached slow in collection slow for east\/slow-1/u);
+});
