@@ -3,6 +3,7 @@ export { checkOutline } from './check.ts';
 export {
   type Found,
   findField,
+  isInSecret,
   mapMarkers,
   markersIn,
   memberOf,
@@ -13,6 +14,7 @@ export {
 export {
   GENERATED_PREFIX,
   generatedNameOf,
+  isGeneratedName,
   madeBy,
   recipeOf,
   sealedIn,
