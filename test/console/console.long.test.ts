@@ -264,6 +264,41 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     assert.equal(await revealed(pid), 'hunter2');
   });
 
+  test('a plain pillar gets a secret field and a reference in YAML; fields are revealed, replaced and rotated', async () => {
+    const { page } = tab;
+    const { pid } = await write.pillar(ROOT, 'relay', { port: 25n });
+    const fieldOf = async (path: string) =>
+      ((await world.api.call('POST', `/pillars/${pid}/reveal?field=${path}`)).value as ValueObject).value;
+    const row = (path: string) => page.locator('.fields > li', { hasText: new RegExp(`^${path}`, 'u') });
+    await tab.go(`pillars/${pid}`);
+    await tab.button('Change').click();
+    await tab.button('Add secret fields or references').click();
+    await tab.sees('YAML, with !secret TEXT');
+    await field().fill('port: 25\npassword: !hunter2');
+    await tab.sees('a tag that is none of');
+    await field().fill(
+      'port: 25\npassword: !secret first-text\nagain: !ref relay:port\nmade: !generate password',
+    );
+    assert.doesNotMatch(await page.locator('.diff').innerText(), /first-text/u);
+    await save();
+    const made = await fieldOf('made');
+
+    await tab.go(`${SHOP}?key=relay`);
+    await row('again').getByRole('link', { name: 'relay:port' }).waitFor();
+    await row('password').getByRole('button', { name: 'Reveal' }).click();
+    await tab.sees('first-text');
+    assert.deepEqual(await page.evaluate(TOO_WIDE), []);
+    await row('password').getByRole('button', { name: 'Replace' }).click();
+    await field().fill('second-text');
+    await save();
+    assert.equal(await fieldOf('password'), 'second-text');
+    await row('made').getByRole('button', { name: 'Rotate' }).click();
+    await tab.button('Rotate for all its minions').click();
+    await tab.sees('made is rotated');
+    assert.notEqual(await fieldOf('made'), made);
+    await write.remove(pid);
+  });
+
   test("a preview leaves out others' changes, and invisible characters are shown", async () => {
     await edit(`${SHOP}?key=motd`, 'mine');
     await write.pillar(ROOT, 'zero\u200bwidth ', 'abc\u202edcba');

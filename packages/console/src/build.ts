@@ -10,6 +10,7 @@ const SHIPPED = [
   'preact',
   '@preact/signals',
   'diff',
+  '@colonnade/value/node_modules/yaml',
 ];
 
 export type BuiltFile = { name: string; bytes: Buffer };
@@ -24,6 +25,7 @@ export async function buildConsole(): Promise<BuiltFile[]> {
       loader: { '.html': 'copy', '.svg': 'copy', '.woff2': 'file' },
       tsconfigRaw: { compilerOptions: { jsx: 'react-jsx', jsxImportSource: 'preact' } },
       bundle: true,
+      splitting: true,
       minify: true,
       format: 'esm',
       outdir: 'dist',
@@ -40,6 +42,6 @@ export async function buildConsole(): Promise<BuiltFile[]> {
 
 async function readLicences(): Promise<string> {
   const read = async (name: string) =>
-    `${name}\n\n${await readFile(path.join(ROOT, 'node_modules', name, 'LICENSE'))}`;
+    `${name.split('node_modules/').at(-1)}\n\n${await readFile(path.join(ROOT, 'node_modules', name, 'LICENSE'))}`;
   return (await Promise.all(SHIPPED.map(read))).join('\n\n');
 }

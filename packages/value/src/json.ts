@@ -1,6 +1,7 @@
 // The part of this package that also runs in a browser.
 export { orderedText } from './canonical.ts';
 export {
+  describeOmission,
   describeRespelling,
   describeValue,
   nameType,

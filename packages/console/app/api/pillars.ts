@@ -35,6 +35,16 @@ export function saveValue({ pid, etag, is_secret }: PillarView, value: Value): P
   return is_secret ? call('POST /pillars/:pid/replace', request) : call('PUT /pillars/:pid', request);
 }
 
+/** Saves an outline over exactly this version. @throws ApiError, 412 if there is a newer version */
+export function saveOutline(
+  { pid, etag }: PillarView,
+  outline: Value,
+  hidden?: boolean,
+): Promise<PillarView> {
+  const body = { outline, ...(hidden !== undefined && { hidden }) };
+  return call('PUT /pillars/:pid/outline', { params: { pid }, body, headers: { 'if-match': etag } });
+}
+
 /**
  * Makes a pillar what it was, if it still is what the user saw.
  * @returns what it is afterwards

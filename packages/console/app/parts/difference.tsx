@@ -1,5 +1,5 @@
 import { diffArrays } from 'diff';
-import { type Holder, showFully } from '../lib/values.ts';
+import { type Holder, isWholeSecret, showFully } from '../lib/values.ts';
 
 const CONTEXT_LINES = 8;
 /** Comparing takes square time. Beyond this many changed lines, both values are shown whole. */
@@ -7,7 +7,7 @@ const MAX_EDITS = 500;
 
 /** Two values line by line: ochre is what goes, blue is what comes. A missing side has no lines. */
 export function Difference({ before, after }: { before: Holder | undefined; after: Holder | undefined }) {
-  if (before?.is_secret || after?.is_secret)
+  if (isWholeSecret(before ?? {}) || isWholeSecret(after ?? {}))
     return <p class="faint">The difference of a secret is not shown.</p>;
   const [old, fresh] = [linesOf(before), linesOf(after)];
   const parts = diffArrays(old, fresh, { maxEditLength: MAX_EDITS }) ?? [
@@ -25,7 +25,8 @@ export function Difference({ before, after }: { before: Holder | undefined; afte
 }
 
 function linesOf(holder: Holder | undefined): string[] {
-  return holder === undefined || holder.op === 'delete' ? [] : showFully(holder).split('\n');
+  if (holder === undefined || holder.op === 'delete') return [];
+  return [...(holder.hidden ? ['(hidden)'] : []), ...showFully(holder).split('\n')];
 }
 
 function fold(lines: string[]): string[] {

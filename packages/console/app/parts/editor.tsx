@@ -1,41 +1,47 @@
 import type { PillarView } from '@colonnade/contracts';
 import { describeRespelling, describeValue, showName, type Value } from '@colonnade/value/json';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { call, hasStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { restore, saveValue } from '../api/pillars.ts';
-import { formatAgo } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { readEntry, toEntry } from '../lib/typed.ts';
 import { isSame } from '../lib/values.ts';
 import { Confirm, useSaveLabel } from './confirm.tsx';
 import { Button } from './controls.tsx';
 import { Difference } from './difference.tsx';
+import { OutlineEditor } from './outline-editor.tsx';
 import { useSecretType } from './secret-type.tsx';
 import { Await } from './states.tsx';
 import { announce } from './toast.tsx';
+import { Conflict, type EditorProps, useLeaveWarning } from './unsaved.tsx';
 import { ValueField } from './value-field.tsx';
-
-/** A value that is not saved, and the version it is meant to replace. */
-export type Draft = { pillar: PillarView; value: Value };
-type EditorProps = {
-  draft?: Draft;
-  onClose: () => void;
-  onSaved?: () => void;
-  onPreview?: (draft: Draft) => void;
-};
 
 /** Edits the value of a pillar, with the difference as one types. It never saves over a version that it has not shown. */
 export function Editor({ pid, ...props }: EditorProps & { pid: string }) {
   const loaded = useLoad((signal) => call('GET /pillars/:pid', { params: { pid }, signal }), [pid]);
+  const [wantsYaml, setWantsYaml] = useState(props.draft?.asOutline !== undefined);
   return (
     <Await loaded={loaded} what="the pillar">
-      {(pillar) => <Form opened={pillar} {...props} />}
+      {(pillar) =>
+        wantsYaml || pillar.outline !== undefined ? (
+          <OutlineEditor opened={pillar} {...props} />
+        ) : (
+          <Form opened={pillar} onWantYaml={() => setWantsYaml(true)} {...props} />
+        )
+      }
     </Await>
   );
 }
 
-function Form({ opened, draft, onClose, onSaved, onPreview }: EditorProps & { opened: PillarView }) {
+function Form({
+  opened,
+  draft,
+  onClose,
+  onSaved,
+  onPreview,
+  onWantYaml,
+}: EditorProps & { opened: PillarView; onWantYaml: () => void }) {
   const [first] = useState(draft?.pillar ?? opened);
   const [pillar, setPillar] = useState(opened);
   const { pid, name, is_secret: isSecret } = pillar;
@@ -74,6 +80,11 @@ function Form({ opened, draft, onClose, onSaved, onPreview }: EditorProps & { op
       otherButton={preview}
     >
       <ValueField entry={entry} isSecret={isSecret} onChange={setEntry} />
+      {!isSecret && !isChanged && (
+        <Button class="is" onClick={onWantYaml}>
+          Add secret fields or references
+        </Button>
+      )}
       {hasConflict && <Conflict pillar={pillar} />}
       {fault !== undefined && <p class="alarm">This is not JSON: {fault}.</p>}
       {respellings.slice(0, 3).map((one) => (
@@ -85,22 +96,4 @@ function Form({ opened, draft, onClose, onSaved, onPreview }: EditorProps & { op
       {isChanged && !isSecret && <Difference before={pillar} after={{ value }} />}
     </Confirm>
   );
-}
-
-function Conflict({ pillar }: { pillar: PillarView }) {
-  return (
-    <p class="alarm" role="alert">
-      <b>Not saved:</b> {pillar.updated_by} saved another value {formatAgo(pillar.updated_at)}.
-      {!pillar.is_secret && ' Below, − is theirs and + is yours.'}
-    </p>
-  );
-}
-
-/** Makes the browser ask before it closes or reloads a tab with unsaved work. */
-export function useLeaveWarning(isUnsaved: boolean): void {
-  useEffect(() => {
-    const warn = (event: Event) => isUnsaved && event.preventDefault();
-    addEventListener('beforeunload', warn);
-    return () => removeEventListener('beforeunload', warn);
-  }, [isUnsaved]);
 }

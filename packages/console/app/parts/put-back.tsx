@@ -1,8 +1,9 @@
 import { showName } from '@colonnade/value/json';
+import { sealedIn } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
 import { restore, standingOf, type Version } from '../api/pillars.ts';
 import { describeScope } from '../lib/scopes.ts';
-import type { Holder } from '../lib/values.ts';
+import { type Holder, isWholeSecret } from '../lib/values.ts';
 import { Confirm, useSaveLabel } from './confirm.tsx';
 import { Difference } from './difference.tsx';
 import { announce } from './toast.tsx';
@@ -22,7 +23,7 @@ export function canRestore(seen: Version, wanted: Version): boolean {
   return (
     wanted.op !== 'delete' &&
     !wanted.purged &&
-    wanted.is_secret === seen.is_secret &&
+    isWholeSecret(wanted) === isWholeSecret(seen) &&
     wanted.clock !== seen.clock
   );
 }
@@ -48,6 +49,14 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
         before={from === 'deleted' ? inherited : seen}
         after={to === 'deleted' ? inherited : wanted}
       />
+      {bringsSecretsBack(seen, wanted) && (
+        <p class="alarm">This brings back an earlier secret, which may be exposed or overdue.</p>
+      )}
     </Confirm>
   );
+}
+
+function bringsSecretsBack(seen: Version, wanted: Version | undefined): boolean {
+  const present = new Set(sealedIn(seen.outline ?? null).map(({ id }) => id));
+  return sealedIn(wanted?.outline ?? null).some(({ id }) => !present.has(id));
 }

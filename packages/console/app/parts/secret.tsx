@@ -10,12 +10,12 @@ import { ActionError } from './states.tsx';
 const SHOWN_MS = 30_000;
 
 /** A masked secret. Revealed, its value lives in one element and in no state. Give it its version as `key`. */
-export function Secret({ pid }: { pid: string }) {
+export function Secret({ pid, field }: { pid: string; field?: string }) {
   const place = useRef<HTMLSpanElement>(null);
   const [isShown, setShown] = useState(false);
   const { run, error } = useAction();
   const reveal = async () => {
-    const { value } = await call('POST /pillars/:pid/reveal', { params: { pid } });
+    const { value } = await call('POST /pillars/:pid/reveal', { params: { pid }, query: { field } });
     place.current?.replaceChildren(showFully({ value }));
     setShown(true);
   };

@@ -1,16 +1,17 @@
 import { showName } from '@colonnade/value/json';
 import { useEffect, useState } from 'preact/hooks';
 import { call, may } from '../api/client.ts';
-import { PAGE_ROWS, usePages } from '../api/load.ts';
+import { PAGE_ROWS, useLoad, usePages } from '../api/load.ts';
 import { readVersions, useImpact, type Version } from '../api/pillars.ts';
 import { address, go, linkTo, setQuery } from '../lib/address.ts';
 import { formatAgo, formatCount, formatExact, formatNumber } from '../lib/format.ts';
 import { definitionOf } from '../lib/policies.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { showFully, showVersion } from '../lib/values.ts';
+import { isWholeSecret, showFully, showVersion } from '../lib/values.ts';
 import { Button, ScopeLink, Time } from '../parts/controls.tsx';
 import { Difference } from '../parts/difference.tsx';
 import { Editor } from '../parts/editor.tsx';
+import { Fields, fieldsOfOutline } from '../parts/fields.tsx';
 import { List } from '../parts/list.tsx';
 import { canRestore, PutBack } from '../parts/put-back.tsx';
 import { Secret } from '../parts/secret.tsx';
@@ -46,7 +47,7 @@ export function Pillar({ pid }: { pid: string }) {
             <span>
               {now.op === 'delete' ? 'deleted from' : 'set for'} <ScopeLink pillarenv={now.pillarenv} />
             </span>
-            <span>a {definitionOf(now.name, now)?.kind ?? (now.is_secret ? 'secret' : 'plain value')}</span>
+            <span>a {definitionOf(now.name, now)?.kind ?? kindOf(now)}</span>
             <a href={linkTo(['activity'], { name: now.name })}>its activity</a>
           </p>
         )}
@@ -138,12 +139,44 @@ function VersionDetail({
         </div>
       )}
       <h3>{isInForce ? 'Value in force' : 'Value of this version'}</h3>
-      {isInForce && now.is_secret ? (
+      {isInForce && isWholeSecret(now) ? (
         <Secret key={now.clock} pid={pid} />
       ) : (
         <p class="big mono block">{showFully(shown)}</p>
       )}
+      {isInForce && now.outline !== undefined && (
+        <Fields
+          key={now.clock}
+          fields={fieldsOfOutline(pid, now.outline)}
+          isPresent
+          linkTarget={(target) => <Targets {...target} />}
+        />
+      )}
     </section>
+  );
+}
+
+function kindOf(version: Version): string {
+  if (version.outline === undefined) return version.is_secret ? 'secret' : 'plain value';
+  return version.hidden ? 'hidden value' : 'value with markers';
+}
+
+/** Without a minion, any pillar of this name may be the target of a reference. */
+function Targets({ name, path }: { name: string; path: string }) {
+  const { data } = useLoad(
+    (signal) => call('POST /pillars/search', { body: { name, limit: 5n }, signal }),
+    [name],
+  );
+  return (
+    <>
+      <span class="mono">{showName(path)}</span>
+      {data?.items.map(({ pid, pillarenv }) => (
+        <>
+          {' · '}
+          <a href={linkTo(['pillars', pid])}>{describeScope(pillarenv).short}</a>
+        </>
+      ))}
+    </>
   );
 }
 

@@ -5,8 +5,9 @@ import { address, setQuery } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { showBriefly } from '../../lib/values.ts';
 import { Button } from '../../parts/controls.tsx';
-import { type Draft, Editor } from '../../parts/editor.tsx';
+import { Editor } from '../../parts/editor.tsx';
 import { canRestore, PutBack, type Reversal } from '../../parts/put-back.tsx';
+import type { Draft } from '../../parts/unsaved.tsx';
 import type { Drafts } from './drafts.tsx';
 import type { KeyRow } from './rows.ts';
 

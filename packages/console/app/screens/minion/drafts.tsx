@@ -2,13 +2,13 @@ import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { ApiError, hasStatus } from '../../api/client.ts';
 import { refresh, useAction } from '../../api/load.ts';
-import { restore, saveValue } from '../../api/pillars.ts';
+import { restore, saveOutline, saveValue } from '../../api/pillars.ts';
 import { formatCount } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { Button } from '../../parts/controls.tsx';
-import { type Draft, useLeaveWarning } from '../../parts/editor.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
+import { type Draft, useLeaveWarning } from '../../parts/unsaved.tsx';
 
 export type Drafts = ReturnType<typeof useDrafts>;
 
@@ -29,8 +29,9 @@ export function Tray({ drafts }: { drafts: Drafts }) {
   const { run, error } = useAction();
   const save = async () => {
     const undos: (() => Promise<unknown>)[] = [];
-    for (const { pillar, value } of drafts.all) {
-      const { clock } = await saveValue(pillar, value).catch((thrown) => {
+    for (const { pillar, value, asOutline } of drafts.all) {
+      const saved = asOutline ? saveOutline(pillar, value, asOutline.hidden) : saveValue(pillar, value);
+      const { clock } = await saved.catch((thrown) => {
         refresh();
         const conflict = `somebody changed ${pillar.name} meanwhile. Choose it and press Change to see both values`;
         throw hasStatus(thrown, 412) ? new ApiError(412, conflict) : thrown;

@@ -1,4 +1,5 @@
 import type { Explained } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value/json';
 import type { Item } from '../../api/client.ts';
 import { definitionOf } from '../../lib/policies.ts';
 import { contrast, type Holder, isSame } from '../../lib/values.ts';
@@ -60,7 +61,9 @@ export function rowsBesideNow(other: Pillars, now: Pillars, tone: 'past' | 'draf
     const [row, present] = [theirs.get(name) ?? missingRow(name), ours.get(name)];
     if (present?.shown === undefined) return { ...row, tone, note: 'is now not set' };
     const isPlainAndSame = !row.shown?.is_secret && isSame(row.shown?.value, present.shown.value);
-    if (isPlainAndSame || versionOf(row) === versionOf(present)) return row;
+    // A reference changes with its target, though its own version stays.
+    const resolvesAlike = isSame(resolvedOf(row), resolvedOf(present));
+    if (isPlainAndSame || (resolvesAlike && versionOf(row) === versionOf(present))) return row;
     return { ...row, tone, note: contrast(row.shown ?? {}, 'is now', present.shown) };
   });
   return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
@@ -77,13 +80,22 @@ function describeChange({ shown, layers, isMerged }: KeyRow, change: Change): st
 
 /** Rules, directives and techniques come last. */
 function rowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
-  const rows = keys.map(({ name, value, is_secret, purged, winner, overrode, merge, paths }) => ({
-    name,
-    shown: { value: hasValues ? value : undefined, is_secret, purged },
-    layers: [winner, ...overrode],
-    isMerged: merge !== undefined,
-    paths,
-  }));
+  const rows = keys.map(
+    ({ name, value, is_secret, purged, winner, overrode, merge, paths, fields, hidden }) => ({
+      name,
+      shown: fields
+        ? {
+            fields,
+            hidden,
+            is_secret: fields.some((one) => one.is_secret),
+            outline: merge ? undefined : winner.outline,
+          }
+        : { value: hasValues ? value : undefined, is_secret, purged, hidden },
+      layers: [winner, ...overrode],
+      isMerged: merge !== undefined,
+      paths: fields ? undefined : paths,
+    }),
+  );
   const ordered = [...rows.filter((row) => !isDefinition(row)), ...rows.filter(isDefinition)];
   return new Map(ordered.map((row) => [row.name, row]));
 }
@@ -95,6 +107,10 @@ export function isDefinition({ name, shown }: KeyRow): boolean {
 
 function missingRow(name: string): KeyRow {
   return { name, shown: undefined, layers: [] };
+}
+
+function resolvedOf({ shown }: KeyRow): Value {
+  return shown?.fields?.map(({ value }) => value) ?? null;
 }
 
 function versionOf({ layers, isMerged }: KeyRow): string {

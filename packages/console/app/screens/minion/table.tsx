@@ -118,11 +118,12 @@ function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
   const origin = layers.map(({ pillarenv }) => describeScope(pillarenv).name).join(' over ');
   return (
     <div class={`key ${tone}`}>
-      <span class={`name mono ${shown?.is_secret || row.isWaiting ? '' : 'alone'}`}>
+      <span class={`name mono ${shown?.is_secret || shown?.hidden || row.isWaiting ? '' : 'alone'}`}>
         <span title={name}>
           <KeyName name={name} definition={definition} />
         </span>
         {shown?.is_secret && <Icon name="lock" />}
+        {shown?.hidden && <small>hidden</small>}
         {row.isWaiting && <small>waits</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>

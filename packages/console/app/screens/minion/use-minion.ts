@@ -5,7 +5,7 @@ import { type Loaded, useLoad } from '../../api/load.ts';
 import { address } from '../../lib/address.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
 import { targetOf } from '../../lib/scopes.ts';
-import type { Draft } from '../../parts/editor.tsx';
+import type { Draft } from '../../parts/unsaved.tsx';
 import { useGeneration } from './generation.tsx';
 import { type KeyRow, markWaiting, type Pillars, rowsBesideNow, rowsOfNow } from './rows.ts';
 
@@ -95,11 +95,11 @@ async function preview(asked: Asked, drafts: readonly Draft[], signal: AbortSign
 
 /** Falls back to names alone if the values do not fit one answer. */
 async function explain(asked: Asked, drafts: readonly Draft[], signal: AbortSignal): Promise<Pillars> {
-  const changes = drafts.map(({ pillar, value }) => ({
+  const changes = drafts.map(({ pillar, value, asOutline }) => ({
     op: 'set' as const,
     ...targetOf(pillar.pillarenv),
     name: pillar.name,
-    value,
+    ...(asOutline ? { outline: value, ...asOutline } : { value }),
   }));
   const ask = async (values: 'show' | 'omit') => {
     const query = { ...asked, values, layers: 'show' } as const;

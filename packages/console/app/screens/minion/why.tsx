@@ -7,6 +7,7 @@ import { focusOn, onEscape } from '../../lib/keyboard.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { showBriefly, showFully, showVersion } from '../../lib/values.ts';
 import { Button, ScopeLink, Time } from '../../parts/controls.tsx';
+import { Fields } from '../../parts/fields.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Secret } from '../../parts/secret.tsx';
 import { Actions } from './actions.tsx';
@@ -87,6 +88,28 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
   const { shown, tone = '' } = row;
   const [winner] = row.layers;
   if (shown === undefined) return <p class="big faint">not set</p>;
+  if (
+    shown.fields !== undefined &&
+    (shown.fields.length > 1 || shown.fields[0]?.marker !== undefined || !shown.is_secret)
+  ) {
+    const [, master = '', id = ''] = address.value.path;
+    const linkTarget = ({ name, path, from }: { name: string; path: string; from: string[] }) => (
+      <>
+        <a class="mono" href={linkTo(['minions', master, id], { at: address.value.query.at, key: name })}>
+          {showName(path)}
+        </a>
+        {from.length > 0 && ` in ${from.map((scope) => describeScope(scope).short).join(' + ')}`}
+      </>
+    );
+    return (
+      <Fields
+        fields={shown.fields}
+        minion={`${master}/${id}`}
+        isPresent={address.value.query.at === undefined}
+        linkTarget={linkTarget}
+      />
+    );
+  }
   if (row.isMerged && (shown.is_secret || shown.value === undefined))
     return <p class="faint">Open a layer to see its part of the value.</p>;
   // Only the present value of a secret can be revealed.
