@@ -106,7 +106,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       .row(/pay-eu-2.example\s*is now pay.staging.example/u)
       .locator('.past')
       .waitFor();
-    await tab.sees('Memberships are those of now');
+    await tab.sees('Tasks are those of now');
     await tab.button('Back to now').click();
     await tab.row('was pay-eu-2.example').waitFor();
   });

@@ -99,13 +99,13 @@ describe('what a minion would have got at a clock', () => {
     await assert.rejects(explain({ at: 'yesterday' }), refused);
   });
 
-  test('memberships are those of now, or those that are supposed, with changes on top', async () => {
+  test('memberships are those of then, or those that are supposed, with changes on top', async () => {
     const clock = await note();
     const before = then.get(clock);
     assert.ok(before);
     await writeEstate(stack.api).minion('m1', 'web', ['eu']);
     const { scopes, at, clock: now } = await explain({ at: String(clock) });
-    assert.ok(!scopes.join().includes('collection:web') && Number(at) === clock && Number(now) > clock);
+    assert.ok(scopes.join().includes('collection:web') && Number(at) === clock && Number(now) > clock);
     const supposed = await preview({ at: clock, collections: ['web'] });
     assert.deepEqual(told(supposed), told(before));
     const { items } = await send('POST', '/pillars/list', { ...root, name: 'depth' });

@@ -9,7 +9,7 @@ import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import tls from 'node:tls';
 import { promisify } from 'node:util';
-import type { BridgeClient } from '@colonnade/embedded';
+import { type BridgeClient, createApiClient } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
 import { redisForTests } from '../support/servers.ts';
@@ -293,4 +293,69 @@ test('a step of a change of the CA is refused while a certificate has not follow
   const { status, body } = await trySend('POST', '/authorities/slow/rotate');
   assert.equal(status, 409);
   assert.match(String(body.detail), /has not reached slow in collection slow for east\/slow-1/u);
+});
+
+type Exposed = { name: string; field: string; why: string[]; command: string };
+const exposure = async (query: string) => (await send('GET', `/exposure?${query}`)).items as Exposed[];
+
+test('a revealed field is exposed until a rotation drops it, and again after a restore', async () => {
+  const admin = generate({ type: 'password', previous: true });
+  const pillar = await share('leak', { admin, other: { '!secret': 'unseen' } }, []);
+  const { token } = await send('POST', '/tokens', { sub: 'eve', roles: ['secret-reader'] });
+  await createApiClient(world.stack.api.url, String(token)).call('POST', `${pillar}/reveal?field=admin`);
+  const listed = async () => (await exposure('user=eve')).map(({ why, command }) => `${why}: ${command}`);
+  await waitFor('the reveal in the audit log', async () => (await listed()).length > 0);
+  const row = 'revealed: colonnade pillar rotate leak --collection leak --field admin --drop-previous';
+  assert.deepEqual(await listed(), [row]);
+  const { clock } = await send('POST', `${pillar}/rotate`, { field: 'admin' });
+  assert.deepEqual(await listed(), [row], 'it is still the previous value');
+  await send('POST', `${pillar}/rotate`, { field: 'admin', drop_previous: true });
+  assert.deepEqual(await listed(), []);
+  await send('POST', `${pillar}/restore`, { tick: Number(clock) });
+  assert.deepEqual(await listed(), [row]);
+});
+
+test('exposure, explain and history know the former collections of a minion, also once it is deleted', async () => {
+  await share('above', { key: { '!secret': 'one' }, mail: { '!secret-ref': 'used' } }, []);
+  await share('later', { key: { '!secret': 'two' } }, []);
+  for (const name of ['used', 'unused'])
+    await send('POST', '/pillars', { tgt_type: 'root', name, hidden: true, outline: { '!secret': name } });
+  await write.collection('below', 'above');
+  await share('own', { key: generate({ type: 'password', per: 'minion' }) }, []);
+  await write.minion('east', 'taken', ['below', 'own']);
+  await received('taken', 'own');
+  const asked = 'master=east&minion_id=taken';
+  const { clock, scopes } = await send('GET', `/explain?${asked}`);
+  const own = 'colonnade pillar rotate own --collection own --minion east/taken --field key --drop-previous';
+  assert.ok((await exposure(asked)).some(({ command }) => command === own));
+
+  const minion = '/masters/east/minions/taken';
+  const because = (reason: string) =>
+    world.api.send('PUT', minion, { collections: [] }, { ...ANY, 'colonnade-reason': reason });
+  for (const wrong of ['100%', 'a%0Ab', 'x'.repeat(1001)]) assert.equal((await because(wrong)).status, 400);
+  assert.equal((await because('Au%C3%9Fer Dienst')).status, 200);
+  await send('PATCH', '/collections/below', { parent_id: 'later' });
+  await send('DELETE', minion);
+
+  const listed = async (query: string) =>
+    (await exposure(query))
+      .map(({ name, why }) => `${name} ${why}`)
+      .filter((row) => /^(above|later|u)/u.test(row));
+  assert.deepEqual(await listed(asked), ['above former-scope', 'used referred']);
+  assert.ok((await listed(`${asked}&collections=later`)).includes('later former-scope'));
+  const then = await send('GET', `/explain?${asked}&at=${clock}`);
+  assert.deepEqual([then.scopes, then.gaps], [scopes, []]);
+  assert.match(
+    String((await send('GET', `/explain?${asked}&at=1`)).gaps),
+    /minion east\/taken is not known/u,
+  );
+  const history = (await send('GET', `${minion}/history`)).items as Record<string, unknown>[];
+  assert.deepEqual(
+    history.map(({ op, collections, reason }) => [op, collections, reason]),
+    [
+      ['known', ['below', 'own'], undefined],
+      ['update', [], 'Außer Dienst'],
+      ['delete', [], undefined],
+    ],
+  );
 });

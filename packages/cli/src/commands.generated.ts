@@ -25,6 +25,7 @@ import { EVENTS_AS_SERVICE } from './resources/events-as-service.ts';
 import { EVENTS } from './resources/events.ts';
 import { explain } from './resources/explain.ts';
 import { exportCommand } from './resources/export.ts';
+import { exposure } from './resources/exposure.ts';
 import { GENERATIONS } from './resources/generations.ts';
 import { HISTORY } from './resources/history.ts';
 import { HOOKS } from './resources/hooks.ts';
@@ -75,6 +76,7 @@ export const FOUND_COMMANDS = [
   EVENTS,
   explain,
   exportCommand,
+  exposure,
   GENERATIONS,
   HISTORY,
   HOOKS,

@@ -28,7 +28,13 @@ const TIMEOUT_MS = 120_000;
 export function createSession(
   env: NodeJS.ProcessEnv,
   signal: AbortSignal,
-  options: { json: boolean; csv?: boolean; profile: string | undefined; url: string | undefined },
+  options: {
+    json: boolean;
+    csv?: boolean;
+    profile: string | undefined;
+    url: string | undefined;
+    reason?: string | undefined;
+  },
 ): Session {
   const chosen = { profile: options.profile, url: options.url };
   let api: Api | undefined;
@@ -43,7 +49,7 @@ export function createSession(
       if (api !== undefined) return api;
       const { url, token, caFile, otherUrls } = apiSettings(env, chosen);
       trustAuthority(caFile);
-      api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
+      api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls, reason: options.reason });
       return api;
     },
     async inspector(limitMs) {

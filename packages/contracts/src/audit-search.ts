@@ -54,9 +54,18 @@ export const auditSearch = defineEndpoint({
   request: zAuditFilter.extend({
     limit: int({ min: 1, max: LIMITS.pageRows }),
     after: z.string().max(1024).optional(),
+    /** Also answer `revealed` and `oldest`. An earlier pillar-api would refuse them. */
+    with_revealed: z.boolean().optional(),
   }),
   response: z.strictObject({
-    items: z.array(zAuditEntry),
+    items: z.array(
+      zAuditEntry.extend({
+        /** What a reveal has shown, if its record says so. */
+        revealed: z.strictObject({ clock: int(), fields: z.array(z.string()).optional() }).optional(),
+      }),
+    ),
+    /** The time of the oldest record that was looked at. */
+    oldest: z.string().optional(),
     /** Lines that were left out because they do not fit the hash chain. */
     unverified: int({ min: 0 }),
     next: z.string().optional(),

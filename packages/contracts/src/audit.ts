@@ -42,6 +42,12 @@ export const AUDIT_PART_OF = 'colonnade/part-of';
 export const AUDIT_MINION = 'colonnade/minion';
 /** Set to `true` on the end of a request that only showed what it would change. */
 export const AUDIT_DRY_RUN = 'colonnade/dry-run';
+/** On the end of a request: the reason that its caller gave. */
+export const AUDIT_REASON = 'colonnade/reason';
+/** On the end of a reveal: the clock of the version that was shown. */
+export const AUDIT_REVEALED_CLOCK = 'colonnade/revealed-clock';
+/** On the end of a reveal: the ids of the fields that were shown, separated by spaces. Without it, all count as shown. */
+export const AUDIT_REVEALED_FIELDS = 'colonnade/revealed-fields';
 /** On an event of a kube-apiserver: the name of its cluster. */
 export const AUDIT_CLUSTER = 'colonnade/cluster';
 

@@ -198,6 +198,8 @@ export const LIMITS = {
   bridgeTtlMinMs: 100,
   /** Longest time limit of a master. */
   bridgeTtlMaxMs: 10_000,
+  /** Bytes of the reason of a change. */
+  reasonBytes: 1000,
   /** Characters of an `Idempotency-Key`. */
   idempotencyKeyChars: 255,
   /** Time for which the answer to an `Idempotency-Key` is kept. */

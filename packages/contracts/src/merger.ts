@@ -88,6 +88,17 @@ export const zPastScope = z.strictObject({
 });
 export type PastScope = z.infer<typeof zPastScope>;
 
+/** Where a minion stood, in place of its present record. The minion may be deleted by now. */
+const zFormerPlace = z.strictObject({
+  collections: z.array(z.string()),
+  by_rule: z.array(z.string()).optional(),
+  /** These collections and all above them. */
+  tree: z.array(z.strictObject({ id: z.string(), parent_id: z.string().optional(), owner: z.string() })),
+  /** The plain environments of its master. Absent: the present ones. */
+  envs: z.array(z.string()).optional(),
+});
+export type FormerPlace = z.infer<typeof zFormerPlace>;
+
 /** Memberships that are supposed instead of a minion's own, in their order. */
 export const zSupposedCollections = z
   .array(zCollectionId)
@@ -110,6 +121,7 @@ export const mergerExplain = defineEndpoint({
      * again.
      */
     past: z.array(zPastScope).optional(),
+    former: zFormerPlace.optional(),
   }),
   response: zExplanation,
 });

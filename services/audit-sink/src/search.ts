@@ -2,6 +2,8 @@ import { createMatcher, findNewest, type ParsedEvent } from '@colonnade/audit-lo
 import { type Route, route } from '@colonnade/bus';
 import {
   AUDIT_DRY_RUN,
+  AUDIT_REVEALED_CLOCK,
+  AUDIT_REVEALED_FIELDS,
   type AuditEntry,
   auditSearch,
   ColonnadeError,
@@ -17,21 +19,27 @@ const REVEALS: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal'
 
 /** Answers pillar-api's searches of the log file. */
 export function searchRoute({ logPath, logFormat }: Pick<AuditSinkConfig, 'logPath' | 'logFormat'>): Route {
-  return route(auditSearch, async ({ limit, after, kind, audit_id: auditID, name, ...query }, call) => {
+  return route(auditSearch, async (request, call) => {
+    const { limit, after, kind, audit_id: auditID, name, with_revealed: withRevealed, ...query } = request;
     if (logPath === '-' || logFormat !== 'json') {
       const how = 'audit-sink needs a file as AUDIT_LOG_PATH, and AUDIT_LOG_FORMAT=json';
       throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
     }
     const matches = createMatcher({ ...query, auditID });
+    let oldest = '';
     const pick = (event: ParsedEvent) => {
+      const at = withRevealed ? textOf(event, 'stageTimestamp') : '';
+      if (oldest === '' || (at !== '' && at < oldest)) oldest = at;
       if (!FINISHED.has(event.stage) || !matches(event)) return undefined;
       const entry = summarise(event);
       const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
-      return isWanted && (name ?? entry.name) === entry.name ? entry : undefined;
+      if (!isWanted || (name ?? entry.name) !== entry.name) return undefined;
+      return withRevealed ? { ...entry, ...revealedBy(event) } : entry;
     };
     const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
     const budgetMs = Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2);
-    return await findNewest(logPath, { pick, limit, after, sinceMs, budgetMs });
+    const page = await findNewest(logPath, { pick, limit, after, sinceMs, budgetMs });
+    return oldest === '' ? page : { ...page, oldest };
   });
 }
 
@@ -57,6 +65,13 @@ function summarise(event: ParsedEvent): AuditEntry {
   };
   const kind = kindOf(entry);
   return { ...entry, kind: kind === 'change' && textOf(event.annotations, AUDIT_DRY_RUN) ? 'read' : kind };
+}
+
+function revealedBy({ annotations }: ParsedEvent): { revealed?: { clock: number; fields?: string[] } } {
+  const clock = Number(textOf(annotations, AUDIT_REVEALED_CLOCK));
+  if (!Number.isSafeInteger(clock) || clock < 1) return {};
+  const fields = fieldOf(annotations, AUDIT_REVEALED_FIELDS);
+  return { revealed: typeof fields === 'string' ? { clock, fields: fields.split(' ') } : { clock } };
 }
 
 function kindOf({ status, verb, resource, uri }: Omit<AuditEntry, 'kind'>): AuditEntry['kind'] {

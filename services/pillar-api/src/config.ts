@@ -125,7 +125,7 @@ export const settings = {
     help: 'Versions kept for each pillar, with the present one. Unset: all',
   }),
   historyKeepDays: optionalSetting('HISTORY_KEEP_DAYS', wholeNumber({ min: 1 }), {
-    help: 'Days for which a replaced version or a deleted pillar is kept. Unset: for ever',
+    help: 'Days for which a replaced version, a deleted pillar or a former membership is kept. Unset: for ever',
   }),
   historyRunMs: setting('HISTORY_RUN_MS', milliseconds(), {
     default: '3600000',

@@ -76,6 +76,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /shared-files/:id/pieces/:index': [],
   'GET /identity/minions/:id/pillars': [],
   'GET /audit': ['admin'],
+  'GET /exposure': ['admin'],
   'POST /explain/preview': ROLES,
 };
 

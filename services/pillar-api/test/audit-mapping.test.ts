@@ -22,7 +22,7 @@ const QUESTIONS = ['POST /pillars/list', 'POST /pillars/search', 'POST /explain/
 const PULLS = ['POST /events/next', 'POST /events/ack'];
 /** What reads, and shows a secret, a credential, who has one, or the whole estate. */
 const READS_WITH_FLOOR = [
-  ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /audit'],
+  ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /audit', 'GET /exposure'],
   ...['GET /identity/pillars', 'GET /identity/minions/:id/pillars'],
 ];
 

@@ -2,6 +2,7 @@ import {
   type Call,
   ColonnadeError,
   type Explanation,
+  type FormerPlace,
   LIMITS,
   type mergerExplain,
   type Origin,
@@ -12,7 +13,13 @@ import {
 } from '@colonnade/contracts';
 import type { MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import type { EstateView } from '@colonnade/merge';
-import { type Merged, type MergedKey, type PillarenvPolicy, planMerge } from '@colonnade/merge';
+import {
+  createCollectionTree,
+  type Merged,
+  type MergedKey,
+  type PillarenvPolicy,
+  planMerge,
+} from '@colonnade/merge';
 import type { z } from 'zod';
 import { valueBytes } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
@@ -32,7 +39,8 @@ export async function explainMerge(
   call: Call,
 ): Promise<Explanation> {
   const { master, minion_id: minionId, pillarenv } = request;
-  const { clock, result } = await deps.estate.read(call, (view) => {
+  const { clock, result } = await deps.estate.read(call, (present) => {
+    const view = request.former === undefined ? present : formerView(present, request.former);
     requireCollections(view, request.collections ?? []);
     const asked = { master, minionId, pillarenv, tokenId: undefined };
     const plan = planMerge(overlayView(view, request), asked, deps.policy);
@@ -134,6 +142,23 @@ function overlayView(view: EstateView, { changes = [], collections, past }: Supp
     ...view,
     minion: (master, id) => supposeMember(view.minion(master, id), collections),
     scope: (pillarenv) => (byScope.get(pillarenv) ?? []).reduce(applyChange, scope(pillarenv)),
+  };
+}
+
+/** The estate with the memberships, the tree and the environments that the minion once had. */
+function formerView(view: EstateView, { collections, by_rule: byRule, tree, envs }: FormerPlace): EstateView {
+  const then = createCollectionTree(
+    tree.map(({ id, parent_id: parentId, owner }) => ({ id, name: id, parentId, owner, tick: 0 })),
+  );
+  const treeOf = (id: string) => (then.get(id) === undefined ? view.tree() : then);
+  return {
+    ...view,
+    master(id) {
+      const master = view.master(id);
+      return master && { ...master, envs: envs ?? master.envs };
+    },
+    minion: (master, id) => ({ master, id, collections, byRule, registeredBy: '', tick: 0 }),
+    tree: () => ({ get: (id) => treeOf(id).get(id), branch: (id) => treeOf(id).branch(id) }),
   };
 }
 

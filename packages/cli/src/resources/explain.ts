@@ -19,7 +19,7 @@ export const explain = defineCommand({
   path: 'explain',
   summary: 'show what a minion gets, and from which scope',
   details:
-    'A merger answers, as it would answer the master. Secrets are masked. --with and --collection preview changes, and save nothing. FILE is a list of changes, each with op (set or delete), the API’s fields for target and name, value, is_secret and hidden. In YAML, a value may have tags. Values of secrets are not sent. --at uses the pillars of that moment, but the present memberships, collections and tasks.',
+    'A merger answers, as it would answer the master. Secrets are masked. --with and --collection preview changes, and save nothing. FILE is a list of changes, each with op (set or delete), the API’s fields for target and name, value, is_secret and hidden. In YAML, a value may have tags. Values of secrets are not sent. --at uses the pillars, memberships and collections of that moment, but the present tasks.',
   args: { minion: { help: 'minion' } },
   options: {
     master: { value: 'ID', help: 'its logical master; needed only if several have this minion' },
@@ -32,7 +32,7 @@ export const explain = defineCommand({
       repeat: true,
       help: 'preview it as a member of only these collections; repeatable, in order',
     },
-    layers: { help: 'also the value, user and time of each scope' },
+    layers: { help: 'also the value, user, time and reason of each scope' },
     'omit-values': {
       help: 'leave out the values, so that a large pillar of up to about 20,000 keys fits the answer',
     },
@@ -109,7 +109,9 @@ function withoutSecret(change: Value): Value {
 export function explanationLines(found: Explanation, only: string | undefined): string[] {
   const { minion_id, master, pillarenv, clock, at, rule_collections: ruled } = found;
   const wanted = found.keys.filter(({ name }) => only === undefined || name === only);
-  const when = at === undefined ? clock : `${at} (memberships and tasks of ${clock})`;
+  // An earlier pillar-api knows no former memberships, and so no gaps.
+  const present = found.gaps === undefined ? 'memberships and tasks' : 'tasks';
+  const when = at === undefined ? clock : `${at} (${present} of ${clock})`;
   const head = `${minion_id} of ${master}, clock ${when}, pillarenv ${pillarenv}`;
   const lines = wanted.flatMap((key, i) => keyLines(key, i === wanted.length - 1));
   const none = only === undefined ? '(it gets no pillar)' : `(it does not get "${only}")`;
@@ -117,6 +119,7 @@ export function explanationLines(found: Explanation, only: string | undefined): 
   const policies = only === undefined ? policyLines(found) : [];
   return [
     head,
+    ...(found.gaps ?? []).map((gap) => `gap: ${gap}`),
     ...generationLines(found),
     ...byRule,
     ...(lines.length > 0 ? lines : [`└─ ${none}`]),
@@ -158,5 +161,6 @@ function pidText({ pid, change, version }: Origin): string {
 
 function layerText(origin: Origin): string {
   if (origin.by === undefined) return '';
-  return `  ${textOf(origin.by)} ${textOf(origin.at)}${origin.value === undefined ? '' : `  ${valueText(origin)}`}`;
+  const reason = origin.reason === undefined ? '' : `  reason: ${origin.reason}`;
+  return `  ${textOf(origin.by)} ${textOf(origin.at)}${origin.value === undefined ? '' : `  ${valueText(origin)}`}${reason}`;
 }

@@ -27,6 +27,7 @@ const COLUMNS: Columns<Version> = {
   WHAT: 'op',
   NAME: 'name',
   VALUE: versionValue,
+  REASON: 'reason',
 };
 
 /** What a pillar was, and what is kept of that. */

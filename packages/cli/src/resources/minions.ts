@@ -92,6 +92,23 @@ export const MINIONS = [
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
   }),
+  apiCommand('minion history', {
+    summary: 'list the memberships that a minion has had, oldest first',
+    details:
+      'It also works for a deleted minion. "known" is the oldest state that is kept, such as the registration. "gap" means that changes before that row are missing.',
+    args,
+    examples: [['minion history salt-east shop-1.example', 'who changed its collections, when and why']],
+    calls: 'GET /masters/:master/minions/:id/history',
+    columns: {
+      CLOCK: { right: 'clock' },
+      AT: 'at',
+      BY: 'by',
+      WHAT: 'op',
+      COLLECTIONS: 'collections',
+      'BY RULE': 'rule_collections',
+      REASON: 'reason',
+    },
+  }),
   defineCommand({
     path: 'minion list',
     summary: 'list minions',

@@ -15,7 +15,7 @@ export const HISTORY_STEPS: readonly Step[] = [
   },
   {
     command: 'pillar set',
-    args: (m) => [m.own('level'), '--root', '--value', '{"a":2,"b":1.0}'],
+    args: (m) => [m.own('level'), '--root', '--value', '{"a":2,"b":1.0}', '--reason', 'More load, 100%'],
     shows: /\{"a":2,"b":1\.0\}/,
     keep: { second: 'clock' },
   },
@@ -31,11 +31,12 @@ export const HISTORY_STEPS: readonly Step[] = [
     shows: /op +create/,
     reads: true,
   },
+  { command: 'history', args: (m) => [m.kept.pid ?? ''], shows: /update .* More load, 100%/, reads: true },
+  { command: 'minion history', args: () => ['salt', 'all-mover'], shows: /WHAT[\s\S]* known /, reads: true },
   {
     command: 'explain',
     args: (m) => ['all-mover', '--master', 'salt', '--at', m.kept.first ?? '', '--name', m.own('level')],
-    shows:
-      /clock \d+ \(memberships and tasks of \d+\)[\s\S]*-level = \{"a":1,"b":1\.0\}[\s\S]*root {2}\S+ clock \d+/,
+    shows: /clock \d+ \(tasks of \d+\)[\s\S]*-level = \{"a":1,"b":1\.0\}[\s\S]*root {2}\S+ clock \d+/,
     reads: true,
   },
   {
@@ -115,6 +116,12 @@ export const HISTORY_STEPS: readonly Step[] = [
     command: 'pillar reveal',
     args: (m) => [m.own('key'), '--root'],
     shows: /^another horse\n?$/,
+    reads: true,
+  },
+  {
+    command: 'exposure',
+    args: () => ['--minion', 'salt/all-mover'],
+    shows: /scope +colonnade pillar replace \w+-key --root/,
     reads: true,
   },
   { command: 'retention show', args: () => [], shows: /keep_versions/, reads: true },

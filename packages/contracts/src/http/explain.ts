@@ -22,7 +22,7 @@ const zAsked = z.strictObject({
 
 /** `GET /explain` */
 export const zExplainQuery = zAsked.extend({
-  /** The pillars as they were at a clock or a time; memberships, collections and tasks as they are now. */
+  /** Pillars, memberships and collections as they were at a clock or a time; tasks as they are now. */
   at: z.union([zTickText, zTimeAsked], 'must be a clock or an RFC 3339 time').optional(),
 });
 
@@ -32,6 +32,7 @@ const zOriginThen = zOrigin.extend({
   /** With `layers`: who wrote that version and when, and its value unless that is omitted or purged. */
   by: z.string().optional(),
   at: zTime.optional(),
+  reason: z.string().optional(),
   is_secret: z.boolean().optional(),
   value: secretField(zValue, secretIfMarked).optional(),
   ...OUTLINE_FIELDS,
@@ -64,8 +65,10 @@ export type ExplainedField = z.infer<typeof zExplainedField>;
 
 /** `GET /explain` and `POST /explain/preview`: what the merger says, and of the past what pillar-api adds. */
 export const zExplained = zExplanation.extend({
-  /** With `at`: the clock whose pillars these are. What else decided is of `clock`. */
+  /** With `at`: the clock whose pillars these are. Tasks are those of `clock`. */
   at: int().optional(),
+  /** With `at`: what the history of memberships and collections lacks for that clock. */
+  gaps: z.array(z.string()).optional(),
   /** Absent without rules, and with `values=omit`. */
   policies: zExplainedPolicies.optional(),
   /** Only for a master with `serve: generation`. `keys` are the present ones, whether they wait or not. */

@@ -47,6 +47,8 @@ export const zPillarVersion = z.strictObject({
   by: z.string(),
   at: zTime,
   clock: int(),
+  /** Only in `GET /pillars/{pid}/versions`, and below it. */
+  reason: z.string().optional(),
 });
 export const zPillarVersions = pageOf(zPillarVersion);
 

@@ -2,6 +2,7 @@
 import { AUTHORITY_OPERATIONS } from './authorities.ts';
 import { COLLECTION_OPERATIONS } from './collections.ts';
 import { EXPLAIN_OPERATIONS } from './explain.ts';
+import { EXPOSURE_OPERATIONS } from './exposure.ts';
 import { HISTORY_OPERATIONS } from './history.ts';
 import { HOOK_OPERATIONS } from './hooks.ts';
 import { IDENTITY_OPERATIONS } from './identity.ts';
@@ -26,6 +27,7 @@ export * from './authorities.ts';
 export * from './collections.ts';
 export * from './common.ts';
 export * from './explain.ts';
+export * from './exposure.ts';
 export * from './field-texts.ts';
 export * from './history.ts';
 export * from './hooks.ts';
@@ -73,6 +75,7 @@ export const OPERATIONS = [
   ...OVERVIEW_OPERATIONS,
   ...HOOK_OPERATIONS,
   ...AUTHORITY_OPERATIONS,
+  ...EXPOSURE_OPERATIONS,
   ...ROTATION_OPERATIONS,
 ] as const;
 

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
-import { pageOf, zCursor, zPageLimitText } from './common.ts';
+import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';
 
 /** `PUT /masters/{master}/minions/{id}`: direct memberships in their order, a later one wins. */
@@ -48,6 +48,20 @@ export const zMinionPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
 /** `POST /masters/{master}/minions/{id}/move` */
 export const zMinionMove = z.strictObject({ master: zMasterId });
+
+/** The memberships that a minion had from one clock on. */
+const zMinionState = z.strictObject({
+  clock: int(),
+  /** `known`: the oldest state that is kept. `gap`: the history lacks what happened before it. */
+  op: z.enum(['known', 'update', 'delete', 'gap']),
+  collections: z.array(z.string()),
+  rule_collections: z.array(z.string()),
+  /** Null unless `op` is `update` or `delete`. */
+  by: z.string().nullable(),
+  at: zTime.nullable(),
+  reason: z.string().optional(),
+});
+export type MinionState = z.infer<typeof zMinionState>;
 
 export const MINION_OPERATIONS = [
   operation('PUT /masters/:master/minions/:id', {
@@ -96,6 +110,15 @@ export const MINION_OPERATIONS = [
     permission: 'estate:read',
     scope: 'target',
     answer: zMinionView,
+    example: { params: { master: 'salt-west', id: 'web-1.example' } },
+  }),
+  operation('GET /masters/:master/minions/:id/history', {
+    summary: 'Lists the memberships that a minion has had, oldest first. The minion may be deleted',
+    permission: 'estate:read',
+    scope: 'estate',
+    params: zMinionPath,
+    query: zPageQuery,
+    answer: pageOf(zMinionState),
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('DELETE /masters/:master/minions/:id', {

@@ -7,6 +7,7 @@ import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { noteChange } from '../estate/audit-changes.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
+import { presentReason } from '../estate/reasons.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
@@ -91,7 +92,7 @@ export async function importEstate(
     checkConfirmed(ask.confirm, reporting);
     if (changes === 0) return reporting.report({ dry_run: false, clock: compared.tick });
     const batch = { changes, by: principal.sub, atMs: Date.now(), events: withTrace(events.drafts()) };
-    const { clock } = await store.applyImport(id, batch);
+    const { clock } = await store.applyImport(id, { ...batch, reason: presentReason() });
     for (const change of audited) noteChange(change);
     return reporting.report({ dry_run: false, clock: clock.tick });
   } catch (thrown) {

@@ -3,6 +3,7 @@ import type { AnswerDraft, EstateStore, Mutation, OutboxDraft, WriteResult } fro
 import { inSpan } from '@colonnade/service-kit/spans';
 import { notePillars } from './audit-changes.ts';
 import { withTrace } from './outbox-trace.ts';
+import { presentReason } from './reasons.ts';
 
 /** The estate as the routes use it: the store, its incarnation for ETags, and writes that wake the relay. */
 export type Estate = {
@@ -35,7 +36,7 @@ export function createEstate(
       const atMs = Date.now();
       try {
         const result = await inSpan('store write', { kind: 'client' }, () =>
-          store.write({ by, mutations, events: withTrace(events), atMs, ...kept }),
+          store.write({ by, mutations, events: withTrace(events), atMs, reason: presentReason(), ...kept }),
         );
         onWritten(mutations);
         notePillars(events);

@@ -11,6 +11,7 @@ import {
 import type { EstateStore, VersionMark } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
+import { readPlaceThen } from './former-place.ts';
 import { explainMergedKeys } from './merged-keys.ts';
 import { explainOutlines } from './outlines.ts';
 import { openPast } from './past.ts';
@@ -46,18 +47,20 @@ export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Pr
 }
 
 /**
- * Like explainNow, with the pillars of a clock or a time. Memberships, collections and tasks have no history, so
- * today's decide which scopes are read. The merger gets those scopes as they were.
+ * Like explainNow, with the pillars, memberships and collections of a clock or a time. Tasks have no history. The
+ * merger gets the scopes as they were.
  * @throws ColonnadeError as explainNow and openPast
  */
 export async function explainPast(
-  deps: Deps,
-  asked: Asked,
+  deps: Deps & { store: Pick<EstateStore, 'readStates'> },
+  present: Asked,
   suppose: Suppose,
   at: z.output<typeof zScopeRestore>['at'],
 ): Promise<Explained> {
-  const { scopes } = await askMerger(deps, { ...asked, omit_values: true });
-  const past = await openPast(deps.store, at, scopes);
+  const place = await readPlaceThen(deps.store, present, at);
+  const { asked, scopes, gap } = await findScopes(deps, present, place.former);
+  const past = await openPast(deps.store, at, scopes, place.ends);
+  const gaps = gap === undefined ? place.gapsAt(past.tick) : [gap];
   const changes = await suppose(async (tgtType, tgtId, name, pillarenv) => {
     const marks = await past.scope(pillarenv);
     return marks.find((m) => m.tgtType === tgtType && m.tgtId === tgtId && m.name === name);
@@ -81,7 +84,24 @@ export async function explainPast(
     const shown = showKey(key, values.get(winner.pid ?? '') ?? null, changes, asked);
     return { ...shown, ...(isPurged ? { purged: true } : {}), winner, overrode: key.overrode.map(version) };
   });
-  return await withMerges(deps, { ...answer, at: past.tick, keys }, changes, asked);
+  return await withMerges(deps, { ...answer, at: past.tick, gaps, keys }, changes, asked);
+}
+
+/** The scopes of a minion in its former place. An earlier merger refuses that field, and then the present place counts. */
+async function findScopes(
+  deps: Deps,
+  present: Asked,
+  former: Asked['former'],
+): Promise<{ asked: Asked; scopes: readonly string[]; gap?: string }> {
+  const asked = former === undefined ? present : { ...present, former };
+  try {
+    return { asked, scopes: (await askMerger(deps, { ...asked, omit_values: true })).scopes };
+  } catch (thrown) {
+    if (former === undefined || !(thrown instanceof ColonnadeError) || thrown.code !== 'bad_request')
+      throw thrown;
+    const gap = 'memberships and collections are the present ones, because pillar-merger is not upgraded yet';
+    return { ...(await findScopes(deps, present, undefined)), gap };
+  }
 }
 
 async function withMerges(

@@ -11,7 +11,7 @@ type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
  * @throws ColonnadeError `unprocessable`: the values are too large together
  */
 export async function describeLayers(
-  store: Store,
+  store: Store & Pick<EstateStore, 'readReasons'>,
   explained: Explained,
   omitValues: boolean,
 ): Promise<Explained> {
@@ -34,7 +34,20 @@ export async function describeLayers(
     const winner = await describe(key.winner);
     keys.push({ ...key, winner, overrode: await Promise.all(key.overrode.map(describe)) });
   }
-  return { ...explained, keys };
+  const origins = keys.flatMap(({ winner, overrode }) => [winner, ...overrode]);
+  const reasons = await store.readReasons(origins.flatMap(({ version }) => version ?? []));
+  const withReason = (origin: Origin): Origin => {
+    const reason = reasons.get(origin.version ?? 0);
+    return reason === undefined ? origin : { ...origin, reason };
+  };
+  return {
+    ...explained,
+    keys: keys.map((key) => ({
+      ...key,
+      winner: withReason(key.winner),
+      overrode: key.overrode.map(withReason),
+    })),
+  };
 }
 
 /** One read has all pillars that have not changed since. Only the others are read one by one. */

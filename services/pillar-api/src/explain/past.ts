@@ -16,6 +16,7 @@ type Known = { clock: Clock; floor: HistoryFloor; marks: readonly VersionMark[] 
 /**
  * Scopes as they were, all at the same clock. A purged pillar appears at no clock.
  * @param pillarenvs the scopes that turn a time into a clock: the tick before their first change after that time
+ * @param others changes of other records, which count for a time in the same way
  * @throws ColonnadeError `unprocessable` (the future, too many versions) | `conflict` (the retention has removed those
  * versions; names the oldest clock) | `unavailable`
  */
@@ -23,13 +24,14 @@ export async function openPast(
   store: Pick<EstateStore, 'readScopeHistory'>,
   at: z.output<typeof zScopeRestore>['at'],
   pillarenvs: readonly string[],
+  others: readonly Pick<VersionMark, 'tick' | 'updatedAtMs'>[] = [],
 ): Promise<Past> {
   const read = createReader(store);
   const nowMs = Date.now();
   const known: Known[] = [];
   for (const pillarenv of pillarenvs) known.push(await read(pillarenv));
   const now = Math.min(...known.map(({ clock }) => clock.tick));
-  const marks = known.flatMap((one) => one.marks);
+  const marks = [...known.flatMap((one) => one.marks), ...others];
   const when = typeof at === 'number' ? { tick: at } : { timeMs: Date.parse(at) };
   const tick = tickAt(when, { marks, now, nowMs, floor: lastOf(known.map(({ floor }) => floor)) });
   return {

@@ -16,7 +16,9 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
+import { collectNotes } from '../estate/reasons.ts';
 import type { Events } from '../telemetry.ts';
+import { notesOf } from './audit.ts';
 import { isJsonBody, parseBody } from './body.ts';
 import {
   adoptUnrouted,
@@ -235,7 +237,9 @@ function registerRoute(
       const call = { ...request.call, user: principal.sub };
       const recorded = audit === undefined ? call : { ...call, auditID: audit.auditID };
       refuseEmptyId(request);
-      return collectChanges(operation, audit?.changed, () => run(request, reply, principal, recorded));
+      return collectNotes(notesOf(request), () =>
+        collectChanges(operation, audit?.changed, () => run(request, reply, principal, recorded)),
+      );
     },
   });
 }

@@ -16,6 +16,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import { groupOf } from '../auth/workload.ts';
 import { minionNote } from '../estate/audit-changes.ts';
+import { readReason } from '../estate/reasons.ts';
 import type { ParsedBody } from './body.ts';
 import type { Suppressed } from './denials.ts';
 import { PROBLEMS, writeProblem } from './problem.ts';
@@ -25,6 +26,14 @@ const SOURCES_NAMED = 10;
 const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
 /** The pillarenv of the pillar that a request names by its pid, as it was before the request. */
 const pillarenvs = new WeakMap<FastifyRequest, string>();
+const notes = new WeakMap<FastifyRequest, Record<string, string>>();
+
+/** Begins a request's own annotations with its reason. Its handler may add more. @throws ColonnadeError `bad_request` */
+export function notesOf(request: FastifyRequest): Record<string, string> {
+  const own = readReason(request.headers['colonnade-reason']);
+  notes.set(request, own);
+  return own;
+}
 
 /** Records every request as the audit policy says. This file has the parts that are special to pillar-api. */
 export function createAudit(parts: {
@@ -106,6 +115,7 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
     ...(request.problemCode === undefined ? {} : { reason: request.problemCode }),
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
+      ...notes.get(request),
       ...minionNote(pillarenvs.get(request) ?? createdEnv(request, reply)).annotations,
       ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
       ...(request.problemCode === 'bad_request' && request.raw.socket?.destroyed

@@ -120,6 +120,12 @@ function parametersOf(operation: Operation): Json[] {
   }));
   const headers = [
     conditionsOf(operation),
+    operation.method !== 'GET' && operation.floor
+      ? header(
+          'Colonnade-Reason',
+          'Why you make this request, percent-encoded. History and audit log keep it.',
+        )
+      : [],
     idempotency === 'kept'
       ? header(
           'Idempotency-Key',

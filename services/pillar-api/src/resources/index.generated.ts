@@ -6,6 +6,7 @@ import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
 import { eventRoutes } from './events.ts';
 import { explainRoutes } from './explain.ts';
+import { exposureRoutes } from './exposure.ts';
 import { hookRoutes } from './hooks.ts';
 import { identityRoutes } from './identity.ts';
 import { inventoryRoutes } from './inventories.ts';
@@ -37,6 +38,7 @@ export const allRoutes = (parts: Parts): readonly Route[] => [
   ...collectionRoutes(parts),
   ...eventRoutes(parts),
   ...explainRoutes(parts),
+  ...exposureRoutes(parts),
   ...hookRoutes(parts),
   ...identityRoutes(parts),
   ...inventoryRoutes(parts),

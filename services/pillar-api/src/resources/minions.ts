@@ -4,8 +4,11 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionEvent } from '../estate/estate-events.ts';
+import { withReasons } from '../estate/reasons.ts';
 import { removeGenerated } from '../generated/remove.ts';
+import { viewMemberships } from '../history/memberships.ts';
 import { type Conditions, checkIfMatch } from '../http/etag.ts';
+import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { settleMinion } from '../minions/membership/settle.ts';
@@ -54,6 +57,13 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
       return minions.page(input, input.query, (page) => estate.store.listMinions(filter, page));
     }),
     implement('GET /masters/:master/minions/:id', minions.get),
+    implement('GET /masters/:master/minions/:id/history', async ({ params: { master, id }, query }) => {
+      const states = await estate.store.readStates('minions', `${master}/${id}`);
+      if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');
+      const keyOf = ({ clock }: { clock: number }) => String(clock).padStart(16, '0');
+      const { rows, next } = cutPage(viewMemberships(states), pageOptions(query), keyOf);
+      return { body: { items: await withReasons(estate.store, rows), next_cursor: writeCursor(next) } };
+    }),
     implement(
       'DELETE /masters/:master/minions/:id',
       minions.remove(async (minion, { principal, call }) => {

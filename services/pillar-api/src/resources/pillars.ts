@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import {
+  AUDIT_REVEALED_CLOCK,
+  AUDIT_REVEALED_FIELDS,
   ColonnadeError,
   checkMergeOptions,
   hasOutline,
@@ -15,6 +17,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
+import { annotate } from '../estate/reasons.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
 import { shownContent } from '../estate/view-fields.ts';
 import { asFailedCreate } from '../http/etag.ts';
@@ -227,6 +230,9 @@ function secretImmutable({ pid }: PillarRecord): ColonnadeError {
   return new ColonnadeError('secret_immutable', `the value of a secret cannot be changed by PUT: ${how}`);
 }
 
+/** The audit record of a reveal names at most so many fields. */
+const FIELDS_NAMED = 200;
+
 /**
  * The routes of secrets: seal, unseal, replace and reveal. Only the first two change a pillar between plain and secret.
  */
@@ -285,10 +291,12 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
           'conflict',
           `this pillar is not a secret: GET /pillars/${pid} shows its value`,
         );
+      annotate({ [AUDIT_REVEALED_CLOCK]: String(clock) });
       const { field } = input.query;
       const outline = readOutline(pillar.value);
       if (outline !== undefined) {
-        const { value } = await revealField(kms, input, pillar, outline, field ?? '');
+        const { value, ids } = await revealField(kms, input, pillar, outline, field ?? '');
+        if (ids.length <= FIELDS_NAMED) annotate({ [AUDIT_REVEALED_FIELDS]: ids.join(' ') });
         return { body: { pid, name, value, clock } };
       }
       if (field !== undefined)

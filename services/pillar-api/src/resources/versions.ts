@@ -5,6 +5,7 @@ import { valuesIdentical } from '@colonnade/value';
 import { isMarker, outlineOf } from '@colonnade/value/outline';
 import { requireOn, selectOn } from '../auth/rights.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
+import { withReasons } from '../estate/reasons.ts';
 import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
@@ -30,13 +31,14 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
         shownContent,
       );
       if (rows.length === 0 && after === undefined) throw noPillar();
-      return { body: { items: rows.map(viewVersion), next_cursor: writeCursor(next?.toString()) } };
+      const items = await withReasons(estate.store, rows.map(viewVersion));
+      return { body: { items, next_cursor: writeCursor(next?.toString()) } };
     }),
     implement('GET /pillars/:pid/versions/:tick', async ({ principal, permission, params }) => {
       const version = await estate.store.getVersion(params.pid, Number(params.tick));
       if (version === undefined) throw new ColonnadeError('not_found', 'there is no such version');
       await requireOn(principal, permission, version);
-      return { body: viewVersion(version) };
+      return { body: (await withReasons(estate.store, [viewVersion(version)]))[0] };
     }),
     implement('GET /pillars/:pid/diff', async ({ principal, permission, params, query }) => {
       const newest = await estate.store.getVersion(params.pid);

@@ -45,7 +45,7 @@ export function Rail({ changes, span, isPreview }: RailProps) {
       <div class="told">
         <p role="status">
           {at === undefined ? present : `As it was ${formatExact(at)}`}
-          {at !== undefined && <small>Memberships are those of now</small>}
+          {at !== undefined && <small>Tasks are those of now</small>}
         </p>
         {at !== undefined && <Button onClick={showTime}>Back to now</Button>}
       </div>

@@ -1,0 +1,56 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { AUDIT_REASON, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+
+/** The annotations that the running request adds to its audit record. Its writes take their reason from here. */
+const running = new AsyncLocalStorage<{ notes: Record<string, string> | undefined }>();
+
+/** Runs a handler, and adds its annotations to `notes`. Background work that it wakes outlives them. */
+export async function collectNotes<T>(notes: Record<string, string>, handle: () => Promise<T>): Promise<T> {
+  const held: { notes: typeof notes | undefined } = { notes };
+  try {
+    return await running.run(held, handle);
+  } finally {
+    held.notes = undefined;
+  }
+}
+
+export function annotate(annotations: Readonly<Record<string, string>>): void {
+  Object.assign(running.getStore()?.notes ?? {}, annotations);
+}
+
+export function presentReason(): string | undefined {
+  return running.getStore()?.notes?.[AUDIT_REASON];
+}
+
+/** The annotation for the header `Colonnade-Reason`. @throws ColonnadeError `bad_request` */
+export function readReason(header: string | string[] | undefined): Record<string, string> {
+  if (header === undefined) return {};
+  const reason = decode(String(header))?.trim();
+  if (reason === undefined) throw refuse('must be percent-encoded UTF-8');
+  if (Buffer.byteLength(reason) > LIMITS.reasonBytes)
+    throw refuse(`is longer than ${LIMITS.reasonBytes} bytes`);
+  if (/\p{Cc}/u.test(reason)) throw refuse('must be one line without control characters');
+  return reason === '' ? {} : { [AUDIT_REASON]: reason };
+}
+
+function decode(header: string): string | undefined {
+  try {
+    return /^[ -~]*$/u.test(header) ? decodeURIComponent(header) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function refuse(why: string): ColonnadeError {
+  return new ColonnadeError('bad_request', `the reason ${why}`, { field: 'Colonnade-Reason' });
+}
+
+/** Adds to each row the reason of its clock, where there is one. */
+export async function withReasons<T extends { clock: number }>(
+  store: Pick<EstateStore, 'readReasons'>,
+  rows: readonly T[],
+): Promise<(T & { reason?: string })[]> {
+  const reasons = await store.readReasons(rows.map(({ clock }) => clock));
+  return rows.map((row) => (reasons.has(row.clock) ? { ...row, reason: reasons.get(row.clock) } : row));
+}

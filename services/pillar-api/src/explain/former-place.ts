@@ -1,0 +1,74 @@
+import type { FormerPlace } from '@colonnade/contracts';
+import type { CollectionRecord, EstateStore, State, VersionMark } from '@colonnade/estate-store';
+import { AUTO_ENV } from '@colonnade/merge';
+
+type Asked = { master: string; minion_id: string; pillarenv: string; collections?: string[] | undefined };
+type Picked = { what: string; state: State<{ tick: number }> };
+
+export type PlaceThen = {
+  /** Undefined: the present records say the same, or the minion did not exist. */
+  former: FormerPlace | undefined;
+  /** The next change of each record. A time stands for a tick before these. */
+  ends: Pick<VersionMark, 'tick' | 'updatedAtMs'>[];
+  /** What is not known of a tick, as sentences. */
+  gapsAt(tick: number): string[];
+};
+
+/**
+ * A minion's memberships, their branches and its master's environments at a clock or a time. Where the history has a gap,
+ * the next known state counts.
+ */
+export async function readPlaceThen(
+  store: Pick<EstateStore, 'readStates'>,
+  asked: Asked,
+  at: number | string,
+): Promise<PlaceThen> {
+  const picked: Picked[] = [];
+  const lost: string[] = [];
+  const pick = <R extends { tick: number }>(what: string, states: readonly State<R>[]): R | undefined => {
+    const state = states.find(
+      ({ end }) => end === undefined || (typeof at === 'number' ? end.tick > at : end.atMs > Date.parse(at)),
+    );
+    if (state !== undefined) picked.push({ what, state });
+    return state?.record;
+  };
+  const tree = new Map<string, CollectionRecord | undefined>();
+  /** @returns its id, if it is known and not below itself, as states around a gap can be */
+  const climb = async (id: string | undefined): Promise<string | undefined> => {
+    if (id === undefined || tree.has(id)) return id && tree.get(id)?.id;
+    tree.set(id, undefined);
+    const record = pick(`collection ${id}`, await store.readStates('collections', id));
+    if (record === undefined) lost.push(`collection ${id} is not known for that moment, and is left out`);
+    else tree.set(id, { ...record, parentId: await climb(record.parentId) });
+    return record?.id;
+  };
+
+  const key = `${asked.master}/${asked.minion_id}`;
+  const minion = pick(`minion ${key}`, await store.readStates('minions', key));
+  if (minion === undefined) return { former: undefined, ends: [], gapsAt: () => [] };
+  for (const id of asked.collections ?? minion.collections) await climb(id);
+  const master =
+    asked.pillarenv === AUTO_ENV
+      ? undefined
+      : pick(`master ${asked.master}`, await store.readStates('masters', asked.master));
+  const ends = picked.flatMap(({ state: { end } }) =>
+    end ? [{ tick: end.tick, updatedAtMs: end.atMs }] : [],
+  );
+  const former: FormerPlace = {
+    collections: minion.collections.filter((id) => tree.get(id) !== undefined),
+    ...(minion.byRule && { by_rule: [...minion.byRule] }),
+    tree: [...tree.values()]
+      .filter((one) => one !== undefined)
+      .map(({ id, parentId, owner }) => ({ id, owner, ...(parentId && { parent_id: parentId }) })),
+    ...(master && { envs: [...master.envs] }),
+  };
+  return {
+    former: ends.length + lost.length === 0 ? undefined : former,
+    ends,
+    gapsAt: (tick) => [...picked.filter(({ state }) => state.record.tick > tick).map(gapText), ...lost],
+  };
+}
+
+function gapText({ what, state }: Picked): string {
+  return `${what} is not known for that moment, and counts as it was at clock ${state.record.tick}`;
+}

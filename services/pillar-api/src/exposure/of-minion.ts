@@ -1,0 +1,138 @@
+import { ColonnadeError, minionEnv, readOutline } from '@colonnade/contracts';
+import type {
+  CollectionRecord,
+  EstateStore,
+  PillarFilter,
+  PillarRecord,
+  State,
+} from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
+import { everyRow } from '../estate/estate.ts';
+import type { Found } from './of-user.ts';
+import { secretsOf, type Why } from './secrets.ts';
+
+type Store = Pick<EstateStore, 'readStates' | 'listPillars' | 'listTasks'>;
+type Asked = { master: string; id: string; collections: readonly string[] };
+
+/** The ticks in which something held, without `until`. A span without end still holds. */
+type Span = { from: number; until: number };
+/** Whether the minion still has each of its scopes. */
+type Reached = Map<string, boolean>;
+
+/**
+ * The secrets of all scopes that a minion has or had, also overridden ones.
+ * @throws ColonnadeError `not_found` for an unknown master | `unprocessable` for an unknown collection
+ */
+export async function findForMinion(store: Store, asked: Asked): Promise<Found> {
+  const { master, id } = asked;
+  const masters = await store.readStates('masters', master);
+  if (masters.length === 0) throw new ColonnadeError('not_found', 'there is no such master');
+  const states = await store.readStates('minions', `${master}/${id}`);
+  if (states.length === 0 && asked.collections.length === 0) {
+    const how = 'if it was deleted before its history began, name its former collections';
+    throw new ColonnadeError('not_found', `there is no such minion, and no history of one: ${how}`);
+  }
+  const tree = createClimber(store);
+  const envs: Reached = new Map();
+  for (const { record, span } of spansOf(states)) {
+    for (const collection of record.collections) await tree.climb(collection, span);
+    for (const then of spansOf(masters, span))
+      for (const env of then.record.envs) reach(envs, env, then.span);
+  }
+  for (const collection of asked.collections) {
+    if ((await tree.statesOf(collection)).length === 0)
+      throw new ColonnadeError('unprocessable', `collections: there is no collection ${collection}`, {
+        field: 'collections',
+      });
+    await tree.climb(collection, EVER_BEFORE);
+  }
+  if (states.length === 0)
+    for (const env of masters.flatMap(({ record }) => record.envs)) envs.set(env, false);
+  const exists = states.length > 0 && states.at(-1)?.end === undefined;
+  envs.set(BASE_ENV, exists).set(minionEnv(id, master), exists);
+
+  const scopes: [PillarFilter, boolean][] = [];
+  for (const [pillarenv, isPresent] of envs)
+    scopes.push([{ tgtTypes: ['root', 'minion'], pillarenv }, isPresent]);
+  for (const [tgtId, isPresent] of tree.reached)
+    scopes.push([{ tgtTypes: ['collection'], tgtId }, isPresent]);
+  for await (const task of everyRow((page) => store.listTasks({}, page))) {
+    const isNamed = task.minions.some((one) => one.master === master && one.id === id);
+    if (isNamed || task.collections.some((one) => tree.reached.has(one)))
+      scopes.push([{ tgtTypes: ['task'], tgtId: task.id }, exists && task.endedAtMs === undefined]);
+  }
+  const pillars = new Map<PillarRecord, Why>();
+  for (const [filter, isPresent] of scopes) {
+    for await (const pillar of everyRow((page) => store.listPillars(filter, page)))
+      if (pillar.isSecret) pillars.set(pillar, isPresent ? 'scope' : 'former-scope');
+  }
+  const findings = [...delivered(pillars)].flatMap(([pillar, why]) =>
+    secretsOf(pillar).map((secret) => ({ pillar, secret, why: [why] })),
+  );
+  const known = states[0]
+    ? `Its memberships are known from clock ${states[0].record.tick} on.`
+    : 'Its memberships are not known.';
+  return { findings, limits: [known, ...gapsOf('the minion', states), ...tree.gaps], next: undefined };
+}
+
+const EVER_BEFORE: Span = { from: 0, until: Number.MAX_SAFE_INTEGER };
+
+/** The states that overlap a span, each with that overlap. A state also stands for the gap before it. */
+function spansOf<R>(states: readonly State<R>[], within: Span = { from: 0, until: Infinity }) {
+  return states.flatMap(({ record, end }, i) => {
+    const from = Math.max(within.from, states[i - 1]?.end?.tick ?? 0);
+    const until = Math.min(within.until, end?.tick ?? Infinity);
+    return from < until ? [{ record, span: { from, until } }] : [];
+  });
+}
+
+function reach(reached: Reached, key: string, { until }: Span): void {
+  reached.set(key, reached.get(key) === true || until === Infinity);
+}
+
+function gapsOf(what: string, states: readonly State<{ tick: number }>[]): string[] {
+  return states.flatMap(({ end }, i) => {
+    const next = states[i + 1]?.record.tick;
+    if (end === undefined || end.isDeleted || end.tick === next) return [];
+    return [
+      `The history of ${what} has a gap from clock ${end.tick}${next === undefined ? ' on' : ` to ${next}`}.`,
+    ];
+  });
+}
+
+/** Collects the collections that stood above a membership while it held. */
+function createClimber(store: Store) {
+  const read = new Map<string, readonly State<CollectionRecord>[]>();
+  const climbed = new Set<string>();
+  const reached: Reached = new Map();
+  const gaps: string[] = [];
+  const statesOf = async (id: string) => {
+    const states = read.get(id) ?? (await store.readStates('collections', id));
+    if (!read.has(id)) gaps.push(...gapsOf(`collection ${id}`, states));
+    read.set(id, states);
+    return states;
+  };
+  const climb = async (id: string, within: Span): Promise<void> => {
+    const key = `${id} ${within.from} ${within.until}`;
+    if (climbed.has(key)) return;
+    climbed.add(key);
+    reach(reached, id, within);
+    for (const { record, span } of spansOf(await statesOf(id), within))
+      if (record.parentId !== undefined) await climb(record.parentId, span);
+  };
+  return { reached, gaps, statesOf, climb };
+}
+
+/** Leaves out the hidden pillars that nothing visible refers to. A minion's own generated values stay. */
+function delivered(pillars: ReadonlyMap<PillarRecord, Why>): Map<PillarRecord, Why> {
+  const isHidden = ({ value }: PillarRecord) =>
+    readOutline(value)?.hidden === true && !readOutline(value)?.generated;
+  const hidden = Map.groupBy([...pillars.keys()].filter(isHidden), ({ name }) => name);
+  const found = new Map([...pillars].filter(([pillar]) => !isHidden(pillar)));
+  // The loop also visits what it adds.
+  for (const { value } of found.keys()) {
+    for (const name of readOutline(value)?.refersTo ?? [])
+      for (const pillar of hidden.get(name) ?? []) found.set(pillar, 'referred');
+  }
+  return found;
+}

@@ -1,0 +1,92 @@
+import { type Exposed, isWholeSecret, parseEnv, readOutline } from '@colonnade/contracts';
+import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
+import { generatedNameOf, markersIn, sealedIn, writePath } from '@colonnade/value/outline';
+import { everyRow } from '../estate/estate.ts';
+
+export type Why = Exposed['why'][number];
+
+/** What one command replaces: a whole secret, a secret field, or a generated value with its previous one. */
+export type Secret = {
+  field: string;
+  /** Its sealed fields. Empty for a whole secret. */
+  ids: readonly string[];
+  isGenerated: boolean;
+};
+
+/** A present secret that somebody may know. */
+export type Finding = { pillar: PillarRecord; secret: Secret; why: readonly Why[] };
+
+export function secretsOf(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Secret[] {
+  if (isWholeSecret(pillar)) return [{ field: '', ids: [], isGenerated: false }];
+  const outline = pillar.isSecret ? readOutline(pillar.value) : undefined;
+  return markersIn(outline?.value ?? null)
+    .map(({ path, tag, marker }) => ({
+      field: writePath(path),
+      ids: sealedIn(marker).map(({ id }) => id),
+      isGenerated: tag === '!generate',
+    }))
+    .filter(({ ids }) => ids.length > 0);
+}
+
+/** Findings as the API shows them, each with its command. */
+export async function viewFindings(
+  store: Pick<EstateStore, 'listOutlines'>,
+  findings: readonly Finding[],
+): Promise<Exposed[]> {
+  const isOwn = ({ pillar }: Finding) => readOutline(pillar.value)?.generated === true;
+  const recipes = findings.some(isOwn) ? await readRecipes(store) : undefined;
+  return findings.map((finding) => {
+    const { pillar, secret, why } = finding;
+    const { pid, tgtType: tgt_type, tgtId: tgt_id, pillarenv, name } = pillar;
+    const words = isOwn(finding)
+      ? rotateOwn(pillar, recipes?.get(name))
+      : commandFor(secret.isGenerated, placeOf(pillar), secret.field);
+    const command = words.map(quote).join(' ');
+    return { pid, tgt_type, tgt_id, pillarenv, name, field: secret.field, why: [...why], command };
+  });
+}
+
+type Recipe = { pillar: PillarRecord; field: string };
+
+/** The recipes with `per: minion`, by the name of the minions' own pillars. */
+async function readRecipes(store: Pick<EstateStore, 'listOutlines'>): Promise<Map<string, Recipe>> {
+  const recipes = new Map<string, Recipe>();
+  for await (const pillar of everyRow((page) => store.listOutlines(page))) {
+    for (const { tag, marker, path } of markersIn(readOutline(pillar.value)?.value ?? null)) {
+      const name = tag === '!generate' ? generatedNameOf(marker) : undefined;
+      if (name !== undefined) recipes.set(name, { pillar, field: writePath(path) });
+    }
+  }
+  return recipes;
+}
+
+/** Empty if the recipe is gone: no minion gets the value any more. */
+function rotateOwn({ pillarenv }: PillarRecord, recipe: Recipe | undefined): string[] {
+  const env = parseEnv(pillarenv);
+  if (recipe === undefined || env.kind !== 'minion') return [];
+  // A command takes --minion only once.
+  const place = recipe.pillar.tgtType === 'minion' ? [recipe.pillar.pid] : placeOf(recipe.pillar);
+  return commandFor(true, [...place, '--minion', `${env.master}/${env.minionId}`], recipe.field);
+}
+
+function commandFor(isGenerated: boolean, place: readonly string[], field: string): string[] {
+  const rest = [...place, ...(field === '' ? [] : ['--field', field])];
+  return [
+    'colonnade',
+    'pillar',
+    ...(isGenerated ? ['rotate', ...rest, '--drop-previous'] : ['replace', ...rest]),
+  ];
+}
+
+/** The words that name a pillar. A name that looks like an option cannot be an argument. */
+function placeOf({ pid, name, tgtType, tgtId, pillarenv }: PillarRecord): string[] {
+  const env = parseEnv(pillarenv);
+  if (name.startsWith('-')) return [pid];
+  if (tgtType === 'root') return pillarenv === 'base' ? [name, '--root'] : [name, '--env', pillarenv];
+  if (tgtType === 'collection') return [name, '--collection', tgtId];
+  return env.kind === 'minion' ? [name, '--minion', env.minionId, '--master', env.master] : [pid];
+}
+
+function quote(word: string): string {
+  return /^[\w./:@-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

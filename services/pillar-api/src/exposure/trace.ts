@@ -1,0 +1,98 @@
+import { isWholeSecret } from '@colonnade/contracts';
+import type { PillarVersion } from '@colonnade/estate-store';
+import { type Finding, type Secret, secretsOf, type Why } from './secrets.ts';
+
+/** Follows the secrets of one pillar through its versions. No I/O, and no plaintext. */
+
+/** A reveal in the audit log. An earlier release recorded only its time. */
+export type Reveal = { atMs: number; clock?: number | undefined; fields?: readonly string[] | undefined };
+
+/** Why the user may know one plaintext. Versions with the same plaintext share one set. */
+type Known = Set<Why>;
+
+/**
+ * The present secrets of a pillar that a user may know.
+ * @param versions oldest first
+ */
+export function traceUser(
+  versions: readonly PillarVersion[],
+  user: string,
+  reveals: readonly Reveal[],
+): Finding[] {
+  const pillar = versions.at(-1);
+  if (pillar === undefined || pillar.op === 'delete') return [];
+  const byVersion = Map.groupBy(reveals, (reveal) => versionShown(versions, reveal));
+  const revealedIds = new Set(reveals.flatMap(({ fields }) => fields ?? []));
+  const fields = new Map<string, Known>();
+  const wholes = new Map<unknown, Known>();
+  let whole: Known = new Set();
+  for (const [i, version] of versions.entries()) {
+    const before = versions[i - 1];
+    const wrote: Why[] = isAuthor(version, before, user) ? ['wrote'] : [];
+    const isShown = byVersion.get(version)?.some((reveal) => reveal.fields === undefined) === true;
+    if (version.isSecret && (version.purged || isWholeSecret(version))) {
+      const key = ciphertextOf(version) ?? version;
+      whole = wholes.get(key) ?? knownOfWhole(version, before, { last: whole, all: wholes }, wrote);
+      wholes.set(key, whole);
+      if (isShown) whole.add('revealed');
+      continue;
+    }
+    for (const { ids, isGenerated } of secretsOf(version)) {
+      for (const id of ids) {
+        const known =
+          fields.get(id) ?? new Set(isGenerated ? [] : [...wrote, ...inherited(before, whole, wrote)]);
+        fields.set(id, known);
+        // Nobody can tell which fields a purged version had.
+        const wasShown = before?.purged === true && before.isSecret && whole.has('revealed');
+        if (isShown || wasShown || revealedIds.has(id)) known.add('revealed');
+      }
+    }
+  }
+  const whyOf = ({ ids }: Secret) =>
+    ids.length === 0 ? whole : new Set(ids.flatMap((id) => [...(fields.get(id) ?? [])]));
+  return secretsOf(pillar)
+    .map((secret) => ({ pillar, secret, why: [...whyOf(secret)] }))
+    .filter(({ why }) => why.length > 0);
+}
+
+/** If that version is removed, the oldest one that is kept may still hold the same secrets. */
+function versionShown(
+  versions: readonly PillarVersion[],
+  { clock, atMs }: Reveal,
+): PillarVersion | undefined {
+  const then = versions.findLast((one) =>
+    clock === undefined ? one.updatedAtMs <= atMs : one.tick <= clock,
+  );
+  return then ?? versions[0];
+}
+
+/** The oldest version that is kept may still hold what its creator wrote. */
+function isAuthor(version: PillarVersion, before: PillarVersion | undefined, user: string): boolean {
+  return version.updatedBy === user || (before === undefined && version.createdBy === user);
+}
+
+/** A rewrap changes only the wrapping of the key. */
+function ciphertextOf({ value }: PillarVersion): string | undefined {
+  return (value as { $enc?: { ct_b64?: string } } | null)?.$enc?.ct_b64;
+}
+
+/** For a whole secret with a new ciphertext. One that was restored and encrypted again may be any earlier one. */
+function knownOfWhole(
+  { op }: PillarVersion,
+  before: PillarVersion | undefined,
+  { last, all }: { last: Known; all: ReadonlyMap<unknown, Known> },
+  wrote: readonly Why[],
+): Known {
+  if (before === undefined) return new Set(wrote);
+  if (!before.isSecret) return new Set([...wrote, 'was-plain']);
+  if (op === 'move' || op === 'delete') return last;
+  return new Set(op === 'restore' ? [...all.values()].flatMap((known) => [...known]) : wrote);
+}
+
+/** What a new field takes over from the version before. Sealing a plain field purges that version. */
+function inherited(before: PillarVersion | undefined, whole: Known, wrote: readonly Why[]): Why[] {
+  if (before?.purged) return [before.isSecret ? 'purged' : 'was-plain'];
+  if (before === undefined || !isWholeSecret(before)) return [];
+  // Its writer has revealed the whole secret to split it.
+  return [...whole, ...(wrote.length > 0 ? (['revealed'] as const) : [])];
+}

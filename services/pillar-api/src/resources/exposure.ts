@@ -1,0 +1,33 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { findForMinion } from '../exposure/of-minion.ts';
+import { type Found, findForUser } from '../exposure/of-user.ts';
+import { viewFindings } from '../exposure/secrets.ts';
+import { readCursor, writeCursor } from '../http/pages.ts';
+import { type InputOf, implement, type Route } from '../http/route.ts';
+import type { Parts } from './parts.ts';
+
+const THROUGH_MINIONS = 'An editor may have read more through a minion.';
+const DELETE_FIRST = 'Delete a taken minion and its Salt key before you rotate.';
+
+/** Which secrets to replace after a user has left, or a minion was taken. Nothing is decrypted. */
+export function exposureRoutes({ estate: { store }, bus, retention }: Parts): readonly Route[] {
+  const find = async ({ query, call }: InputOf<'GET /exposure'>): Promise<Found> => {
+    const { user, master, minion_id: id, collections, cursor } = query;
+    if (user !== undefined && (master ?? id ?? collections) === undefined)
+      return await findForUser({ store, bus, call }, user, readCursor(cursor));
+    if (user === undefined && master !== undefined && id !== undefined)
+      return await findForMinion(store, { master, id, collections: collections?.split(',') ?? [] });
+    throw new ColonnadeError('unprocessable', 'user: give either user, or master with minion_id', {
+      field: 'user',
+    });
+  };
+  return [
+    implement('GET /exposure', async (input) => {
+      const { findings, limits, next } = await find(input);
+      const { keepDays } = retention.settings;
+      if (keepDays !== undefined) limits.push(`The history is kept for ${keepDays} days.`);
+      if (next === undefined) limits.push(input.query.user === undefined ? DELETE_FIRST : THROUGH_MINIONS);
+      return { body: { items: await viewFindings(store, findings), limits, next_cursor: writeCursor(next) } };
+    }),
+  ];
+}
