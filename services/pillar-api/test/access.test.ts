@@ -221,7 +221,8 @@ describe('who may do what', () => {
     const viewer = await world.as(['viewer'], 'vera');
     const denied = await viewer.send('POST', '/pillars/some/reveal');
     await fetch(new URL('/masters', world.api.url));
-    const made = await sendPlain(world.admin, 'POST', '/masters', { id: 'audited' });
+    const reason = { 'colonnade-reason': 'New%20site' };
+    const made = await world.admin.send('POST', '/masters', { id: 'audited' }, reason);
     const records = await auditRecords(world.bus);
     const find = (auditID: string | null, stage: AuditEvent['stage']) =>
       records.find((r) => r.auditID === auditID && r.stage === stage);
@@ -256,6 +257,7 @@ describe('who may do what', () => {
       [done?.responseStatus?.code, done?.annotations?.['colonnade/location']],
       [201, '/masters/audited'],
     );
+    assert.equal(done?.annotations?.['colonnade/reason'], 'New site');
     const text = JSON.stringify(records, (_, v) => (typeof v === 'bigint' ? String(v) : v));
     const { token, bridge } = plain(made) as { token: { token: string }; bridge: { redis_password: string } };
     for (const secret of [token.token, bridge.redis_password, world.adminToken])

@@ -32,6 +32,12 @@ export const HISTORY_STEPS: readonly Step[] = [
     reads: true,
   },
   { command: 'history', args: (m) => [m.kept.pid ?? ''], shows: /update .* More load, 100%/, reads: true },
+  {
+    command: 'explain',
+    args: (m) => ['all-mover', '--master', 'salt', '--layers', '--name', m.own('level')],
+    shows: /reason: More load, 100%/,
+    reads: true,
+  },
   { command: 'minion history', args: () => ['salt', 'all-mover'], shows: /WHAT[\s\S]* known /, reads: true },
   {
     command: 'explain',

@@ -5,7 +5,7 @@ import { AUTO_ENV } from '@colonnade/merge';
 type Asked = { master: string; minion_id: string; pillarenv: string; collections?: string[] | undefined };
 type Picked = { what: string; state: State<{ tick: number }> };
 
-export type PlaceThen = {
+type PlaceThen = {
   /** Undefined: the present records say the same, or the minion did not exist. */
   former: FormerPlace | undefined;
   /** The next change of each record. A time stands for a tick before these. */

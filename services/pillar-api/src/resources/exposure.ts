@@ -10,13 +10,13 @@ const THROUGH_MINIONS = 'An editor may have read more through a minion.';
 const DELETE_FIRST = 'Delete a taken minion and its Salt key before you rotate.';
 
 /** Which secrets to replace after a user has left, or a minion was taken. Nothing is decrypted. */
-export function exposureRoutes({ estate: { store }, bus, retention }: Parts): readonly Route[] {
+export function exposureRoutes({ estate, bus, retention }: Parts): readonly Route[] {
   const find = async ({ query, call }: InputOf<'GET /exposure'>): Promise<Found> => {
     const { user, master, minion_id: id, collections, cursor } = query;
     if (user !== undefined && (master ?? id ?? collections) === undefined)
-      return await findForUser({ store, bus, call }, user, readCursor(cursor));
+      return await findForUser({ store: estate.store, bus, call }, user, readCursor(cursor));
     if (user === undefined && master !== undefined && id !== undefined)
-      return await findForMinion(store, { master, id, collections: collections?.split(',') ?? [] });
+      return await findForMinion(estate.store, { master, id, collections: collections?.split(',') ?? [] });
     throw new ColonnadeError('unprocessable', 'user: give either user, or master with minion_id', {
       field: 'user',
     });
@@ -27,7 +27,9 @@ export function exposureRoutes({ estate: { store }, bus, retention }: Parts): re
       const { keepDays } = retention.settings;
       if (keepDays !== undefined) limits.push(`The history is kept for ${keepDays} days.`);
       if (next === undefined) limits.push(input.query.user === undefined ? DELETE_FIRST : THROUGH_MINIONS);
-      return { body: { items: await viewFindings(store, findings), limits, next_cursor: writeCursor(next) } };
+      return {
+        body: { items: await viewFindings(estate.store, findings), limits, next_cursor: writeCursor(next) },
+      };
     }),
   ];
 }
