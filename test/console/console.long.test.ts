@@ -279,7 +279,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await field().fill(
       'port: 25\npassword: !secret first-text\nagain: !ref relay:port\nmade: !generate password',
     );
-    assert.doesNotMatch(await page.locator('.diff').innerText(), /first-text/u);
+    assert.doesNotMatch((await page.locator('.diff').textContent()) ?? '', /first-text/u);
     await save();
     const made = await fieldOf('made');
 
