@@ -24,8 +24,8 @@ const KNOWN_TAGS: ReadonlySet<string> = new Set(TAGS);
 /** The tag of a marker. Undefined for every other value. */
 export function tagOf(value: Value | undefined): Tag | undefined {
   if (!isMapping(value)) return undefined;
-  // A checked outline has nothing beside a tag, so the first key decides.
-  for (const key in value) return isTag(key) ? key : undefined;
+  // A checked outline has nothing beside a tag. Asking for the first key would list all keys of a large mapping.
+  for (const tag of TAGS) if (Object.hasOwn(value, tag)) return tag;
   return undefined;
 }
 
