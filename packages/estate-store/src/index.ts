@@ -18,7 +18,7 @@ export type * from './records/pillars.ts';
 export type * from './records/records.ts';
 export { TASK_STATES } from './records/records.ts';
 export type * from './records/traces.ts';
-export { namedCollections } from './rules/memberships.ts';
+export { joinMemberships, namedCollections } from './rules/memberships.ts';
 export type { Page } from './rules/page.ts';
 export { checkNextState, isEndState, isLiveTask } from './rules/task.ts';
 export { openSqliteSource } from './sqlite/archive.ts';

@@ -33,8 +33,21 @@ export interface ImportWrites {
 /** What one moment of the estate holds, in the order of their keys; pillars by target type, target, name and environment. */
 export type ViewRows = Omit<Records, 'tokens'> & { pillars: PillarRecord };
 
+/** Pillars by their pids, or those of some scopes. */
+type PillarPick =
+  | { pid: readonly string[] }
+  | { pillarenv: readonly string[]; name?: readonly string[] | undefined; isSecret?: true };
+
+/** These reads have no pages, so callers ask for a few hundred keys at a time. */
+export interface PickReads {
+  /** In the order of their pids. */
+  pickPillars(pick: PillarPick): Promise<readonly PillarRecord[]>;
+  /** By `master/id`. */
+  pickMinions(keys: readonly string[]): Promise<ReadonlyMap<string, Records['minions'] | undefined>>;
+}
+
 /** One moment of the estate, however long it takes to read it. To be disposed of: it holds on to what it reads. */
-export interface EstateView extends AsyncDisposable {
+export interface EstateView extends PickReads, AsyncDisposable {
   clock: Clock;
   /** In small pages, at most once for each table. @throws ColonnadeError `unavailable`, also when the moment is too old */
   pages<K extends keyof ViewRows>(table: K): AsyncIterable<readonly ViewRows[K][]>;
@@ -54,7 +67,7 @@ export type PillarSearch = {
   untilMs?: number;
 };
 
-export interface BulkReads {
+export interface BulkReads extends PickReads {
   /** Opens the estate as it is now. */
   openView(): Promise<EstateView>;
   /**

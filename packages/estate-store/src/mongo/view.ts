@@ -1,9 +1,10 @@
 import type { ClientSession } from 'mongodb';
 import type { EstateView } from '../port-bulk.ts';
+import { createPickReads } from '../reads/picks.ts';
 import { isAsNew, readClock, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import { outdated } from './errors.ts';
-import { readPages } from './rows.ts';
+import { createRows, readPages } from './rows.ts';
 import { INDEX } from './schema.ts';
 import { TRANSACTION } from './transaction.ts';
 
@@ -22,7 +23,9 @@ export async function openView(connection: Connection): Promise<EstateView> {
     const clock = await readClock(connection, session);
     if (!isAsNew(clock, newest)) throw outdated();
     const { incarnation, tick } = clock;
+    const rows = createRows(connection.tables, { session, ...connection.limit });
     return {
+      ...createPickReads((run) => connection.use(async () => await run(rows))),
       clock: { incarnation, tick },
       pages: (table) =>
         readPages(connection, table, {

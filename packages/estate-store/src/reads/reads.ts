@@ -1,16 +1,18 @@
 import { hasOutline, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, PillarFilter } from '../port.ts';
-import { type BulkReads, type PillarSearch, SEARCH_SLICE } from '../port-bulk.ts';
+import { type BulkReads, type PickReads, type PillarSearch, SEARCH_SLICE } from '../port-bulk.ts';
 import type { CollectionRecord } from '../records/records.ts';
 import type { Await, Rows, Where } from '../records/rows.ts';
 import type { ReadClock } from '../rules/clock.ts';
 import { checkLimit, type PageAsk } from '../rules/page.ts';
 import { listDeleted } from './deleted.ts';
+import { createPickReads } from './picks.ts';
 import { createRecordReads, type Read, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, readScopeHistory, readScopePage } from './scope-history.ts';
 
 /** The reads of the port that are the same on every database. */
 type Reads = RecordReads &
+  PickReads &
   Pick<
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
@@ -28,6 +30,7 @@ export function createReads(
 ): Reads {
   return {
     ...createRecordReads(read),
+    ...createPickReads(read),
     getPillar: (pid) => read((rows) => rows.get('pillars', pid)),
     findPillar: (tgtType, tgtId, name, pillarenv) =>
       read(async (rows) => (await rows.find('pillars', { where: { tgtType, tgtId, name, pillarenv } }))[0]),

@@ -1,8 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EstateView, ViewRows } from '../port-bulk.ts';
+import { createPickReads } from '../reads/picks.ts';
 import { guard } from './errors.ts';
 import { openReadOnly, readClock } from './read-connection.ts';
-import { readPages } from './rows.ts';
+import { createRows, readPages } from './rows.ts';
 
 const PAGE_ROWS = 100;
 
@@ -20,7 +21,9 @@ export function openView(path: string, busyTimeoutMs: number): EstateView {
     return readClock(db);
   });
   const { incarnation, tick } = clock;
+  const rows = createRows(db);
   return {
+    ...createPickReads(async (run) => guard(() => run(rows))),
     clock: { incarnation, tick },
     async *pages<K extends keyof ViewRows>(table: K) {
       const pages = readPages(db, table, PAGE_ROWS, table === 'pillars' ? PILLAR_ORDER : undefined);

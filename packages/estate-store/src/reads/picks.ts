@@ -1,0 +1,10 @@
+import type { PickReads } from '../port-bulk.ts';
+import type { Read } from './records.ts';
+
+/** Reads records by their keys or places, for the store and for its views. */
+export function createPickReads(read: Read): PickReads {
+  return {
+    pickPillars: (pick) => read((rows) => rows.find('pillars', { where: pick })),
+    pickMinions: (keys) => read((rows) => rows.getAll('minions', keys)),
+  };
+}

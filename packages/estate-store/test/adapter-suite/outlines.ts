@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { joinOutline } from '@colonnade/contracts';
+import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import { fromPlain, type Value } from '@colonnade/value';
+import * as h from './harness.ts';
+
+const SEALED = fromPlain({ $enc: 'sealed' });
+
+const outline = (value: Value, generated = false) =>
+  joinOutline(fromPlain({ $enc: null }), { value, hidden: generated, generated });
+const toSecret = (pid: string, value: Value, purgesHistory = false): Mutation => {
+  return { kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: true, purgesHistory };
+};
+const pidsOf = (pillars: readonly { pid: string }[]) => pillars.map(({ pid }) => pid);
+const purgedOf = async (store: EstateStore, pid: string) =>
+  (await store.listVersions(pid)).map(({ purged }) => purged);
+
+export function testOutlines(create: h.CreateHarness): void {
+  test('the list of outlines follows every change, and leaves out generated values', async () => {
+    await h.withStore(create, async (store) => {
+      const listed = async () => pidsOf((await store.listOutlines({ after: undefined, limit: 10 })).rows);
+      await h.writeTick(
+        store,
+        h.createPillar('p1', { value: outline(1n), isSecret: true }),
+        h.createPillar('p2', { value: outline(2n), isSecret: true }),
+        h.createPillar('p3', { value: fromPlain({ $outline: '{"hidden":false}' }) }),
+        h.createPillar('p4', { value: SEALED, isSecret: true }),
+        h.createPillar('p5', { value: outline(5n, true), isSecret: true }),
+      );
+      assert.deepEqual(await listed(), ['p1', 'p2']);
+      const first = await store.listOutlines({ after: undefined, limit: 1 });
+      const second = await store.listOutlines({ after: first.next, limit: 1 });
+      assert.deepEqual([pidsOf(first.rows), pidsOf(second.rows), second.next], [['p1'], ['p2'], undefined]);
+      await h.writeTick(store, h.updatePillar('p1', 1n), h.deletePillar('p2'), toSecret('p3', outline(3n)));
+      assert.deepEqual(await listed(), ['p3']);
+      await h.writeTick(store, toSecret('p3', SEALED));
+      assert.deepEqual(await listed(), []);
+    });
+  });
+
+  test('a pillar that gets an outline keeps its history, until a write purges it or seals it whole', async () => {
+    await h.withStore(create, async (store) => {
+      await h.writeTick(store, h.createPillar('p1'), h.createPillar('p2'));
+      await h.writeTick(store, toSecret('p1', outline(1n)), toSecret('p2', outline(1n)));
+      assert.deepEqual(await purgedOf(store, 'p1'), [false, false]);
+      await h.writeTick(store, toSecret('p1', outline(2n), true), h.updatePillar('p2', 2n));
+      assert.deepEqual(await purgedOf(store, 'p1'), [true, true, false]);
+      assert.deepEqual((await store.getPillar('p1'))?.value, outline(2n));
+      assert.deepEqual(await purgedOf(store, 'p2'), [false, false, false]);
+      await h.writeTick(store, toSecret('p2', SEALED));
+      assert.deepEqual(await purgedOf(store, 'p2'), [true, true, true, false]);
+    });
+  });
+
+  test('a view picks pillars and minions of its own moment', async () => {
+    await h.withStore(create, async (store) => {
+      await h.writeTick(
+        store,
+        h.putMaster('m1'),
+        h.putMinion('m1', 'web1'),
+        h.createPillar('p1'),
+        h.createPillar('p2', { value: SEALED, isSecret: true }),
+        h.createPillar('p3', { name: 'p1', pillarenv: 'prod' }),
+      );
+      await using view = await store.openView();
+      await h.writeTick(store, h.deletePillar('p1'), h.putMinion('m1', 'web2'));
+      const pillarenv = ['base', 'prod'];
+      assert.deepEqual(pidsOf(await view.pickPillars({ pillarenv, name: ['p1'] })), ['p1', 'p3']);
+      assert.deepEqual(pidsOf(await view.pickPillars({ pid: ['p1', 'p9'] })), ['p1']);
+      assert.deepEqual(pidsOf(await store.pickPillars({ pillarenv })), ['p2', 'p3']);
+      assert.deepEqual(pidsOf(await store.pickPillars({ pillarenv, isSecret: true })), ['p2']);
+      const minions = await view.pickMinions(['m1/web1', 'm1/web2']);
+      assert.deepEqual([minions.get('m1/web1')?.id, minions.get('m1/web2')], ['web1', undefined]);
+    });
+  });
+}
