@@ -259,6 +259,13 @@ groups:
         annotations:
           summary: "Events are {{ $labels.about }}, because their hooks failed."
           runbook: docs/monitoring.md#what-health-checks
+      - alert: ReferencesAreBroken
+        expr: max by (about) (colonnade_health_problem{check="references"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Broken references keep {{ $labels.about }} from their pillars."
+          runbook: docs/monitoring.md#what-health-checks
       - alert: OwnCertificateExpires
         expr: max by (about) (colonnade_health_problem{check="own_certificate"})
         for: 2m

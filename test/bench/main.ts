@@ -13,6 +13,7 @@ import { auditMemory } from './figures/audit-memory.ts';
 import { auditPolicy } from './figures/audit-policy.ts';
 import { capacity } from './figures/capacity.ts';
 import { webConsole } from './figures/console.ts';
+import { effects } from './figures/effects.ts';
 import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
 import { hooks } from './figures/hooks.ts';
@@ -43,6 +44,7 @@ const figures: readonly Figure[] = [
     open,
     size,
     writes,
+    effects,
     auditFile,
     auditHttp,
     auditPolicy,

@@ -36,6 +36,7 @@ import { OVERVIEW } from './resources/overview.ts';
 import { pillarEdit } from './resources/pillar-edit.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
+import { usedByCommand } from './resources/references.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
 import { SERVICES } from './resources/services.ts';
 import { TASKS } from './resources/tasks.ts';
@@ -82,6 +83,7 @@ export const FOUND_COMMANDS = [
   pillarEdit,
   PILLAR_VALUES,
   PILLARS,
+  usedByCommand,
   scopeRestore,
   SERVICES,
   TASKS,

@@ -1,9 +1,10 @@
 import type { Command } from './command.ts';
 import { FOUND_COMMANDS } from './commands.generated.ts';
+import { withForce } from './force.ts';
 import { completion } from './terminal/completion.ts';
 
 /** Every command there is, by its words; help, completion, the reference and tests are made from this list. */
-export const COMMANDS: readonly Command[] = [...FOUND_COMMANDS, completion].sort((a, b) =>
+export const COMMANDS: readonly Command[] = [...FOUND_COMMANDS.map(withForce), completion].sort((a, b) =>
   compare(a.path, b.path),
 );
 

@@ -32,6 +32,11 @@ export const HEALTH_CHECKS = {
     summary: 'Events are @, because their hooks failed.',
   },
   generation: { kind: 'generation', alert: 'GenerationFails', summary: 'The @ generation failed.' },
+  references: {
+    kind: 'service',
+    alert: 'ReferencesAreBroken',
+    summary: 'Broken references keep @ from their pillars.',
+  },
   own_certificate: {
     kind: 'certificate',
     alert: 'OwnCertificateExpires',

@@ -8,6 +8,7 @@ export {
   type Fault,
   factsOf,
   faultError,
+  isRunaway,
   type Resolution,
   type Resolver,
 } from './outlines/resolve.ts';

@@ -18,6 +18,8 @@ import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
 import type { PillarApiConfig } from './config.ts';
 import { serveConsole } from './console/serve.ts';
+import { createWriteCheck } from './effects/check.ts';
+import { createReferenceCache } from './effects/reference-cache.ts';
 import { createChanges } from './estate/changes/changes.ts';
 import { createEstate } from './estate/estate.ts';
 import { createRelay } from './estate/outbox-relay.ts';
@@ -124,7 +126,8 @@ export async function createPillarApi(
         ),
     }),
   );
-  const examine = createExaminer({ store, bus, subscriptions, config, events });
+  const references = createReferenceCache(store);
+  const examine = createExaminer({ store, references, bus, subscriptions, config, events });
   const wakeDelivery = (): void => jobs.deliverEvents.wake();
   const jobs = stack.use(
     startJobs(
@@ -147,7 +150,7 @@ export async function createPillarApi(
     ),
   );
 
-  const estate = createEstate(store, () => {
+  const estate = createEstate(store, createWriteCheck(store, references), () => {
     jobs.relayOutbox.wake();
     jobs.publishTaskStates.wake();
     jobs.streamChanges.wake();
@@ -178,6 +181,7 @@ export async function createPillarApi(
     events,
     schemas,
     examine,
+    references,
     lifecycle,
     identities,
     subscriptions,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ApiClient } from '@colonnade/embedded';
-import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
 
 /** Master `m1` has these, with their collections; `m2` has one that is called like one of them. */
 const MINIONS: Readonly<Record<string, readonly string[]>> = {
@@ -125,5 +125,60 @@ describe('the minions a pillar reaches', () => {
     assert.equal((await reach(pid, 9, withMinions)).length, 3);
     const elsewhere = await world.scoped([{ role: 'viewer', collections: ['us'] }]);
     assertProblem(await elsewhere.send('GET', `/pillars/${pid}/reach`), 403, 'forbidden');
+  });
+
+  test('a write that breaks references needs force, and health then names the minions', async () => {
+    const db = await send('POST', '/pillars', { tgt_type: 'root', name: 'db', value: { host: 'one' } });
+    const outline = { host: { '!ref': 'db:host' } };
+    await send('POST', '/pillars', { tgt_type: 'collection', collection_id: 'us', name: 'app', outline });
+    const usedBy = async (client: ApiClient) =>
+      (plain(await client.call('GET', '/references?name=db')).items as { references: unknown }[]).map(
+        ({ references }) => references,
+      );
+    assert.deepEqual(await usedBy(world.admin), [[{ field: 'host', tag: '!ref', to: 'db:host' }]]);
+    assert.deepEqual(await usedBy(await world.scoped([{ role: 'viewer', collections: ['eu'] }])), []);
+    const { used_by } = await send('GET', `/pillars/${db.pid}/impact`, undefined);
+    assert.deepEqual(
+      (used_by as { name: string }[]).map(({ name }) => name),
+      ['app'],
+    );
+
+    const records = [
+      { kind: 'pillar', tgt_type: 'root', name: 'db', value: { host: 'two' } },
+      {
+        kind: 'pillar',
+        tgt_type: 'collection',
+        collection_id: 'us',
+        name: 'key',
+        value: 'hunter2',
+        is_secret: true,
+      },
+    ];
+    const answer = await fetch(`${world.api.url}/import?dry_run=true&effects=true`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/x-ndjson' },
+      body: records.map((record) => `${JSON.stringify(record)}\n`).join(''),
+    });
+    const { effects } = (await answer.json()) as { effects: { changes: { path: string }[] } };
+    const who = { count: 1, minions: ['m2/web-1'], new_minion: false };
+    assert.deepEqual(effects.changes.slice(1), [
+      { path: 'app:host', before: 'one', after: 'two', ...who },
+      { path: 'key', after: '*******', secret: 'gained', ...who },
+    ]);
+
+    const broken = async () => {
+      const { problems } = await send('GET', '/health', undefined);
+      return (problems as { title: string; detail: string }[]).find(({ title }) => /References/u.test(title));
+    };
+    const headers = { 'if-match': String(db.etag) };
+    const refused = await world.admin.send('DELETE', `/pillars/${db.pid}`, undefined, headers);
+    assertProblem(refused, 409, 'conflict');
+    assert.match(String(plain(refused).detail), /app:host for m2\/web-1: .*--force/u);
+    assert.equal(await broken(), undefined);
+    await world.admin.call('DELETE', `/pillars/${db.pid}?force=true`, undefined, headers);
+    assert.ok((await auditRecords(world.bus)).some(({ annotations }) => annotations?.['colonnade/forced']));
+    assert.match((await broken())?.detail ?? '', /app:host for m2\/web-1/u);
+    await put('m2', 'web-3', ['us']);
+    assert.equal((await broken())?.title, 'References are broken for 2 minions');
   });
 });

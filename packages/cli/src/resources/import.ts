@@ -8,6 +8,7 @@ import { openSource } from '../host/import-source.ts';
 import type { ImportSource } from '../host/record-file.ts';
 import type { Session } from '../session.ts';
 import { type Columns, showTable, textOf } from '../terminal/answers.ts';
+import { showEffects } from '../terminal/effects.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
 
@@ -48,11 +49,13 @@ export const importCommand = defineCommand({
       help: 'with --salt-tree or --minion-yaml: encrypt the pillars whose names match; repeatable',
     },
     'dry-run': { help: 'only show what would change and what is refused' },
+    effects: { help: 'also show what changes for the minions, and which references break' },
     'replace-secrets': { help: 'replace existing secrets with the values in the file' },
     ...YES_OPTION,
   },
   examples: [
     ['import estate.yaml --dry-run', 'what would change'],
+    ['import estate.yaml --dry-run --effects', 'and what that does to the minions'],
     ['import estate.yaml', 'shows it, asks, and does it'],
     ['import pillars.csv', 'a table with the columns target, name, value and secret'],
     ['colonnade import - --format json --yes < estate.jsonl', 'from standard input'],
@@ -66,6 +69,8 @@ export const importCommand = defineCommand({
     const { 'dry-run': dryRun, yes } = options;
     if (!dryRun && !yes && args.file === '-')
       throw usageError('standard input can be read only once: give --yes, or --dry-run');
+    if (options.effects && !dryRun && args.file === '-')
+      throw usageError('standard input can be read only once: --effects needs --dry-run');
     let isWriting = false;
     try {
       const source = await openSource(session, args.file, options);
@@ -74,7 +79,8 @@ export const importCommand = defineCommand({
       return await planAndImport(session, source, { dryRun, yes, isPiped: args.file === '-' }, (query) => {
         session.signal.throwIfAborted();
         isWriting = query.dry_run === undefined;
-        return upload(session, source, { replace_secrets, ...query });
+        const effects = options.effects && !isWriting ? 'true' : undefined;
+        return upload(session, source, { replace_secrets, effects, ...query });
       });
     } catch (thrown) {
       const outcome = isWriting
@@ -170,6 +176,7 @@ async function showReport(session: Session, report: Report, { describe }: Import
     out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} as they are`);
   }
   if (counted.length + problems.length === 0) out.note('the file has no records to import');
+  if (report.effects !== undefined) await showEffects(session, report.effects);
   if (!report.acceptable) out.note('nothing was imported, because a record is refused');
 }
 

@@ -102,10 +102,11 @@ export const OVERVIEW = [
     summary: 'count the minions that a pillar reaches, and those that override it',
     examples: [['pillar impact motd --root', 'before you change it']],
     calls: 'GET /pillars/:pid/impact',
-    fields: ({ reached, overridden, overrides }) => [
+    fields: ({ reached, overridden, overrides, used_by = [] }) => [
       ['reached', textOf(reached)],
       ['overridden', textOf(overridden)],
       ...overrides.map((one): Field => [`${one.master}/${one.minion_id}`, one.pillarenv]),
+      ...used_by.map((one): Field => ['used by', `${one.name} in ${targetText(one)}`]),
     ],
   }),
 ];

@@ -12,6 +12,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   limit: 'Rows of one page, up to 500.',
   cursor: '`next_cursor` of the page before.',
   at: 'A clock, or a time such as `2026-01-31T12:00:00Z`.',
+  force: 'Write although references break. The audit record says so. Default: `false`.',
   dry_run: 'Only show what would happen. Default: `false`.',
   since: 'Only changes at or after this time.',
   until: 'Only changes before this time.',

@@ -3,6 +3,7 @@ import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zPillarName, zTgtType } from '../names.ts';
 import { pageOf, secretField, secretIfMarked, zCursor, zPageQuery, zTime, zTimeAsked } from './common.ts';
+import { zForceQuery } from './effects.ts';
 import { operation } from './operation.ts';
 import { zPillarCreate, zPillarView } from './pillars.ts';
 
@@ -145,6 +146,7 @@ export const HISTORY_OPERATIONS = [
     summary: 'Replaces the value of a secret',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     body: zPillarReplace,
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
@@ -154,6 +156,7 @@ export const HISTORY_OPERATIONS = [
     summary: 'Renames a pillar. A secret needs `secret:reveal` too',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     body: zPillarRename,
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
@@ -163,6 +166,7 @@ export const HISTORY_OPERATIONS = [
     summary: 'Moves a pillar to another target. A secret needs `secret:reveal` too',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     body: zPillarMove,
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
@@ -208,6 +212,7 @@ export const HISTORY_OPERATIONS = [
     summary: 'Restores the value of an earlier version, as a new one. It also restores a deleted pillar',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     body: zPillarRestore,
     ifMatch: '/pillars/:pid',
     conditions: {
@@ -223,6 +228,7 @@ export const HISTORY_OPERATIONS = [
       'Restores a whole scope as it was. A dry run shows the changes and gives the ETag that the restore needs',
     permission: 'pillar:write',
     scope: 'estate',
+    query: zForceQuery,
     body: zScopeRestore,
     conditions: { 'If-Match': 'The ETag of the dry run. Required without `dry_run`.' },
     answer: zScopeRestored,
@@ -245,6 +251,7 @@ export const HISTORY_OPERATIONS = [
     conditions: { 'If-Match': 'The ETag that was read. Required unless the pillar is deleted.' },
     permission: 'pillar:purge-history',
     scope: 'estate',
+    query: zForceQuery,
     example: {
       after: ['POST /pillars/:pid/move', 'POST /pillars/:pid/reveal'],
       params: { pid: '$key' },

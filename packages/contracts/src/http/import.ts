@@ -13,6 +13,7 @@ import { KEY_ORDER } from '../secret-order.ts';
 import { zTaskDelivery } from '../workload.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { secretField, secretIfMarked, zTimeAsked } from './common.ts';
+import { zEffects } from './effects.ts';
 import { zInventoryFacts } from './inventories.ts';
 import { zMasterUpdate } from './masters.ts';
 import { zMinionPut } from './minions.ts';
@@ -113,6 +114,7 @@ const zFlag = z.enum(['true', 'false'], 'must be true or false');
 /** `POST /import` */
 export const zImportQuery = z.strictObject({
   dry_run: zFlag.optional(),
+  effects: zFlag.optional(),
   /** The value that a dry run gave. The import is refused (412) unless it makes exactly those changes. */
   confirm: z
     .string()
@@ -167,6 +169,8 @@ export const zImportReport = z.strictObject({
   ),
   /** What may not be stored as it was meant: at most a hundred warnings, those of secrets first. */
   warnings: z.array(z.strictObject({ line: int(), detail: z.string() })),
+  /** With `effects=true`, if no record is refused. */
+  effects: zEffects.optional(),
 });
 export type ImportReport = z.output<typeof zImportReport>;
 
@@ -185,6 +189,7 @@ export const BULK_OPERATIONS = [
     audited: { resource: 'pillars', subresource: 'import' },
     query: zImportQuery,
     answer: zImportReport,
+    fields: { effects: 'With `dry_run`: also show what changes for the minions. Default: `false`.' },
     accepts: Object.values(BULK_MEDIA_TYPES),
     example: {
       query: { dry_run: 'true' },

@@ -1,5 +1,6 @@
 // Written by `npm run generate`.
 import { COLLECTION_OPERATIONS } from './collections.ts';
+import { REFERENCE_OPERATIONS } from './effects.ts';
 import { EXPLAIN_OPERATIONS } from './explain.ts';
 import { HISTORY_OPERATIONS } from './history.ts';
 import { HOOK_OPERATIONS } from './hooks.ts';
@@ -22,6 +23,7 @@ import { TOKEN_OPERATIONS } from './tokens.ts';
 
 export * from './collections.ts';
 export * from './common.ts';
+export * from './effects.ts';
 export * from './explain.ts';
 export * from './field-texts.ts';
 export * from './history.ts';
@@ -68,6 +70,7 @@ export const OPERATIONS = [
   ...EXPLAIN_OPERATIONS,
   ...OVERVIEW_OPERATIONS,
   ...HOOK_OPERATIONS,
+  ...REFERENCE_OPERATIONS,
 ] as const;
 
 /** `DELETE /services/:id` */

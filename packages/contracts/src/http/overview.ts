@@ -3,13 +3,14 @@ import { zAuditEntry, zAuditFilter } from '../audit-search.ts';
 import { int } from '../codec.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { pageOf, secretField, zPageQuery, zTime, zTimeAsked } from './common.ts';
+import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';
 import { operation } from './operation.ts';
 
 const zCount = int({ min: 0 });
 
 const zHealthProblem = z.strictObject({
-  /** Disks and backups count as `service`. */
+  /** Disks, backups and references count as `service`. */
   kind: z.enum(['service', 'stream', 'hook', 'generation', 'certificate', 'token']),
   /** `now`: something does not work. `soon`: something will stop working. */
   urgency: z.enum(['now', 'soon']),
@@ -88,6 +89,8 @@ export const OVERVIEW_OPERATIONS = [
       overrides: z.array(
         z.strictObject({ master: z.string(), minion_id: z.string(), pillarenv: z.string() }),
       ),
+      /** The first 500 pillars that refer to its name. Left out if there are none. */
+      used_by: z.array(zReferrer).optional(),
     }),
     example: { params: { pid: '$motd' } },
   }),

@@ -12,6 +12,7 @@ import {
   zUserSub,
 } from '../names.ts';
 import { pageOf, secretField, secretIfMarked, secretIfRefused, zTime } from './common.ts';
+import { zForceQuery } from './effects.ts';
 import { operation } from './operation.ts';
 
 /**
@@ -82,6 +83,7 @@ export const PILLAR_OPERATIONS = [
     summary: 'Creates a pillar. A secret is encrypted before it is stored',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     idempotency: 'kept',
     body: zPillarCreate,
     answer: zPillarView,
@@ -113,6 +115,7 @@ export const PILLAR_OPERATIONS = [
     summary: 'Changes the value of a plain pillar',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     body: zPillarUpdate,
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
@@ -122,6 +125,7 @@ export const PILLAR_OPERATIONS = [
     summary: 'Sets the outline of a pillar: its plain fields, secret fields, references and generated values',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     body: zOutlineUpdate,
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
@@ -142,6 +146,7 @@ export const PILLAR_OPERATIONS = [
     summary: 'Deletes a pillar. Its history stays',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$motd' } },
   }),
@@ -149,6 +154,7 @@ export const PILLAR_OPERATIONS = [
     summary: 'Makes a plain pillar a secret, and removes the plain values of its history',
     permission: 'pillar:write',
     scope: 'target',
+    query: zForceQuery,
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$motd' } },
@@ -157,6 +163,7 @@ export const PILLAR_OPERATIONS = [
     summary: 'Makes a secret a plain pillar. Needs `pillar:write` too',
     permission: 'secret:reveal',
     scope: 'target',
+    query: zForceQuery,
     answer: zPillarUnsealed,
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$motd' } },

@@ -103,7 +103,13 @@ class Unresolvable {
 const TOO_LONG = `more than ${LIMITS.referenceChain} references follow each other`;
 const TOO_LARGE = `references add more than ${LIMITS.referenceBytes} bytes to the minion's pillar`;
 const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
+const CYCLE = 'its references form a cycle';
 const NOTHING = literal(null);
+
+/** Whether a fault is a cycle or passes a limit. No further pillar mends that, as it would mend a missing target. */
+export function isRunaway({ reason }: Pick<Fault, 'reason'>): boolean {
+  return [CYCLE, TOO_LONG, TOO_LARGE, TOO_DEEP].includes(reason);
+}
 
 /**
  * Resolves the outlines of one minion. Each marker is resolved once, and sizes are counted before anything is copied.
@@ -173,7 +179,7 @@ export function createResolver(
   function resolveMarker(marker: ValueObject): Resolved {
     const known = resolved.get(marker);
     if (known !== undefined) return known;
-    if (underWay.has(marker)) throw new Unresolvable('its references form a cycle');
+    if (underWay.has(marker)) throw new Unresolvable(CYCLE);
     // A generated value, and the secret field in it, may end the longest chain.
     if (underWay.size > LIMITS.referenceChain + 2) throw new Unresolvable(TOO_LONG);
     underWay.add(marker);

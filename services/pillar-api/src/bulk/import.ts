@@ -30,6 +30,8 @@ export type ImportAsk = {
   dryRun: boolean;
   replaceSecrets: boolean;
   confirm: string | undefined;
+  /** For a dry run: gets each change. A secret that is not sealed yet has lost its value. */
+  onChange?: ((change: ImportChange) => void) | undefined;
   /** Stops the import, unless it is taking effect already. */
   signal: AbortSignal;
 };
@@ -81,6 +83,8 @@ export async function importEstate(
   try {
     await forEachBatch(plan(store, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
       for (const { line, planned } of steps) reporting.add(line, planned);
+      for (const { planned } of steps)
+        if (planned.change) ask.onChange?.(withoutPlaintext(planned.change, planned));
       reporting.warn(await findTypeChanges(kms, steps, newCall()));
       await stage(steps);
       // Yields, so that a closed connection is noticed.
@@ -99,6 +103,12 @@ export async function importEstate(
     if (!dryRun) await store.dropImport(id).catch(() => undefined);
     throw thrown;
   }
+}
+
+function withoutPlaintext(change: ImportChange, { seal }: Planned): ImportChange {
+  if (seal === undefined) return change;
+  if (change.kind === 'pillar.create') return { ...change, record: { ...change.record, value: null } };
+  return change.kind === 'pillar.update' ? { ...change, value: null } : change;
 }
 
 /** Plans record after record. What is refused ends a real import; a dry run tells of it and goes on. */

@@ -19,7 +19,12 @@ export type Estate = {
 
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
-export function createEstate(store: EstateStore, wakeRelay: () => void): Estate {
+/** @param check refuses mutations that would break references */
+export function createEstate(
+  store: EstateStore,
+  check: (mutations: readonly Mutation[]) => Promise<void>,
+  wakeRelay: () => void,
+): Estate {
   return {
     store,
     incarnation: async () => (await store.snapshot(NOTHING)).clock.incarnation,
@@ -28,6 +33,7 @@ export function createEstate(store: EstateStore, wakeRelay: () => void): Estate 
         if (one.kind === 'pillar.create' || one.kind === 'pillar.restore') checkMergeOptions(one.record);
         if (one.kind === 'pillar.move') checkMergeOptions({ ...one.place, value: one.value });
       }
+      await check(mutations);
       const kept = idempotency === undefined ? {} : { idempotency };
       const atMs = Date.now();
       try {

@@ -10,7 +10,9 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Events } from '../telemetry.ts';
+import { watchReferences } from './broken-references.ts';
 import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeDisks } from './judge-disks.ts';
@@ -26,6 +28,7 @@ type Parts = SubscriberParts & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs'>;
   events: Pick<Events, 'examined'>;
+  references: ReferenceCache;
 };
 
 /** `survey` is undefined if NATS could not be asked. */
@@ -38,6 +41,7 @@ const SURVEY_KEPT_MS = 3000;
 export function createExaminer(parts: Parts): Examine {
   const askBus = shareSurvey(parts.bus);
   const { store, bus, config } = parts;
+  const examineReferences = watchReferences(store, parts.references);
   return async (call) => {
     const findings: Finding[] = [];
     const ask = <T>(who: string, answer: Promise<T>) =>
@@ -52,7 +56,9 @@ export function createExaminer(parts: Parts): Examine {
       examineSubscribers(parts),
       runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
       runs('tls-rotator') ? ask('tls-rotator', examineIngressCertificates(bus, call)) : [],
-      ask('The store', examineStore(store, survey?.vitals ?? [], config.outboxMaxAgeMs)),
+      ask('The store', examineStore(store, survey?.vitals ?? [], config.outboxMaxAgeMs)).then(
+        async (found) => found && [...found, ...((await ask('The store', examineReferences())) ?? [])],
+      ),
     ]);
     const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers.reached)));
     findings.push(...[ofBus, ...others, subscribers.findings].flatMap((some) => some ?? []));

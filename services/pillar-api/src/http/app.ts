@@ -16,6 +16,7 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
+import { asksForce, runForced } from '../estate/force.ts';
 import type { Events } from '../telemetry.ts';
 import { isJsonBody, parseBody } from './body.ts';
 import {
@@ -235,7 +236,8 @@ function registerRoute(
       const call = { ...request.call, user: principal.sub };
       const recorded = audit === undefined ? call : { ...call, auditID: audit.auditID };
       refuseEmptyId(request);
-      return collectChanges(operation, audit?.changed, () => run(request, reply, principal, recorded));
+      const handle = () => run(request, reply, principal, recorded);
+      return collectChanges(operation, audit?.changed, asksForce(request) ? () => runForced(handle) : handle);
     },
   });
 }

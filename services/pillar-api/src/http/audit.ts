@@ -16,6 +16,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import { groupOf } from '../auth/workload.ts';
 import { minionNote } from '../estate/audit-changes.ts';
+import { asksForce } from '../estate/force.ts';
 import type { ParsedBody } from './body.ts';
 import type { Suppressed } from './denials.ts';
 import { PROBLEMS, writeProblem } from './problem.ts';
@@ -108,6 +109,7 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
       'colonnade/decision': denied ? 'forbid' : 'allow',
       ...minionNote(pillarenvs.get(request) ?? createdEnv(request, reply)).annotations,
       ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
+      ...(asksForce(request) ? { 'colonnade/forced': 'true' } : {}),
       ...(request.problemCode === 'bad_request' && request.raw.socket?.destroyed
         ? { 'colonnade/aborted': 'true' }
         : {}),

@@ -1,8 +1,10 @@
 import { Readable } from 'node:stream';
 import { BULK_MEDIA_TYPES, ColonnadeError, restartCall } from '@colonnade/contracts';
+import type { ImportChange } from '@colonnade/estate-store';
 import { requirePermission } from '../auth/rights.ts';
 import { exportEstate } from '../bulk/export.ts';
 import { importEstate } from '../bulk/import.ts';
+import { findEffects } from '../effects/effects.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
 import { settleAll } from '../minions/membership/settle.ts';
@@ -14,7 +16,14 @@ const IMPORTS_AT_ONCE = 1;
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
 /** Import and export. An import takes all records or none, and an export shows the whole estate at one moment. */
-export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
+export function bulkRoutes({
+  estate,
+  kms,
+  schemas,
+  subscriptions,
+  references,
+  config,
+}: Parts): readonly Route[] {
   let running = 0;
   // An export may hold a schema that is refused as a new one. It only has to run.
   const checkStored: typeof schemas.check = async (caller, schema) =>
@@ -27,6 +36,9 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
         const why = 'format: does not match the Content-Type';
         throw new ColonnadeError('unprocessable', why, { field: 'format' });
       }
+      if (query.effects === 'true' && query.dry_run !== 'true')
+        throw new ColonnadeError('unprocessable', 'effects: needs dry_run=true', { field: 'effects' });
+      const changes: ImportChange[] | undefined = query.effects === 'true' ? [] : undefined;
       if (running >= IMPORTS_AT_ONCE)
         throw new ColonnadeError('overloaded', 'another import is under way; try again when it has ended');
       running += 1;
@@ -48,12 +60,15 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
             principal,
             confirm: query.confirm,
             signal: body.left,
+            onChange: changes && ((change) => changes.push(change)),
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
           },
         );
         if (query.dry_run !== 'true') await settleAll(estate, principal.sub);
-        return { body: report };
+        if (changes === undefined || !report.acceptable) return { body: report };
+        const effects = await findEffects(estate.store, references, changes, { signal: body.left });
+        return { body: { ...report, effects } };
       } finally {
         running -= 1;
       }

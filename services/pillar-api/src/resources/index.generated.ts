@@ -15,6 +15,7 @@ import { minionRoutes } from './minions.ts';
 import { overviewRoutes } from './overview.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
+import { referenceRoutes } from './references.ts';
 import { relocateRoutes } from './relocate.ts';
 import { revocationRoutes } from './revocations.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
@@ -45,6 +46,7 @@ export const allRoutes = (parts: Parts): readonly Route[] => [
   ...pillarRestoreRoutes(parts),
   ...pillarRoutes(parts),
   ...secrecyRoutes(parts),
+  ...referenceRoutes(parts),
   ...relocateRoutes(parts),
   ...revocationRoutes(parts),
   ...scopeRestoreRoutes(parts),

@@ -1,4 +1,5 @@
-import { auditSearch } from '@colonnade/contracts';
+import { auditSearch, LIMITS } from '@colonnade/contracts';
+import { listReferrers } from '../effects/referrers.ts';
 import { explainNow } from '../explain/explain.ts';
 import { reportHealth } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
@@ -22,9 +23,13 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
       body: reportHealth(await examine(call), principal),
     })),
     implement('GET /counts', async () => ({ body: await countMinions(estate.store) })),
-    implement('GET /pillars/:pid/impact', async (input) => ({
-      body: await measureImpact(estate.store, await pillarsOf(estate).find(input)),
-    })),
+    implement('GET /pillars/:pid/impact', async (input) => {
+      const pillar = await pillarsOf(estate).find(input);
+      const page = { after: undefined, limit: LIMITS.pageRows };
+      const { rows } = await listReferrers(estate.store, pillar.name, page, () => true);
+      const impact = await measureImpact(estate.store, pillar);
+      return { body: rows.length === 0 ? impact : { ...impact, used_by: rows } };
+    }),
     implement('GET /masters/:master/minions/:id/changes', async ({ params: { master, id }, query, call }) => {
       const { store } = estate;
       const asked = { master, minion_id: id, pillarenv: 'auto', omit_values: true };

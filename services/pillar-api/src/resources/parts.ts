@@ -2,6 +2,7 @@ import type { Bus } from '@colonnade/bus';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Oidc } from '../auth/oidc.ts';
 import type { PillarApiConfig } from '../config.ts';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Changes } from '../estate/changes/changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { HistoryRetention } from '../estate/retention.ts';
@@ -52,6 +53,7 @@ export type Parts = {
   >;
   schemas: Schemas;
   examine: Examine;
+  references: ReferenceCache;
   lifecycle: Lifecycle;
   identities: TaskIdentities;
 };

@@ -1,0 +1,16 @@
+import { apiCommand } from '../api-command.ts';
+import { targetText } from '../terminal/answers.ts';
+
+export const usedByCommand = apiCommand('pillar used-by', {
+  summary: 'list the pillars that refer to a name',
+  args: { name: { help: 'name of the pillar that is referred to' } },
+  examples: [['pillar used-by db', 'before you delete or rename it']],
+  calls: 'GET /references',
+  query: ({ args }) => ({ name: args.name }),
+  columns: {
+    TARGET: targetText,
+    NAME: 'name',
+    FIELDS: ({ references }) => [...new Set(references.map(({ field }) => field))].join(', '),
+    'REFERS TO': ({ references }) => [...new Set(references.map(({ to }) => to))].join(', '),
+  },
+});

@@ -1,0 +1,44 @@
+import type { Answer } from '@colonnade/api-client';
+import { quantity } from '@colonnade/contracts';
+import { orderedText, type Value } from '@colonnade/value';
+import type { Session } from '../session.ts';
+import { showTable } from './answers.ts';
+
+type Effects = NonNullable<Answer<'POST /import'>['effects']>;
+type Row = Effects['changes'][number] & { reason?: string };
+
+const MINIONS_SHOWN = 3;
+
+/** Shows what a change does to the minions, broken references first. */
+export async function showEffects(session: Session, { affected, changes, broken, more }: Effects) {
+  session.out.note(
+    Number(affected) === 0
+      ? 'the change reaches no present minion'
+      : `effects on ${quantity(Number(affected), 'minion')}`,
+  );
+  if (broken.length + changes.length === 0) return;
+  await showTable<Row>(session, [...broken, ...changes], {
+    PATH: ({ path, env }) => (env === undefined ? path : `${path} (in ${env})`),
+    BEFORE: ({ before }) => valueText(before),
+    AFTER: afterText,
+    COUNT: { right: 'count' },
+    MINIONS: minionsText,
+  });
+  if (more) session.out.note('… and more');
+  if (broken.length > 0)
+    session.out.note('warning: a minion with a broken reference gets an error in place of its pillar');
+}
+
+function afterText({ after, secret, reason }: Row): string {
+  if (reason !== undefined) return `broken: ${reason}`;
+  return secret === undefined ? valueText(after) : `${valueText(after)} (secret ${secret})`.trimStart();
+}
+
+function minionsText({ minions, count, new_minion }: Row): string {
+  const rest = Number(count) > MINIONS_SHOWN ? ['…'] : [];
+  return [...minions.slice(0, MINIONS_SHOWN), ...rest, ...(new_minion ? ['new minions'] : [])].join(', ');
+}
+
+function valueText(value: Value | undefined): string {
+  return value === undefined ? '' : orderedText(value);
+}

@@ -1,0 +1,164 @@
+import { AUTO_ENV, type CollectionTree, isRunaway, type LayeredKey, resolveScopes } from '@colonnade/merge';
+import { showPath } from '@colonnade/value/outline';
+import { follow, type Graph } from './graph.ts';
+import { createMerger, type Merging, type Scope } from './merging.ts';
+import { namesOf } from './mutated.ts';
+import { diffName, type Row } from './rows.ts';
+
+// Compares what minions get before and after a change. It reads nothing.
+
+/** Something as it is, and as it would be. */
+export type Both<T> = readonly [before: T, after: T];
+
+/** What all minions share, on one side of a change. `scopes` has only the names that the comparison needs. */
+export type Side = {
+  tree: CollectionTree;
+  envs: ReadonlyMap<string, readonly string[]>;
+  scopes: ReadonlyMap<string, Scope>;
+};
+
+export type Question = {
+  sides: Both<Side>;
+  /** The names to compare. */
+  names: ReadonlySet<string>;
+  graphs: readonly Graph[];
+  /** The scopes whose pillars change. */
+  changed: ReadonlySet<string>;
+  /** Values are not compared. */
+  onlyBroken: boolean;
+};
+
+export type Broken = { key: string; path: string; reason: string; isRunaway: boolean };
+/** What changes in one name, for minions that ask for `auto`, or for `env` beside it. */
+export type Outcome = {
+  env: string | undefined;
+  rows: readonly Row[];
+  broken: readonly Broken[];
+  more: boolean;
+};
+type ByName = ReadonlyMap<string, Outcome>;
+
+/** Minions whose scopes hold the same layers, in one environment. */
+type Group = {
+  env: string | undefined;
+  scopes: Both<readonly Scope[]>;
+  isTouched: boolean;
+  outcomes?: ByName;
+};
+/** The groups of one minion. That of `auto` is the first. */
+export type Groups = readonly Group[];
+
+export function createComparer({ sides, names, graphs, changed, onlyBroken }: Question) {
+  const merge = createMerger();
+  const byMemberships = new Map<string, Groups>();
+  const byScopes = new Map<string, Group>();
+  const hasLayers = (scope: string) => sides.some(({ scopes }) => scopes.has(scope));
+
+  function groupOf(collections: Both<readonly string[]>, env: string | undefined, master?: string): Group {
+    const [before, after] = both(sides, ({ tree, envs }, i) => {
+      const minion = { master: '', id: '', collections: collections[i].filter((id) => tree.get(id)) };
+      const listed = master === undefined ? undefined : (envs.get(master) ?? []);
+      const asked = env === undefined ? AUTO_ENV : `${AUTO_ENV},${env}`;
+      return resolveScopes(asked, minion, tree, listed).scopes.filter(hasLayers);
+    });
+    const key = JSON.stringify([env, before, after]);
+    const group = byScopes.get(key) ?? {
+      env,
+      scopes: both([before, after], (all, i) => all.flatMap((scope) => sides[i].scopes.get(scope) ?? [])),
+      isTouched: before.join() !== after.join() || after.some((scope) => changed.has(scope)),
+    };
+    byScopes.set(key, group);
+    return group;
+  }
+
+  /** @param master undefined: that of a new minion, which asks only for `auto` */
+  function groupsOf(collections: Both<readonly string[]>, master?: string): Groups {
+    const key = `${master ?? ''} ${collections[0].join()};${collections[1].join()}`;
+    let groups = byMemberships.get(key);
+    if (groups === undefined) {
+      const envs = new Set(sides.flatMap((side) => side.envs.get(master ?? '') ?? []).filter(hasLayers));
+      groups = [undefined, ...envs].map((env) => groupOf(collections, env, master));
+      byMemberships.set(key, groups);
+    }
+    return groups;
+  }
+
+  function compareNames({ env, scopes }: Group, some: Iterable<string>, evenHidden = false): ByName {
+    const mergings = both(scopes, merge);
+    const outcomes = new Map<string, Outcome>();
+    for (const name of some) {
+      if (!names.has(name)) continue;
+      const refers = graphs.some(({ targets }) => targets.has(name));
+      if (!refers && (onlyBroken || isSame(mergings[0].find(name), mergings[1].find(name)))) continue;
+      const outcome = compareName(name, mergings, { onlyBroken: onlyBroken || evenHidden, evenHidden });
+      if (outcome.rows.length + outcome.broken.length > 0 || outcome.more)
+        outcomes.set(name, { env, ...outcome });
+    }
+    return outcomes;
+  }
+
+  /** Only the names that depend on the minion's own pillars are merged for it alone. */
+  function compareInGroup(group: Group, own: Both<Scope> | undefined): Outcome[] {
+    group.outcomes ??= group.isTouched ? compareNames(group, namesIn(group)) : new Map();
+    if (own === undefined) return [...group.outcomes.values()];
+    const again = follow(graphs, 'referrers', namesOf([...own[0].values(), ...own[1].values()]));
+    const alone = { ...group, scopes: both(group.scopes, (shared, i) => [...shared, own[i]]) };
+    const shared = [...group.outcomes].flatMap(([name, outcome]) => (again.has(name) ? [] : outcome));
+    return [...shared, ...compareNames(alone, again).values()];
+  }
+
+  return {
+    groupsOf,
+    /** What changes for one minion. An environment adds only what `auto` does not show. */
+    compare(groups: Groups, own?: Both<Scope>): Outcome[] {
+      const [auto = [], ...others] = groups.map((group) => compareInGroup(group, own));
+      if (others.length === 0) return auto;
+      const shown = new Set(auto.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
+      const isNew = ({ key }: { key: string }) => !shown.has(key);
+      const added = others
+        .flat()
+        .map((one) => ({ ...one, rows: one.rows.filter(isNew), broken: one.broken.filter(isNew) }));
+      return [...auto, ...added];
+    },
+    /** New cycles and passed limits for a supposed minion, also in hidden pillars. No minion could ever get these. */
+    findRunaways(collections: readonly string[], env?: string): Outcome[] {
+      const group = groupOf([collections, collections], env);
+      const outcomes = [...compareNames(group, namesIn(group), true).values()];
+      return outcomes.map((one) => ({ ...one, broken: one.broken.filter(({ isRunaway }) => isRunaway) }));
+    },
+  };
+}
+
+function compareName(
+  name: string,
+  mergings: Both<Merging>,
+  { onlyBroken, evenHidden }: { onlyBroken: boolean; evenHidden: boolean },
+): Omit<Outcome, 'env'> {
+  const [before, after] = both(mergings, (merging) => merging.resolve(name, evenHidden));
+  const known = new Set(before.faults.map(({ path }) => showPath(path, name)));
+  // Beyond its first faults nobody knows which are new, and that merge fails already.
+  const broken = (mergings[0].hasGivenUp() ? [] : after.faults).flatMap((fault) => {
+    const path = showPath(fault.path, name);
+    const { reason } = fault;
+    return known.has(path) ? [] : { key: `${path}\0${reason}`, path, reason, isRunaway: isRunaway(fault) };
+  });
+  const hasNoValue = onlyBroken || after.faults.length > 0 || mergings[1].hasGivenUp();
+  return { broken, ...(hasNoValue ? { rows: [], more: false } : diffName(name, before.value, after.value)) };
+}
+
+function isSame(before: LayeredKey | undefined, after: LayeredKey | undefined): boolean {
+  if (before === undefined || after === undefined) return before === after;
+  return (
+    before.strategy === after.strategy &&
+    before.layers.length === after.layers.length &&
+    before.layers.every((layer, i) => layer === after.layers[i])
+  );
+}
+
+function namesIn({ scopes }: Group): Set<string> {
+  return new Set(scopes.flat().flatMap((scope) => [...scope.keys()]));
+}
+
+export function both<T, U>([before, after]: Both<T>, map: (one: T, side: 0 | 1) => U): Both<U> {
+  return [map(before, 0), map(after, 1)];
+}

@@ -1,0 +1,291 @@
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { test } from 'node:test';
+import { collectionTarget, joinOutline, minionTarget, rootTarget, SECRET_MASK } from '@colonnade/contracts';
+import { type Mutation, openSqliteStore, type PillarDraft } from '@colonnade/estate-store';
+import {
+  createCollectionTree,
+  createResolver,
+  factsOf,
+  isHidden,
+  layeredKeys,
+  mergeScopes,
+  resolveScopes,
+} from '@colonnade/merge';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { showPath } from '@colonnade/value/outline';
+import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { fc } from '../../../../test/support/property.ts';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { createWriteCheck } from './check.ts';
+import { findAllBroken, findEffects } from './effects.ts';
+import { createReferenceCache } from './reference-cache.ts';
+import { diffName } from './rows.ts';
+
+const NOTHING = { since: undefined, scopes: [], collections: true, masters: [], minions: [] };
+/** Each minion of the master `m` with its collections. `web` is below `eu`, and `idle` has no members. */
+const MINIONS = { a: ['web'], b: ['web', 'db'], c: ['db'], d: [] };
+
+function targetOf(scope: string) {
+  if (scope === 'base' || scope === 'dev') return { ...rootTarget, pillarenv: scope };
+  return scope in MINIONS ? minionTarget(scope, 'm') : collectionTarget(scope, 'ann');
+}
+
+/** A value with a marker becomes an outline. The pid is `scope/name`. */
+function draft(scope: string, name: string, plain: unknown, hidden = false): PillarDraft {
+  const isSecret = hidden || JSON.stringify(plain).includes('"!');
+  const value = isSecret
+    ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden })
+    : fromPlain(plain);
+  return { pid: `${scope}/${name}`, ...targetOf(scope), name, value, isSecret };
+}
+
+const create = (...args: Parameters<typeof draft>): Mutation => ({
+  kind: 'pillar.create',
+  record: draft(...args),
+});
+const update = (...args: Parameters<typeof draft>): Mutation => {
+  const { pid, value, isSecret } = draft(...args);
+  return { kind: 'pillar.update', pid, expectTick: undefined, value, isSecret };
+};
+const remove = (pid: string): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined });
+const join = (id: string, collections: readonly string[], expect?: 'absent'): Mutation => {
+  return { kind: 'minion.put', expect, record: { master: 'm', id, collections, registeredBy: 'ann' } };
+};
+const place = (id: string, parentId: string | undefined, expect?: 'absent'): Mutation => {
+  return { kind: 'collection.put', expect, record: { id, name: id, parentId, owner: 'ann' } };
+};
+const ref = (to: string) => ({ '!ref': to });
+
+async function openEstate(...pillars: Mutation[]) {
+  await using stack = new AsyncDisposableStack();
+  const dir = stack.use(await tempDir('effects'));
+  const store = stack.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
+  const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 'ann', atMs: 0 });
+  await write(
+    {
+      kind: 'master.put',
+      expect: 'absent',
+      record: { id: 'm', envs: ['dev'], tokenIds: [], onUnknownMinion: 'refuse' },
+    },
+    ...['eu', 'db', 'idle'].map((id) => place(id, undefined, 'absent')),
+    place('web', 'eu', 'absent'),
+    ...Object.entries(MINIONS).map(([id, collections]) => join(id, collections, 'absent')),
+    ...pillars,
+  );
+  const references = createReferenceCache(store);
+  const effects = (...mutations: Mutation[]) => findEffects(store, references, mutations);
+  const owned = stack.move();
+  return {
+    store,
+    references,
+    write,
+    effects,
+    check: (...mutations: Mutation[]) => createWriteCheck(store, references)(mutations),
+    /** Each row as its path, old value, new value, and who gets it. */
+    rows: async (...mutations: Mutation[]) =>
+      (await effects(...mutations)).changes.map((row) => [
+        row.env === undefined ? row.path : `${row.path} in ${row.env}`,
+        ...[row.before, row.after].map((value) => (value === undefined ? undefined : toPlain(value))),
+        [...row.minions.map((key) => key.slice(2)), ...(row.new_minion ? ['new'] : [])].join(),
+      ]),
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
+
+test('a change shows once for all minions that it reaches, also through references and environments', async () => {
+  await using estate = await openEstate(
+    create('base', 'db', { host: 'one', ports: [1, 2] }),
+    create('a', 'db', { host: 'own' }),
+    create('db', 'app', { url: { '!text': ['$', '{colonnade:host}@$', '{db:host}'].join('') } }),
+    create('dev', 'tool', ref('db:host')),
+  );
+  const url = (host: string) => ['$', '{colonnade:host}@', host].join('');
+  assert.deepEqual(await estate.rows(update('base', 'db', { host: 'two', ports: [1, 3] })), [
+    ['db:host', 'one', 'two', 'b,c,d,new'],
+    ['db:ports:1', 2, 3, 'b,c,d,new'],
+    ['tool in dev', 'one', 'two', 'b,c,d'],
+    ['app:url', url('one'), url('two'), 'b,c'],
+  ]);
+  assert.deepEqual(await estate.rows(create('web', 'colonnade_merge', { db: 'deep' })), [
+    ['db:ports', undefined, [1, 2], 'a'],
+  ]);
+  assert.deepEqual(await estate.rows(join('e', ['db'], 'absent')), [
+    ['app', undefined, { url: url('one') }, 'e'],
+  ]);
+  assert.equal((await estate.effects(create('idle', 'db', 1))).affected, 0);
+});
+
+test('secrets are masked, and so is a value that becomes one', async () => {
+  await using estate = await openEstate(create('db', 'pg', { port: 1, password: 'hunter2' }));
+  const sealed = update('db', 'pg', { port: 2, password: { '!sealed': '0123456789ab' } });
+  assert.deepEqual(await estate.rows(sealed), [
+    ['pg:port', 1, 2, 'b,c'],
+    ['pg:password', SECRET_MASK, SECRET_MASK, 'b,c'],
+  ]);
+  await estate.write(sealed);
+  const secretsOf = async (mutation: Mutation) =>
+    (await estate.effects(mutation)).changes.map(({ secret }) => secret);
+  assert.deepEqual(await secretsOf(sealed), []);
+  assert.deepEqual(
+    await secretsOf(update('db', 'pg', { port: 2, password: { '!sealed': 'ba9876543210' } })),
+    ['changed'],
+  );
+  assert.deepEqual(await secretsOf(join('c', [])), ['lost']);
+});
+
+test('the check refuses what newly breaks a minion, or a new one', async () => {
+  await using estate = await openEstate(create('base', 'db', { host: 'one' }));
+  await estate.check(remove('base/db'));
+  await estate.write(create('base', 'motd', ref('db:host')));
+  await assert.rejects(
+    estate.check(remove('base/db')),
+    /motd for m\/a, m\/b, m\/c, m\/d, new minions: .*--force/u,
+  );
+  await assert.rejects(estate.check(create('c', 'db', 1)), /motd for m\/c: the minion has no db:host/u);
+  const move = { pid: 'base/db', expectTick: 1, place: { ...rootTarget, name: 'other' }, value: 1n };
+  await assert.rejects(estate.check({ kind: 'pillar.move', ...move }), { code: 'conflict' });
+  await assert.rejects(estate.check({ kind: 'pillar.purge', pid: 'base/db', expectTick: 1 }), {
+    code: 'conflict',
+  });
+  await assert.rejects(estate.check(create('dev', 'x', ref('gone'))), /x in the environment dev for m\/a/u);
+  await estate.check(create('idle', 'x', ref('gone')));
+  await estate.check(create('base', 'x', ref('gone'), true));
+
+  // The cache learns of a write that it did not see.
+  await estate.write(create('eu', 'zone', 1), create('web', 'site', [ref('zone'), ref('gone')]));
+  await assert.rejects(estate.check(remove('eu/zone')), /references: site:0 for m\/a, m\/b: [^;]*$/u);
+  await estate.check(update('eu', 'zone', 2));
+  const { affected, broken } = await findAllBroken(estate.store, estate.references);
+  assert.deepEqual([affected, broken.map((one) => one.path)], [2, ['site:1']]);
+});
+
+test('a cycle, a doubling chain and a long chain are refused, also where no minion is', async () => {
+  await using estate = await openEstate();
+  const chain = (length: number, link: (to: object) => unknown) =>
+    Object.fromEntries(
+      Array.from({ length }, (_, i) => [`k${i}`, i === 0 ? 'x'.repeat(99) : link(ref(`x:k${i - 1}`))]),
+    );
+  for (const scope of ['base', 'idle']) {
+    await assert.rejects(estate.check(create(scope, 'x', ref('x'), true)), /cycle/u);
+    await assert.rejects(
+      estate.check(
+        create(
+          scope,
+          'x',
+          chain(30, (to) => [to, to]),
+        ),
+      ),
+      /bytes/u,
+    );
+    await assert.rejects(
+      estate.check(
+        create(
+          scope,
+          'x',
+          chain(10_000, (to) => to),
+        ),
+      ),
+      /follow each other/u,
+    );
+  }
+});
+
+test('a write that no reference depends on reads no minion', async () => {
+  await using estate = await openEstate(create('base', 'db', 1), create('base', 'ntp', 1));
+  const asked: string[] = [];
+  const store = new Proxy(estate.store, {
+    get: (real, name) => asked.push(String(name)) && Reflect.get(real, name),
+  });
+  const check = createWriteCheck(store, createReferenceCache(store));
+  await check([remove('base/db')]);
+  assert.deepEqual(asked, ['listOutlines']);
+  await estate.write(create('base', 'motd', ref('db')));
+  await check([remove('base/ntp')]);
+  assert.ok(!asked.includes('openView'));
+});
+
+test('the effects equal the difference of whole merges before and after the write', async () => {
+  await using estate = await openEstate();
+  const { store } = estate;
+  const mergeWhole = async (id: string) => {
+    const minion = await store.getMinion('m', id);
+    assert.ok(minion);
+    const { scopes } = resolveScopes('auto', minion, createCollectionTree(await store.listCollections()));
+    const read = await store.snapshot({ ...NOTHING, scopes });
+    const keys = layeredKeys(mergeScopes(scopes, (scope) => read.scopes.get(scope) ?? []));
+    const find = (name: string) => keys.find((key) => key.name === name);
+    const resolver = createResolver(find, { facts: factsOf('m', id), mostFaults: 100 });
+    const values = new Map(
+      keys.filter((key) => !isHidden(key)).map(({ name }) => [name, resolver.resolve(name)]),
+    );
+    return { values, faults: resolver.faults };
+  };
+  const NAMES = ['x', 'y', 'z'];
+  const name = fc.constantFrom(...NAMES);
+  const scope = fc.constantFrom('base', 'eu', 'web', 'db', 'a', 'b');
+  const leaf = fc.oneof(
+    fc.nat(2),
+    fc.nat(2),
+    name.map(ref),
+    name.map((one) => ref(`${one}:k`)),
+  );
+  const value = fc.dictionary(fc.constantFrom('k', 'l'), leaf, { noNullPrototype: true });
+  const options = fc.dictionary(name, fc.constantFrom('deep', 'whole'), { noNullPrototype: true });
+  const step = fc.oneof(
+    {
+      weight: 4,
+      arbitrary: fc.tuple(
+        scope,
+        name,
+        fc.option(value),
+        fc.nat(4).map((n) => n === 0),
+      ),
+    },
+    fc.tuple(scope, fc.constant('colonnade_merge'), fc.option(options), fc.constant(false)),
+    fc.shuffledSubarray(['eu', 'web', 'db']).map((collections) => join('b', collections)),
+    fc.constantFrom(undefined, 'eu', 'db').map((parent) => place('web', parent)),
+  );
+  let made = 0;
+  for (const one of fc.sample(step, generatedCases(1500))) {
+    let mutation = one as Mutation;
+    if (Array.isArray(one)) {
+      const [at, called, plain, hidden] = one;
+      const { pid: _, ...record } = draft(at, called, plain ?? {}, hidden);
+      const { pid } = (await store.findPillar(record.tgtType, record.tgtId, called, record.pillarenv)) ?? {};
+      if (pid === undefined) mutation = { kind: 'pillar.create', record: { ...record, pid: `p${made++}` } };
+      else
+        mutation =
+          plain === null
+            ? remove(pid)
+            : {
+                kind: 'pillar.update',
+                pid,
+                expectTick: undefined,
+                value: record.value,
+                isSecret: record.isSecret,
+              };
+    }
+    const { changes, broken } = await estate.effects(mutation);
+    const before = await Promise.all(Object.keys(MINIONS).map(mergeWhole));
+    await estate.write(mutation);
+    for (const [i, id] of Object.keys(MINIONS).entries()) {
+      const [old, now] = [before[i] as (typeof before)[number], await mergeWhole(id)];
+      const pathsOf = ({ faults }: typeof now) =>
+        new Set(faults.map((fault) => showPath(fault.path, fault.name)));
+      const isOwn = ({ minions }: { minions: string[] }) => minions.includes(`m/${id}`);
+      assert.deepEqual(
+        new Set(broken.filter(isOwn).map((row) => row.path)),
+        pathsOf(now).difference(pathsOf(old)),
+      );
+      const whole = NAMES.filter((called) => now.faults.every((fault) => fault.name !== called));
+      const rows = whole.flatMap(
+        (called) => diffName(called, old.values.get(called), now.values.get(called)).rows,
+      );
+      assert.deepEqual(
+        new Set(changes.filter(isOwn).map((row) => [row.path, row.before, row.after])),
+        new Set(rows.map(({ shown }) => [shown.path, shown.before, shown.after])),
+      );
+    }
+  }
+});

@@ -1,0 +1,182 @@
+import { setImmediate } from 'node:timers/promises';
+import { ColonnadeError, type Effects, minionEnv, parseEnv } from '@colonnade/contracts';
+import type { EstateStore, EstateView, Mutation } from '@colonnade/estate-store';
+import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
+import { keyOf } from '../minions/reach.ts';
+import { type Both, both, createComparer, type Outcome } from './compare.ts';
+import { addPillar, createGraph, follow, type Graph } from './graph.ts';
+import type { Scope } from './merging.ts';
+import type { Minion } from './mutated.ts';
+import { inPieces, KEYS_AT_ONCE } from './pieces.ts';
+import {
+  createScopeReader,
+  type EstateChange,
+  readChange,
+  readMinions,
+  sharedScopesOf,
+} from './read-change.ts';
+import type { ReferenceCache } from './reference-cache.ts';
+import { createTally, MINIONS_NAMED } from './tally.ts';
+
+type Store = Pick<EstateStore, 'openView'>;
+
+type Options = {
+  /** Compares no values, and stops when more minions break than a message names. */
+  firstBroken?: boolean;
+  signal?: AbortSignal;
+};
+
+/** MongoDB keeps the moment of a view for a minute. */
+const LONGEST_MS = 60_000;
+/** How long the comparison may keep other requests waiting, milliseconds. */
+const TURN_MS = 10;
+const NO_SCOPE: Scope = new Map();
+
+/**
+ * What some mutations would do to the pillar of every minion, in the estate as it is now. It never decrypts. A minion
+ * that they create is compared with one that has no memberships.
+ * @throws ColonnadeError `unavailable`, also after a minute
+ */
+export async function findEffects(
+  store: Store,
+  references: ReferenceCache,
+  mutations: readonly Mutation[],
+  options: Options = {},
+): Promise<Effects> {
+  await using view = await store.openView();
+  const change = await readChange(view, mutations);
+  const added = createGraph();
+  for (const pillar of change.pillars.added) addPillar(added, pillar);
+  return await compareAll(view, change, [await references(), added], options);
+}
+
+/** All references that are broken now. @throws ColonnadeError as `findEffects` */
+export async function findAllBroken(store: Store, references: ReferenceCache): Promise<Effects> {
+  await using view = await store.openView();
+  const graph = await references();
+  const change = { ...(await readChange(view, [])), names: [...graph.targets.keys()] };
+  return await compareAll(view, change, [graph], { fromNothing: true });
+}
+
+/** @param options `fromNothing`: compares with an estate without pillars, so that every fault is new */
+async function compareAll(
+  view: EstateView,
+  change: EstateChange,
+  graphs: readonly Graph[],
+  { firstBroken = false, fromNothing = false, signal }: Options & { fromNothing?: boolean },
+): Promise<Effects> {
+  const tally = createTally();
+  const pause = createPause(signal);
+  const onlyBroken = firstBroken || fromNothing;
+  const affected = [...follow(graphs, 'referrers', change.names)];
+  const names = new Set(
+    affected.filter((name) => !onlyBroken || graphs.some(({ targets }) => targets.has(name))),
+  );
+  if (names.size === 0) return tally.result();
+
+  const readBoth = createScopeReader(view, follow(graphs, 'targets', names), change.pillars);
+  const read: typeof readBoth = async (scopes) => {
+    const [before, after] = await readBoth(scopes);
+    return [fromNothing ? new Map() : before, after];
+  };
+  const shared = sharedScopesOf(change.fleets);
+  const scopes = await read([...shared]);
+  const { removed, added } = change.pillars;
+  const changed = new Set([...removed, ...added].map(({ pillarenv }) => pillarenv));
+  const sides = both(change.fleets, ({ collections, envs }, i) => ({
+    tree: createCollectionTree([...collections.values()]),
+    envs,
+    scopes: scopes[i],
+  }));
+  const comparer = createComparer({
+    sides,
+    names,
+    graphs,
+    changed: fromNothing ? shared : changed,
+    onlyBroken,
+  });
+
+  const runaways: Outcome[] = [];
+  for (const scope of changed.intersection(shared)) {
+    const env = parseEnv(scope);
+    if (env.kind === 'collection') runaways.push(...comparer.findRunaways([env.collectionId]));
+    else runaways.push(...comparer.findRunaways([], scope === BASE_ENV ? undefined : scope));
+    await pause();
+  }
+  tally.add('nobody', runaways);
+  tally.add('new', comparer.compare(comparer.groupsOf([[], []])));
+  const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
+
+  const isWide = fromNothing || change.movesScopes || !changed.isDisjointFrom(shared);
+  for await (const page of isWide ? allMinions(view, change) : namedMinions(view, change, changed)) {
+    const reached = page.flatMap(({ minion, collections }) => {
+      const scope = minionEnv(minion.id, minion.master);
+      const groups = comparer.groupsOf(collections, minion.master);
+      const isReached = fromNothing || changed.has(scope) || groups.some(({ isTouched }) => isTouched);
+      return isReached ? { minion, scope, groups } : [];
+    });
+    const own = await read(reached.map(({ scope }) => scope));
+    for (const { minion, scope, groups } of reached) {
+      const hasOwn = own.some((side) => side.has(scope));
+      const layers = hasOwn ? both(own, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
+      tally.add({ minion: keyOf(minion) }, comparer.compare(groups, layers));
+      if (firstBroken && tally.affected() > MINIONS_NAMED) return tally.result();
+      await pause();
+    }
+    if (firstBroken && hasRunaway) break;
+    await pause();
+  }
+  return tally.result();
+}
+
+type Member = { minion: Minion; collections: Both<readonly string[]> };
+
+/** Every minion that exists after the change, in pages. */
+async function* allMinions(view: EstateView, change: EstateChange): AsyncGenerator<Member[]> {
+  let held: Member[] = [];
+  for await (const page of view.pages('minions')) {
+    held.push(...page.flatMap((minion) => memberOf(keyOf(minion), minion, change)));
+    if (held.length < KEYS_AT_ONCE) continue;
+    yield held;
+    held = [];
+  }
+  yield held;
+  const [stored, changed] = change.minions;
+  for await (const keys of inPieces([...changed.keys()].filter((key) => stored.get(key) === undefined)))
+    yield keys.flatMap((key) => memberOf(key, undefined, change));
+}
+
+/** The minions whose memberships or own pillars change, in pages. */
+async function* namedMinions(
+  view: EstateView,
+  change: EstateChange,
+  scopes: Iterable<string>,
+): AsyncGenerator<Member[]> {
+  const owners = [...scopes]
+    .map(parseEnv)
+    .flatMap((env) => (env.kind === 'minion' ? keyOf({ master: env.master, id: env.minionId }) : []));
+  for await (const keys of inPieces(new Set([...change.minions[1].keys(), ...owners])))
+    yield [...(await readMinions(view, keys))].flatMap(([key, stored]) => memberOf(key, stored, change));
+}
+
+function memberOf(key: string, stored: Minion | undefined, { minions: [, changed] }: EstateChange): Member[] {
+  const minion = changed.has(key) ? changed.get(key) : stored;
+  return minion === undefined
+    ? []
+    : [{ minion, collections: [stored?.collections ?? [], minion.collections] }];
+}
+
+/** Gives a function that lets other requests have their turn when it is due. */
+function createPause(signal: AbortSignal | undefined): () => Promise<void> {
+  const endMs = performance.now() + LONGEST_MS;
+  let turnEndMs = 0;
+  return async () => {
+    if (performance.now() < turnEndMs) return;
+    await setImmediate();
+    signal?.throwIfAborted();
+    turnEndMs = performance.now() + TURN_MS;
+    if (turnEndMs < endMs) return;
+    const why = 'comparing the pillars of all minions took more than a minute';
+    throw new ColonnadeError('unavailable', `${why}; change fewer pillars at once, or write with --force`);
+  };
+}

@@ -1,0 +1,41 @@
+import { ColonnadeError, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { markersIn, referencesOf } from '@colonnade/value/outline';
+
+type Pillar = Pick<PillarRecord, 'name' | 'value'>;
+type Edges = Map<string, Set<string>>;
+
+/** Which names refer to which, in any scope. An edge too many costs time, but changes no result. */
+export type Graph = { targets: Edges; referrers: Edges };
+
+export function createGraph(): Graph {
+  return { targets: new Map(), referrers: new Map() };
+}
+
+/** The names that a pillar refers to. Undefined: its outline cannot be read. */
+export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefined {
+  try {
+    const markers = markersIn(readOutline(value)?.value ?? null);
+    return markers.flatMap(({ marker }) => referencesOf(marker).map(({ name }) => name));
+  } catch (thrown) {
+    if (thrown instanceof ColonnadeError) return undefined;
+    throw thrown;
+  }
+}
+
+/** An outline that cannot be read gets an edge to itself, so that it is resolved and reported. */
+export function addPillar({ targets, referrers }: Graph, pillar: Pillar): void {
+  for (const target of targetsOf(pillar) ?? [pillar.name]) {
+    targets.set(pillar.name, (targets.get(pillar.name) ?? new Set()).add(target));
+    referrers.set(target, (referrers.get(target) ?? new Set()).add(pillar.name));
+  }
+}
+
+/** These names, and all that they lead to in any of the graphs. */
+export function follow(graphs: readonly Graph[], way: keyof Graph, names: Iterable<string>): Set<string> {
+  const found = new Set(names);
+  // A loop over a set also visits the items that it adds.
+  for (const name of found)
+    for (const graph of graphs) for (const next of graph[way].get(name) ?? []) found.add(next);
+  return found;
+}

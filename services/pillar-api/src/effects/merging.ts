@@ -1,0 +1,104 @@
+import { ColonnadeError, MERGE_OPTIONS } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import {
+  createResolver,
+  type Fault,
+  isHidden,
+  type LayeredKey,
+  layeredKeys,
+  mergeScopes,
+  mergeValues,
+  type Resolution,
+} from '@colonnade/merge';
+import type { Value } from '@colonnade/value';
+
+/** The pillars of one scope, by name. */
+export type Scope = ReadonlyMap<string, PillarRecord>;
+
+/** The pillar of one minion, merged name by name and without decrypting. */
+export type Merging = {
+  find(name: string): LayeredKey | undefined;
+  /** `value` is undefined if the minion does not get the name. */
+  resolve(name: string, evenHidden: boolean): { value: Resolution | undefined; faults: readonly Fault[] };
+  /** It has so many faults that further ones are not looked for. */
+  hasGivenUp(): boolean;
+};
+
+/** Facts stand for themselves, so that equal minions stay equal. */
+const FACTS = { minion: factText('minion'), host: factText('host'), master: factText('master') };
+const MOST_FAULTS = 100;
+
+function factText(fact: string): string {
+  return `\${colonnade:${fact}}`;
+}
+
+/** Gives a function that starts the merge of a list of scopes. All these merges share what their shared layers give. */
+export function createMerger(): (scopes: readonly Scope[]) => Merging {
+  const mergePlain = createPlainMerger();
+  return (scopes) => {
+    const keys = new Map<string, LayeredKey | undefined>();
+    const find = (name: string) => {
+      if (!keys.has(name)) keys.set(name, layersOf(scopes, name));
+      return keys.get(name);
+    };
+    const resolver = createResolver(find, { facts: FACTS, supposesGenerated: true, mostFaults: MOST_FAULTS });
+    const resolve: Merging['resolve'] = (name, evenHidden) => {
+      const key = find(name);
+      if (key === undefined || (!evenHidden && isHidden(key))) return { value: undefined, faults: [] };
+      if (!key.layers.some(({ isSecret }) => isSecret))
+        return { value: { value: mergePlain(key), isSecret: false, isMarked: false }, faults: [] };
+      const known = resolver.faults.length;
+      return { value: resolver.resolve(name), faults: resolver.faults.slice(known) };
+    };
+    return {
+      find,
+      hasGivenUp: () => resolver.faults.length >= MOST_FAULTS,
+      resolve(name, evenHidden) {
+        try {
+          return resolve(name, evenHidden);
+        } catch (thrown) {
+          // A stored outline that cannot be read fails the merge, as a broken reference does.
+          if (!(thrown instanceof ColonnadeError) || thrown.code !== 'value_invalid') throw thrown;
+          return {
+            value: undefined,
+            faults: [{ name, path: [], reason: thrown.message, lacksGenerated: false }],
+          };
+        }
+      },
+    };
+  };
+}
+
+function layersOf(scopes: readonly Scope[], name: string): LayeredKey | undefined {
+  const records = scopes.flatMap((scope) => [scope.get(name) ?? [], scope.get(MERGE_OPTIONS) ?? []].flat());
+  return layeredKeys(mergeScopes([name], () => records))[0];
+}
+
+/** Merges each distinct list of shared layers once, and puts a minion's own layer on the result. */
+function createPlainMerger(): (key: LayeredKey) => Value {
+  const merged = new Map<string, Value>();
+  const mergeShared = (layers: readonly PillarRecord[], strategy: LayeredKey['strategy']): Value => {
+    // A stored pillar and its changed form have the same pid.
+    const key = [strategy, ...layers.map((layer) => numberOf(layer))].join();
+    if (!merged.has(key))
+      merged.set(
+        key,
+        mergeValues(
+          layers.map(({ value }) => value),
+          strategy,
+        ),
+      );
+    return merged.get(key) as Value;
+  };
+  const numbers = new Map<PillarRecord, number>();
+  const numberOf = (layer: PillarRecord) => {
+    if (!numbers.has(layer)) numbers.set(layer, numbers.size);
+    return numbers.get(layer);
+  };
+  return ({ layers, strategy }) => {
+    const last = layers.at(-1) as PillarRecord;
+    if (layers.length === 1) return last.value;
+    if (last.tgtType !== 'minion') return mergeShared(layers, strategy);
+    return mergeValues([mergeShared(layers.slice(0, -1), strategy), last.value], strategy);
+  };
+}

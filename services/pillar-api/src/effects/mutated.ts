@@ -1,0 +1,117 @@
+import { hasOutline, hasWrittenOutline, MERGE_OPTIONS } from '@colonnade/contracts';
+import {
+  type CollectionRecord,
+  joinMemberships,
+  type MinionRecord,
+  type Mutation,
+  namedCollections,
+  type PillarDraft,
+  type PillarRecord,
+} from '@colonnade/estate-store';
+import { isMapping } from '@colonnade/value';
+import { keyOf } from '../minions/reach.ts';
+
+// What the store would hold after some mutations. The store judges whether they are allowed.
+
+export type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections' | 'byRule'>;
+
+/** The collections by id, and the environments of each master. */
+export type Fleet = {
+  collections: ReadonlyMap<string, CollectionRecord>;
+  envs: ReadonlyMap<string, readonly string[]>;
+};
+
+/** A changed pillar is in both lists. */
+export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
+
+const UNWRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
+
+/** The stored pillar that a mutation changes, if any. */
+export function pidOf(mutation: Mutation): string | undefined {
+  if (mutation.kind === 'pillar.restore') return mutation.record.pid;
+  return 'pid' in mutation && mutation.kind !== 'pillar.purgeHistory' ? mutation.pid : undefined;
+}
+
+/** The minion that a mutation changes, as `master/id`. */
+export function minionKeyOf(mutation: Mutation): string | undefined {
+  if (mutation.kind === 'minion.put') return keyOf(mutation.record);
+  return mutation.kind === 'minion.ruled' || mutation.kind === 'minion.delete' ? keyOf(mutation) : undefined;
+}
+
+/** Leaves out the pillars of tasks and templates, and minions' own generated values. @param stored by pid */
+export function mutatePillars(
+  mutations: readonly Mutation[],
+  stored: ReadonlyMap<string, PillarRecord>,
+): PillarChanges {
+  const changes: PillarChanges = { removed: [], added: [] };
+  for (const mutation of mutations) {
+    const before = stored.get(pidOf(mutation) ?? '');
+    const after = pillarAfter(mutation, before);
+    if (before !== undefined && reachesMinions(before)) changes.removed.push(before);
+    if (after !== undefined && reachesMinions(after)) changes.added.push({ ...UNWRITTEN, ...after });
+  }
+  return changes;
+}
+
+function pillarAfter(mutation: Mutation, before: PillarRecord | undefined): PillarDraft | undefined {
+  switch (mutation.kind) {
+    case 'pillar.create':
+    case 'pillar.restore':
+      return mutation.record;
+    case 'pillar.update':
+      return before && { ...before, value: mutation.value, isSecret: mutation.isSecret };
+    case 'pillar.move':
+      return before && { ...before, ...mutation.place, value: mutation.value };
+    default:
+      return undefined;
+  }
+}
+
+/** Whether a user wrote it, for a scope that minions get without a task. */
+export function reachesMinions({ tgtType, value }: PillarDraft): boolean {
+  return tgtType !== 'task' && tgtType !== 'task_tpl' && (!hasOutline(value) || hasWrittenOutline(value));
+}
+
+/** The names whose merged values depend on these pillars without a reference. Merge options stand for their keys. */
+export function namesOf(pillars: Iterable<PillarRecord>): string[] {
+  return [...pillars].flatMap(({ name, value }) =>
+    name === MERGE_OPTIONS ? Object.keys(isMapping(value) ? value : {}) : name,
+  );
+}
+
+export function mutateFleet(mutations: readonly Mutation[], before: Fleet): Fleet {
+  const collections = new Map(before.collections);
+  const envs = new Map(before.envs);
+  for (const mutation of mutations) {
+    if (mutation.kind === 'collection.put')
+      collections.set(mutation.record.id, { ...mutation.record, tick: 0 });
+    if (mutation.kind === 'collection.delete') collections.delete(mutation.id);
+    if (mutation.kind === 'master.put') envs.set(mutation.record.id, mutation.record.envs);
+  }
+  return { collections, envs };
+}
+
+/** The changed minions by `master/id`. A deleted one is undefined. */
+export function mutateMinions(
+  mutations: readonly Mutation[],
+  stored: ReadonlyMap<string, Minion | undefined>,
+): Map<string, Minion | undefined> {
+  const changed = new Map<string, Minion | undefined>();
+  for (const mutation of mutations) {
+    const key = minionKeyOf(mutation);
+    if (key === undefined) continue;
+    const before = changed.get(key) ?? stored.get(key);
+    changed.set(key, minionAfter(mutation, before));
+  }
+  return changed;
+}
+
+function minionAfter(mutation: Mutation, before: Minion | undefined): Minion | undefined {
+  if (mutation.kind === 'minion.put') {
+    const { master, id, collections } = mutation.record;
+    return { master, id, ...joinMemberships(collections, (before ?? mutation).byRule ?? []) };
+  }
+  if (mutation.kind !== 'minion.ruled' || before === undefined) return undefined;
+  const { master, id, collections } = mutation;
+  return { master, id, ...joinMemberships(namedCollections(before), collections) };
+}

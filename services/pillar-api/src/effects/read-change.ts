@@ -1,0 +1,123 @@
+import { collectionEnv, MERGE_OPTIONS } from '@colonnade/contracts';
+import type { EstateView, Mutation, PickReads, PillarRecord } from '@colonnade/estate-store';
+import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
+import type { Both } from './compare.ts';
+import type { Scope } from './merging.ts';
+import {
+  type Fleet,
+  type Minion,
+  minionKeyOf,
+  mutateFleet,
+  mutateMinions,
+  mutatePillars,
+  namesOf,
+  type PillarChanges,
+  pidOf,
+} from './mutated.ts';
+import { inPieces } from './pieces.ts';
+
+/** What some mutations change in the estate of one moment. */
+export type EstateChange = {
+  pillars: PillarChanges;
+  fleets: Both<Fleet>;
+  /** The changed minions as they are and as they would be, by `master/id`. */
+  minions: Both<ReadonlyMap<string, Minion | undefined>>;
+  /** Whether a collection gets other ancestors, or a master other environments. */
+  movesScopes: boolean;
+  /** The names of changed pillars, and those in the scopes that minions join or leave. */
+  names: readonly string[];
+};
+
+/** With more names, the store would look up more places than the scopes have pillars. */
+const NAMES_ASKED = 50;
+
+export async function readPillarChanges(
+  store: PickReads,
+  mutations: readonly Mutation[],
+): Promise<PillarChanges> {
+  const stored = new Map<string, PillarRecord>();
+  for await (const pid of inPieces(mutations.flatMap((mutation) => pidOf(mutation) ?? [])))
+    for (const pillar of await store.pickPillars({ pid })) stored.set(pillar.pid, pillar);
+  return mutatePillars(mutations, stored);
+}
+
+export async function readChange(view: EstateView, mutations: readonly Mutation[]): Promise<EstateChange> {
+  const pillars = await readPillarChanges(view, mutations);
+  const collections = (await Array.fromAsync(view.pages('collections'))).flat();
+  const masters = (await Array.fromAsync(view.pages('masters'))).flat();
+  const fleet = {
+    collections: new Map(collections.map((one) => [one.id, one])),
+    envs: new Map(masters.map(({ id, envs }) => [id, envs])),
+  };
+  const fleets = [fleet, mutateFleet(mutations, fleet)] as const;
+  const stored = await readMinions(
+    view,
+    mutations.flatMap((mutation) => minionKeyOf(mutation) ?? []),
+  );
+  const minions = [stored, mutateMinions(mutations, stored)] as const;
+
+  const moved = [...fleet.collections.values()].filter(
+    ({ id, parentId }) => fleets[1].collections.get(id)?.parentId !== parentId,
+  );
+  const envs = [...fleet.envs].flatMap(([id, listed]) => [
+    ...new Set(listed).symmetricDifference(new Set(fleets[1].envs.get(id))),
+  ]);
+  const joined = [...minions[1]].flatMap(([key, after]) => {
+    const lists = [stored.get(key)?.collections ?? [], after?.collections ?? []];
+    return after === undefined || lists[0]?.join() === lists[1]?.join() ? [] : lists.flat();
+  });
+  const ids = new Set([...moved.map(({ id }) => id), ...joined]);
+  const branches = fleets.flatMap((one) => {
+    const tree = createCollectionTree([...one.collections.values()]);
+    return [...ids].flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner));
+  });
+  const names = new Set(namesOf([...pillars.removed, ...pillars.added]));
+  for await (const pillarenv of inPieces(new Set([...branches, ...envs])))
+    for (const name of namesOf(await view.pickPillars({ pillarenv }))) names.add(name);
+  return { pillars, fleets, minions, movesScopes: moved.length + envs.length > 0, names: [...names] };
+}
+
+export async function readMinions(
+  view: PickReads,
+  keys: Iterable<string>,
+): Promise<Map<string, Minion | undefined>> {
+  const found = new Map<string, Minion | undefined>();
+  for await (const some of inPieces(keys))
+    for (const [key, minion] of await view.pickMinions(some)) found.set(key, minion);
+  return found;
+}
+
+/** `base`, the environments and the collections, on both sides. */
+export function sharedScopesOf(fleets: Both<Fleet>): Set<string> {
+  const others = fleets.flatMap(({ collections, envs }) => [
+    ...[...envs.values()].flat(),
+    ...[...collections.values()].map(({ id, owner }) => collectionEnv(id, owner)),
+  ]);
+  return new Set([BASE_ENV, ...others]);
+}
+
+/** Gives a function that reads these names and the merge options in some scopes, before and after the changes. */
+export function createScopeReader(
+  view: PickReads,
+  names: ReadonlySet<string>,
+  { removed, added }: PillarChanges,
+) {
+  const wanted = new Set(names).add(MERGE_OPTIONS);
+  const name = wanted.size > NAMES_ASKED ? undefined : [...wanted];
+  const gone = new Set(removed.map(({ pid }) => pid));
+  const addedTo = Map.groupBy(added, ({ pillarenv }) => pillarenv);
+  const byScope = (pillars: readonly PillarRecord[]): Map<string, Scope> => {
+    const scopes = new Map<string, Map<string, PillarRecord>>();
+    for (const one of pillars)
+      if (wanted.has(one.name))
+        scopes.set(one.pillarenv, (scopes.get(one.pillarenv) ?? new Map()).set(one.name, one));
+    return scopes;
+  };
+  return async (scopes: readonly string[]): Promise<Both<ReadonlyMap<string, Scope>>> => {
+    const pieces: (readonly PillarRecord[])[] = [];
+    for await (const pillarenv of inPieces(scopes)) pieces.push(await view.pickPillars({ pillarenv, name }));
+    const stored = pieces.flat();
+    const kept = stored.filter(({ pid }) => !gone.has(pid));
+    return [byScope(stored), byScope([...kept, ...scopes.flatMap((scope) => addedTo.get(scope) ?? [])])];
+  };
+}

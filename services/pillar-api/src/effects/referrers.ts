@@ -1,0 +1,49 @@
+import { setImmediate } from 'node:timers/promises';
+import { type Referrer, readOutline } from '@colonnade/contracts';
+import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
+import { markersIn, referencesOf, writePath, writeReference } from '@colonnade/value/outline';
+import { targetsOf } from './graph.ts';
+
+const OUTLINES_AT_ONCE = 100;
+const REFERENCES_SHOWN = 100;
+
+/** One page of the pillars that refer to a name, in the order of their pids. */
+export async function listReferrers(
+  store: Pick<EstateStore, 'listOutlines'>,
+  name: string,
+  page: { after: string | undefined; limit: number },
+  isVisible: (pillar: PillarRecord) => boolean,
+): Promise<{ rows: Referrer[]; next: string | undefined }> {
+  const rows: Referrer[] = [];
+  let { after } = page;
+  do {
+    const outlines = await store.listOutlines({ after, limit: OUTLINES_AT_ONCE });
+    for (const pillar of outlines.rows) {
+      if (!isVisible(pillar) || !targetsOf(pillar)?.includes(name)) continue;
+      if (rows.length === page.limit) return { rows, next: rows.at(-1)?.pid };
+      rows.push(viewReferrer(pillar, name));
+    }
+    after = outlines.next;
+    await setImmediate();
+  } while (after !== undefined);
+  return { rows, next: undefined };
+}
+
+function viewReferrer(
+  { pid, tgtType, tgtId, pillarenv, name, value }: PillarRecord,
+  target: string,
+): Referrer {
+  const all = markersIn(readOutline(value)?.value ?? null).flatMap(({ path, tag, marker }) =>
+    referencesOf(marker)
+      .filter((reference) => reference.name === target)
+      .map(({ keys }) => ({ field: writePath(path), tag, to: writeReference(target, keys) })),
+  );
+  return {
+    pid,
+    tgt_type: tgtType,
+    tgt_id: tgtId,
+    pillarenv,
+    name,
+    references: all.slice(0, REFERENCES_SHOWN),
+  };
+}

@@ -1,0 +1,86 @@
+import { hash } from 'node:crypto';
+import { type Change, type Effects, SECRET_MASK } from '@colonnade/contracts';
+import { isStandIn, type Resolution } from '@colonnade/merge';
+import { entriesOf, isMapping, objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { outlineOf, plainOf, type Step, writeReference } from '@colonnade/value/outline';
+import { diffValues } from '../history/diff.ts';
+
+/** A difference in a minion's pillar. Equal differences have the same key. */
+export type Row = {
+  key: string;
+  bytes: number;
+  shown: Pick<Effects['changes'][number], 'path' | 'before' | 'after' | 'secret'>;
+};
+
+/** A stand-in becomes text with this beginning, so that the diff does not look into it. */
+const SECRET = '\0secret ';
+
+/** Where two merged values of a name differ. Undefined: the minion does not get the name. */
+export function diffName(
+  name: string,
+  before: Resolution | undefined,
+  after: Resolution | undefined,
+): { rows: Row[]; more: boolean } {
+  const [left, right] = [before && comparable(before), after && comparable(after)];
+  const { changes, more } =
+    left === undefined || right === undefined
+      ? { changes: left === right ? [] : [{ path: '', before: left, after: right }], more: false }
+      : diffValues(left, right);
+  return {
+    rows: changes.map((change) => rowOf(writeReference(name, stepsOf(change.path, left)), change)),
+    more,
+  };
+}
+
+function comparable({ value, isSecret, isMarked }: Resolution): Value {
+  const outline = isMarked ? value : outlineOf(value);
+  return isSecret
+    ? replace(outline, (part) => (isStandIn(part) ? SECRET + orderedText(part) : undefined))
+    : outline;
+}
+
+/** Secrets are masked before rows are compared, so minions with secrets of their own share a row. */
+function rowOf(path: string, { before, after }: Pick<Change, 'before' | 'after'>): Row {
+  const [had, has] = [before, after].map(holdsSecret);
+  const shown: Row['shown'] = { path };
+  // The old value may be the one that becomes secret.
+  if (before !== undefined) shown.before = has ? SECRET_MASK : masked(before);
+  if (after !== undefined) shown.after = masked(after);
+  if (had || has) shown.secret = had && has ? 'changed' : has ? 'gained' : 'lost';
+  const text = orderedText(objectOf(Object.entries(shown) as [string, Value][]));
+  return { key: hash('sha256', text), bytes: text.length, shown };
+}
+
+function isSecretText(value: Value | undefined): boolean {
+  return typeof value === 'string' && value.startsWith(SECRET);
+}
+
+function holdsSecret(value: Value | undefined): boolean {
+  return typeof value === 'object' && value !== null
+    ? Object.values(value).some(holdsSecret)
+    : isSecretText(value);
+}
+
+function masked(outline: Value): Value {
+  const shown = replace(outline, (part) => (isSecretText(part) ? SECRET_MASK : undefined));
+  return plainOf(shown) ?? shown;
+}
+
+function replace(value: Value, by: (part: Value) => Value | undefined): Value {
+  const other = by(value);
+  if (other !== undefined) return other;
+  if (Array.isArray(value)) return value.map((item) => replace(item, by));
+  return isMapping(value) ? objectOf(entriesOf(value).map(([key, part]) => [key, replace(part, by)])) : value;
+}
+
+/** A JSON pointer does not tell list positions from keys, but the value does. */
+function stepsOf(pointer: string, whole: Value | undefined): Step[] {
+  let at = whole;
+  const steps: Step[] = [];
+  for (const part of pointer.split('/').slice(1)) {
+    const key = part.replaceAll('~1', '/').replaceAll('~0', '~');
+    steps.push(Array.isArray(at) ? Number(key) : key);
+    at = (at as ValueObject | undefined)?.[key];
+  }
+  return steps;
+}

@@ -1,0 +1,62 @@
+import { type Effects, LIMITS } from '@colonnade/contracts';
+import type { Outcome } from './compare.ts';
+
+export const MINIONS_NAMED = 10;
+
+/** A minion as `master/id`, a new minion without memberships, or nobody. */
+type Who = { minion: string } | 'new' | 'nobody';
+type Counted = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
+
+/** Counts the minions of each distinct row. It keeps as many rows as a diff has. */
+export function createTally() {
+  const changes = new Map<string, Effects['changes'][number]>();
+  const broken = new Map<string, Effects['broken'][number]>();
+  let bytes = 0;
+  let affected = 0;
+  let more = false;
+
+  function count<T>(
+    rows: Map<string, T & Counted>,
+    key: string,
+    shown: T,
+    size: number,
+    env: string | undefined,
+    who: Who,
+  ) {
+    const at = `${env ?? ''} ${key}`;
+    let row = rows.get(at);
+    if (row === undefined) {
+      if (rows.size === LIMITS.diffChanges || bytes + size > LIMITS.diffBytes) {
+        more = true;
+        return;
+      }
+      row = { ...shown, ...(env === undefined ? {} : { env }), count: 0, minions: [], new_minion: false };
+      rows.set(at, row);
+      bytes += size;
+    }
+    if (who === 'new') row.new_minion = true;
+    if (typeof who === 'string') return;
+    row.count += 1;
+    if (row.minions.length < MINIONS_NAMED) row.minions.push(who.minion);
+  }
+
+  return {
+    add(who: Who, outcomes: readonly Outcome[]): void {
+      let isAffected = false;
+      for (const one of outcomes) {
+        for (const { key, shown, bytes: size } of one.rows) count(changes, key, shown, size, one.env, who);
+        for (const { key, path, reason } of one.broken) count(broken, key, { path, reason }, 0, one.env, who);
+        more ||= one.more;
+        isAffected ||= one.more || one.rows.length + one.broken.length > 0;
+      }
+      if (isAffected && typeof who === 'object') affected += 1;
+    },
+    affected: () => affected,
+    /** The rows with the most minions come first. */
+    result(): Effects {
+      const sorted = <T extends Counted>(rows: Map<string, T>) =>
+        [...rows.values()].sort((a, b) => b.count - a.count);
+      return { affected, changes: sorted(changes), broken: sorted(broken), more };
+    },
+  };
+}

@@ -1,0 +1,59 @@
+import { LIMITS } from '@colonnade/contracts';
+import { fromPlain } from '@colonnade/value';
+import type { Figure, Row } from '../figure.ts';
+import { spreadOf } from '../measure.ts';
+import { startBenchStack } from '../parts/bench-stack.ts';
+import { filledMinion, openFilled } from '../parts/fill.ts';
+
+const MINIONS = 100_000;
+const GOAL_MS = 3000;
+
+/** The check of writes in a large estate: one that it refuses, and one that passes for every minion. */
+export const effects: Figure = {
+  name: 'effects',
+  about: 'writes of a pillar that 100,000 minions refer to',
+  async measure({ repeats }) {
+    await using bench = await startBenchStack('sqlite');
+    await bench.addMaster('m');
+    await fillMinions(bench.place);
+    const create = (body: object) =>
+      bench.api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', ...body }));
+    const db = (await create({ name: 'db', value: { host: 'db.example' } })).headers.get('location') ?? '';
+    await create({ name: 'app', outline: { host: { '!ref': 'db:host' } } });
+    const time = async (method: string, body: unknown, expected: number) => {
+      const times: number[] = [];
+      for (let round = 0; round <= repeats; round++) {
+        const headers = { 'if-match': (await bench.api.call('GET', db)).headers.get('etag') ?? '' };
+        const startMs = performance.now();
+        const { status } = await bench.api.send(
+          method,
+          db,
+          body === undefined ? undefined : fromPlain(body),
+          headers,
+        );
+        if (status !== expected) throw new Error(`${method} answered ${status}`);
+        if (round > 0) times.push(performance.now() - startMs);
+      }
+      return spreadOf(times);
+    };
+    const refused = await time('DELETE', undefined, 409);
+    const passed = await time('PUT', { value: { host: 'other.example' } }, 200);
+    const row = { unit: 'ms', better: 'lower' } satisfies Partial<Row>;
+    const goal = { text: `≤ ${GOAL_MS} ms`, met: refused.median <= GOAL_MS };
+    return [
+      { ...row, what: 'refusing to delete a pillar that 100,000 minions refer to', ours: refused, goal },
+      { ...row, what: 'changing that pillar, checked for every minion', ours: passed },
+    ];
+  },
+};
+
+async function fillMinions(place: string): Promise<void> {
+  await using store = await openFilled(place);
+  for (let at = 0; at < MINIONS; at += LIMITS.pageRows) {
+    const mutations = Array.from({ length: LIMITS.pageRows }, (_, i) => {
+      const record = { master: 'm', id: filledMinion(at + i), collections: [], registeredBy: 'bench' };
+      return { kind: 'minion.put', expect: 'absent', record } as const;
+    });
+    await store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });
+  }
+}
