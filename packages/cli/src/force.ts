@@ -6,8 +6,11 @@ import type { Command } from './command.ts';
 const CHECKED: ReadonlySet<string> = new Set(
   OPERATIONS.filter(({ query }) => query === zForceQuery).map(({ name }) => name),
 );
-/** Commands that call these operations without naming one in `calls`. */
-const ALSO_CHECKED: ReadonlySet<string> = new Set(['pillar set', 'pillar edit', 'pillar undo']);
+/** Commands that may call these operations without naming one in `calls`. */
+const ALSO_CHECKED: ReadonlySet<string> = new Set([
+  ...['edit', 'replace', 'restore', 'seal', 'set', 'undo', 'unseal'].map((verb) => `pillar ${verb}`),
+  'scope restore',
+]);
 
 /** Gives `--force` to a command that changes pillars. Other commands stay as they are. */
 export function withForce(command: Command): Command {

@@ -121,7 +121,7 @@ export const PILLAR_STEPS: readonly Step[] = [
     types: [{ expect: '', send: 'level: 31\r\u0004' }],
     shows: /value +\{"level":31\}/,
   },
-  { command: 'pillar used-by', args: (m) => [m.own('motd')], shows: /^/, reads: true },
+  { command: 'pillar used-by', args: (m) => [m.own('motd')], shows: /REFERS TO/, reads: true },
   { command: 'pillar impact', args: (m) => [m.own('motd'), '--root'], shows: /reached +[1-9]/, reads: true },
   { command: 'minion count', args: () => [], shows: /master salt +[1-9]/, reads: true },
   {

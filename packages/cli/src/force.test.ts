@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Api } from '@colonnade/api-client';
+import { defineCommand } from './command.ts';
+import { COMMANDS } from './commands.ts';
+import { withForce } from './force.ts';
+import type { Session } from './session.ts';
+
+test('the commands that change pillars take --force', () => {
+  const forced = COMMANDS.filter(({ options }) => 'force' in options).map(({ path }) => path.join(' '));
+  for (const verb of 'create delete edit move purge rename replace restore seal set undo unseal'.split(' '))
+    assert.ok(forced.includes(`pillar ${verb}`), verb);
+  assert.ok(forced.includes('scope restore'));
+  assert.ok(!forced.includes('pillar get'));
+});
+
+test('--force reaches the writes of a command, and not its reads', async () => {
+  const command = withForce(
+    defineCommand({
+      path: 'pillar undo',
+      summary: '',
+      examples: [],
+      async run({ api }) {
+        await api().call('GET /pillars/:pid', { params: { pid: 'p' } });
+        await api().call('DELETE /pillars/:pid', { params: { pid: 'p' } });
+      },
+    }),
+  );
+  const queries: unknown[] = [];
+  const api = { call: async (_: string, { query }: { query?: unknown }) => void queries.push(query) };
+  const session = { api: () => api as unknown as Api } as Session;
+  for (const force of [true, false]) await command.run(session, { args: {}, options: { force } });
+  assert.deepEqual(queries, [undefined, { force: 'true' }, undefined, undefined]);
+});
