@@ -193,7 +193,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
 
   test('a broken reference fails only its minion, and number keys are an error for an earlier module', async () => {
     const forced = (name: string, text: string) =>
-      world.api.call('POST', '/pillars', { ...own('db-2.example'), name, outline: yaml(text) });
+      world.api.call('POST', '/pillars?force=true', { ...own('db-2.example'), name, outline: yaml(text) });
     const broken = plain(await forced('loop', '{a: !ref loop:b, b: !ref loop:a}'));
     const reply = await ask('db-2.example');
     assert.deepEqual(reply.ok || reply.error, {
