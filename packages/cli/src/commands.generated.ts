@@ -38,6 +38,7 @@ import { PILLAR_SEALING } from './resources/pillar-sealing.ts';
 import { PILLAR_SECRETS } from './resources/pillar-secrets.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
+import { usedByCommand } from './resources/references.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
 import { SERVICES } from './resources/services.ts';
 import { TASKS } from './resources/tasks.ts';
@@ -86,6 +87,7 @@ export const FOUND_COMMANDS = [
   PILLAR_SECRETS,
   PILLAR_VALUES,
   PILLARS,
+  usedByCommand,
   scopeRestore,
   SERVICES,
   TASKS,
