@@ -75,6 +75,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'kms.release.merger',
       'kms.jwks',
       'estate.register-minion',
+      'estate.generate',
       'policies.accepted',
     ],
   },

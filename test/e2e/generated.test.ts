@@ -173,6 +173,21 @@ test('each minion has its own value, which is rotated, moved and deleted with it
   assert.equal((await trySend('GET', `/pillars/${own?.pid}`)).status, 404);
 });
 
+test('the worker makes the values of imported minions, but none for an overridden recipe', async () => {
+  await share('probe', generate({ type: 'password', per: 'minion' }), []);
+  const records = [
+    ...['p-1', 'p-2'].map((id) => ({ kind: 'minion', master: 'east', id, collections: ['probe'] })),
+    { kind: 'pillar', tgt_type: 'minion', master: 'east', minion_id: 'p-1', name: 'probe', value: 'mine' },
+  ];
+  const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
+  await world.api.stream('POST', '/import', { body, headers: { 'content-type': 'application/x-ndjson' } });
+  await waitFor('the worker', async () => (await ownPillars('p-2')).length === 1);
+  assert.deepEqual(
+    (await ownPillars('p-1')).map(({ name }) => name),
+    ['probe'],
+  );
+});
+
 test('the first requests of a new minion race with the worker, and all get its one certificate', async () => {
   const outline = generate({ type: 'certificate', per: 'minion', ca: 'internal' });
   const { pid } = await send('POST', '/pillars', { tgt_type: 'root', name: 'host', outline });

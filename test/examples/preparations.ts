@@ -74,10 +74,7 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/motd --collection shop/u, 'c pillar create motd --collection shop --value one'],
   [/old_motd/u, 'c pillar rename motd old_motd --root; c pillar delete old_motd --root -y'],
   [/^pillar seal/u, 'c pillar unseal db_password --collection shop -y'],
-  [
-    /^pillar rotate/u,
-    `echo 'password: !generate {type: password}' > cache.yaml; c pillar create cache --root --value-file cache.yaml`,
-  ],
+  [/^pillar rotate/u, 'c pillar create cache --root --generate password'],
   [/^ca rotate/u, `c ca create internal --names '*.svc.example'`],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
   [/^service create/u, 'c service delete shop -y'],

@@ -22,11 +22,8 @@ export const PILLAR_ROTATION = [
       ...IF_MATCH_OPTION,
     },
     examples: [
-      ['pillar rotate cache --root --field password', 'a new password'],
-      [
-        'pillar rotate cache --root --field password --drop-previous',
-        'after a leak: the old one goes at once',
-      ],
+      ['pillar rotate cache --root', 'a new password'],
+      ['pillar rotate cache --root --drop-previous', 'after a leak: the old one goes at once'],
     ],
     async run(session, { args, options }) {
       const api = session.api();

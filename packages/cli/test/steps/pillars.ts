@@ -122,11 +122,14 @@ export const PILLAR_STEPS: readonly Step[] = [
     shows: /value +\{"level":31\}/,
   },
   {
+    command: 'pillar create',
+    args: (m) => [m.own('own'), '--root', '--hidden', '--generate', 'password'],
+    shows: /generate/,
+  },
+  {
     command: 'pillar rotate',
-    args: (m) => [m.own('motd'), '--root', '--field', 'password', '--drop-previous'],
-    code: 5,
-    shows: /has no !generate/,
-    json: 'none',
+    args: (m) => [m.own('own'), '--root', '--drop-previous'],
+    shows: /generate/,
   },
   { command: 'pillar impact', args: (m) => [m.own('motd'), '--root'], shows: /reached +[1-9]/, reads: true },
   { command: 'minion count', args: () => [], shows: /master salt +[1-9]/, reads: true },

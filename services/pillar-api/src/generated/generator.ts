@@ -21,7 +21,7 @@ export type Generator = {
   lastPass(): Pick<Pass, 'overdue' | 'authorities'> | undefined;
 };
 
-/** The period finds imports, and what a killed process has left. */
+/** The period finds what a killed process has left. */
 const PERIOD_MS = 600_000;
 const RETRY = { firstMs: 2000, maxMs: PERIOD_MS };
 /** In a large estate, something is always due. The rest after a pass keeps the search below a fifth of the time. */

@@ -9,8 +9,8 @@ import {
 import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { isMapping, type ValueObject } from '@colonnade/value';
 import {
-  GENERATED_PREFIX,
   generatedNameOf,
+  isGeneratedName,
   markersIn,
   type Step,
   showPath,
@@ -51,7 +51,7 @@ export function sourcesIn(pillar: PillarRecord): Source[] {
 
 /** Whether a pillar is a minion's own generated value. */
 export function isGenerated({ name, value }: Pick<PillarRecord, 'name' | 'value'>): boolean {
-  return name.startsWith(GENERATED_PREFIX) && readOutline(value)?.generated === true;
+  return isGeneratedName(name) && readOutline(value)?.generated === true;
 }
 
 export function sharedSlot(source: Source): Slot {

@@ -14,7 +14,14 @@ const IMPORTS_AT_ONCE = 1;
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
 /** Import and export. An import takes all records or none, and an export shows the whole estate at one moment. */
-export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
+export function bulkRoutes({
+  estate,
+  kms,
+  schemas,
+  subscriptions,
+  config,
+  generator,
+}: Parts): readonly Route[] {
   let running = 0;
   // An export may hold a schema that is refused as a new one. It only has to run.
   const checkStored: typeof schemas.check = async (caller, schema) =>
@@ -52,7 +59,10 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
             replaceSecrets: query.replace_secrets === 'true',
           },
         );
-        if (query.dry_run !== 'true') await settleAll(estate, principal.sub);
+        if (query.dry_run !== 'true') {
+          generator.ask();
+          await settleAll(estate, principal.sub);
+        }
         return { body: report };
       } finally {
         running -= 1;
