@@ -18,6 +18,7 @@ import { compliance } from './policies/compliance.ts';
 import { TECHNIQUE_EDITOR } from './policies/editor.ts';
 import { RULES } from './policies/rules.ts';
 import { TECHNIQUES } from './policies/techniques.ts';
+import { AUTHORITIES } from './resources/authorities.ts';
 import { changes } from './resources/changes.ts';
 import { COLLECTIONS } from './resources/collections.ts';
 import { EVENTS_AS_SERVICE } from './resources/events-as-service.ts';
@@ -34,6 +35,7 @@ import { MEMBERSHIPS } from './resources/memberships.ts';
 import { MINIONS } from './resources/minions.ts';
 import { OVERVIEW } from './resources/overview.ts';
 import { pillarEdit } from './resources/pillar-edit.ts';
+import { PILLAR_ROTATION } from './resources/pillar-rotate.ts';
 import { PILLAR_SEALING } from './resources/pillar-sealing.ts';
 import { PILLAR_SECRETS } from './resources/pillar-secrets.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
@@ -67,6 +69,7 @@ export const FOUND_COMMANDS = [
   TECHNIQUE_EDITOR,
   RULES,
   TECHNIQUES,
+  AUTHORITIES,
   changes,
   COLLECTIONS,
   EVENTS_AS_SERVICE,
@@ -83,6 +86,7 @@ export const FOUND_COMMANDS = [
   MINIONS,
   OVERVIEW,
   pillarEdit,
+  PILLAR_ROTATION,
   PILLAR_SEALING,
   PILLAR_SECRETS,
   PILLAR_VALUES,

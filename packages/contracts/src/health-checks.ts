@@ -37,6 +37,11 @@ export const HEALTH_CHECKS = {
     alert: 'ReferencesAreBroken',
     summary: 'Broken references keep @ from their pillars.',
   },
+  generated: {
+    kind: 'service',
+    alert: 'GeneratedValueIsOverdue',
+    summary: 'A generated value of @ is overdue.',
+  },
   own_certificate: {
     kind: 'certificate',
     alert: 'OwnCertificateExpires',

@@ -21,10 +21,12 @@ import { serveConsole } from './console/serve.ts';
 import { createWriteCheck } from './effects/check.ts';
 import { createReferenceCache } from './effects/reference-cache.ts';
 import { createChanges } from './estate/changes/changes.ts';
-import { createEstate } from './estate/estate.ts';
+import { createEstate, type Estate } from './estate/estate.ts';
 import { createRelay } from './estate/outbox-relay.ts';
 import { createRetention } from './estate/retention.ts';
 import { totalsRoute } from './estate/totals.ts';
+import { generateRoute } from './generated/generate-route.ts';
+import { createGenerator } from './generated/generator.ts';
 import { createExaminer } from './health/examine.ts';
 import { createOwnVitals } from './health/own-vitals.ts';
 import { createApp } from './http/app.ts';
@@ -127,7 +129,9 @@ export async function createPillarApi(
     }),
   );
   const references = createReferenceCache(store);
-  const examine = createExaminer({ store, references, bus, subscriptions, config, events });
+  const write: Estate['write'] = (batch) => estate.write(batch);
+  const generator = createGenerator(store, { estate: { write }, kms, auditor });
+  const examine = createExaminer({ store, references, bus, subscriptions, config, events, generator });
   const wakeDelivery = (): void => jobs.deliverEvents.wake();
   const jobs = stack.use(
     startJobs(
@@ -139,6 +143,7 @@ export async function createPillarApi(
         changes,
         retention,
         rewrap,
+        generator,
         subscriptions,
         room,
         denials,
@@ -150,7 +155,9 @@ export async function createPillarApi(
     ),
   );
 
-  const estate = createEstate(store, createWriteCheck(store, references), () => {
+  const estate = createEstate(store, createWriteCheck(store, references), (mutations) => {
+    generator.notice(mutations);
+    jobs.generateValues.wake();
     jobs.relayOutbox.wake();
     jobs.publishTaskStates.wake();
     jobs.streamChanges.wake();
@@ -162,7 +169,10 @@ export async function createPillarApi(
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
-  stack.use(await serveBus(bus, [register, listTouchedRoute(store), totalsRoute(store)], config, events));
+  const generate = generateRoute({ estate, kms, keys, auditor });
+  stack.use(
+    await serveBus(bus, [register, generate, listTouchedRoute(store), totalsRoute(store)], config, events),
+  );
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config);
   const idempotency = createIdempotency(store, kms);
@@ -176,6 +186,7 @@ export async function createPillarApi(
     idempotency,
     retention,
     rewrap,
+    generator,
     rates,
     eventRates,
     events,

@@ -122,6 +122,16 @@ export const PILLAR_STEPS: readonly Step[] = [
     shows: /value +\{"level":31\}/,
   },
   { command: 'pillar used-by', args: (m) => [m.own('motd')], shows: /REFERS TO/, reads: true },
+  {
+    command: 'pillar create',
+    args: (m) => [m.own('own'), '--root', '--hidden', '--generate', 'password'],
+    shows: /generate/,
+  },
+  {
+    command: 'pillar rotate',
+    args: (m) => [m.own('own'), '--root', '--drop-previous'],
+    shows: /generate/,
+  },
   { command: 'pillar impact', args: (m) => [m.own('motd'), '--root'], shows: /reached +[1-9]/, reads: true },
   { command: 'minion count', args: () => [], shows: /master salt +[1-9]/, reads: true },
   {

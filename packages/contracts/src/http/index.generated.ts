@@ -1,4 +1,5 @@
 // Written by `npm run generate`.
+import { AUTHORITY_OPERATIONS } from './authorities.ts';
 import { COLLECTION_OPERATIONS } from './collections.ts';
 import { REFERENCE_OPERATIONS } from './effects.ts';
 import { EXPLAIN_OPERATIONS } from './explain.ts';
@@ -12,6 +13,7 @@ import { MASTER_OPERATIONS } from './masters.ts';
 import { MINION_OPERATIONS } from './minions.ts';
 import { OVERVIEW_OPERATIONS } from './overview.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
+import { ROTATION_OPERATIONS } from './rotation.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
@@ -21,6 +23,7 @@ import { TASK_OPERATIONS } from './tasks.ts';
 import { TEMPLATE_OPERATIONS } from './templates.ts';
 import { TOKEN_OPERATIONS } from './tokens.ts';
 
+export * from './authorities.ts';
 export * from './collections.ts';
 export * from './common.ts';
 export * from './effects.ts';
@@ -38,6 +41,7 @@ export * from './operation.ts';
 export * from './overview.ts';
 export * from './pillars.ts';
 export * from './roles.ts';
+export * from './rotation.ts';
 export * from './search.ts';
 export * from './self.ts';
 export * from './services.ts';
@@ -70,7 +74,9 @@ export const OPERATIONS = [
   ...EXPLAIN_OPERATIONS,
   ...OVERVIEW_OPERATIONS,
   ...HOOK_OPERATIONS,
+  ...AUTHORITY_OPERATIONS,
   ...REFERENCE_OPERATIONS,
+  ...ROTATION_OPERATIONS,
 ] as const;
 
 /** `DELETE /services/:id` */

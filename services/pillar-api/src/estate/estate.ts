@@ -23,7 +23,7 @@ const NOTHING = { since: undefined, scopes: [], collections: false, masters: [],
 export function createEstate(
   store: EstateStore,
   check: (mutations: readonly Mutation[]) => Promise<void>,
-  wakeRelay: () => void,
+  onWritten: (mutations: readonly Mutation[]) => void,
 ): Estate {
   return {
     store,
@@ -40,7 +40,7 @@ export function createEstate(
         const result = await inSpan('store write', { kind: 'client' }, () =>
           store.write({ by, mutations, events: withTrace(events), atMs, ...kept }),
         );
-        wakeRelay();
+        onWritten(mutations);
         notePillars(events);
         return { ...result, atMs };
       } catch (thrown) {

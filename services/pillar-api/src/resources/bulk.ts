@@ -23,6 +23,7 @@ export function bulkRoutes({
   subscriptions,
   references,
   config,
+  generator,
 }: Parts): readonly Route[] {
   let running = 0;
   // An export may hold a schema that is refused as a new one. It only has to run.
@@ -65,7 +66,10 @@ export function bulkRoutes({
             replaceSecrets: query.replace_secrets === 'true',
           },
         );
-        if (query.dry_run !== 'true') await settleAll(estate, principal.sub);
+        if (query.dry_run !== 'true') {
+          generator.ask();
+          await settleAll(estate, principal.sub);
+        }
         if (changes === undefined || !report.acceptable) return { body: report };
         const effects = await findEffects(estate.store, references, changes, { signal: body.left });
         return { body: { ...report, effects } };
