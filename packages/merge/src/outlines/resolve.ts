@@ -27,7 +27,7 @@ import { type Measure, measure, measureContainer } from './measure.ts';
 import { isStandIn, standInFor, supposeMade } from './stand-ins.ts';
 
 /** The name under which references find the facts. */
-export const FACTS_NAME = 'colonnade';
+const FACTS_NAME = 'colonnade';
 
 /** What `colonnade:minion`, `colonnade:host` and `colonnade:master` give. */
 export type Facts = { minion: string; host: string; master: string };

@@ -10,7 +10,7 @@ export const REFERENCE_TAGS = ['!ref', '!text', '!secret-ref', '!secret-text'] a
 export type ReferenceTag = (typeof REFERENCE_TAGS)[number];
 
 /** Scalars that JSON lacks: bytes in base64, and the digits of an integer from 2^63 to 2^64-1. */
-export const SCALAR_TAGS = ['!binary', '!int'] as const;
+const SCALAR_TAGS = ['!binary', '!int'] as const;
 
 export const TAGS = ['!secret', '!sealed', '!generate', ...REFERENCE_TAGS, ...SCALAR_TAGS] as const;
 export type Tag = (typeof TAGS)[number];

@@ -39,7 +39,7 @@ export type OutlinePlan = {
   authorities: string[];
 };
 
-export function newFieldId(): string {
+function newFieldId(): string {
   return randomBytes(6).toString('hex');
 }
 
