@@ -616,6 +616,9 @@ importers:
       ajv:
         specifier: 'catalog:'
         version: 8.20.0
+      diff:
+        specifier: 'catalog:'
+        version: 9.0.0
       fastify:
         specifier: 'catalog:'
         version: 5.12.8

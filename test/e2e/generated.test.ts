@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -134,6 +135,49 @@ test('OpenSSH reads a generated key', async () => {
   const file = path.join(world.stack.dir, 'id_ed25519');
   await writeFile(file, pair.private, { mode: 0o600 });
   assert.equal((await run('ssh-keygen', ['-y', '-f', file])).stdout.trim(), pair.public);
+});
+
+const SSHD = '/usr/sbin/sshd';
+const withoutSshd = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root and sshd' : false;
+
+test('a generated key logs in over SSH, until it is rotated', { skip: withoutSshd }, async () => {
+  const pillar = await share('login', generate({ type: 'ssh-key' }), ['login-1']);
+  const read = () => received<{ private: string; public: string }>('login-1', 'login');
+  const file = (name: string) => path.join(world.stack.dir, `ssh-${name}`);
+  await mkdir('/run/sshd', { recursive: true });
+  await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file('host')]);
+  const settings = [
+    `HostKey ${file('host')}`,
+    `AuthorizedKeysFile ${file('allowed')}`,
+    'StrictModes no',
+    'UsePAM no',
+  ];
+  await writeFile(file('config'), `${settings.join('\n')}\n`);
+  await writeFile(file('key'), (await read()).private, { mode: 0o600 });
+  const logIn = async () => {
+    await writeFile(file('allowed'), `${(await read()).public}\n`);
+    // sshd serves this one connection over its standard streams, so it needs no port.
+    const options = [
+      `ProxyCommand=${SSHD} -i -f ${file('config')}`,
+      'BatchMode=yes',
+      'IdentitiesOnly=yes',
+      'StrictHostKeyChecking=no',
+      'UserKnownHostsFile=/dev/null',
+    ];
+    const words = [
+      '-F',
+      '/dev/null',
+      '-i',
+      file('key'),
+      ...options.flatMap((one) => ['-o', one]),
+      'root@localhost',
+      'echo in',
+    ];
+    return (await run('ssh', words)).stdout;
+  };
+  assert.match(await logIn(), /^in$/mu);
+  await send('POST', `${pillar}/rotate`, {});
+  await assert.rejects(logIn(), /Permission denied/u);
 });
 
 test('a schedule rotates a shared value', async () => {

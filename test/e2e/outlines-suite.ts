@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
@@ -254,6 +255,17 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     await waitFor('the rewrap', bar, { limitMs: 90_000 });
     await world.api.call('POST', '/keys/pillars/destroy', { version: 1n });
     assert.deepEqual((await received()).lives, { ...expected, port: 3, key: 'other-text' });
+  });
+
+  test("a new minion's first request has its own certificate, which goes with the minion", async () => {
+    await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*.example'] });
+    const { pid } = await create(ROOT, 'tls', '!generate {type: certificate, per: minion, ca: internal}');
+    const { tls } = await received('new-1.example');
+    assert.equal(new X509Certificate(tls.cert).subjectAltName, 'DNS:new-1.example');
+    assert.deepEqual((await received('new-1.example')).tls, tls);
+    await world.api.call('DELETE', '/masters/m1/minions/new-1.example', undefined, { 'if-match': '*' });
+    assert.notEqual((await received('new-1.example')).tls.key, tls.key);
+    await write.remove(pid);
   });
 
   test('with serve: generation, a refused change of a plain field or of a target stays undelivered', async () => {

@@ -73,6 +73,8 @@ class Answers(ModuleCase):
             ("web-1", cluster, None),
             ("wbe-1", cluster, False),
             ("web-1", {**master, "__role": "minion"}, False),
+            # Only salt-ssh uses this configuration.
+            ("web-ssh", {**master, "pki_dir": self.cachedir}, False),
             # Nobody can tell.
             ("wbe-1", {**master, "pki_dir": "/nowhere"}, None),
             ("wbe-1", {**master, "keys.cache_driver": "a_store_that_is_not_there"}, None),

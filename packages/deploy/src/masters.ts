@@ -127,5 +127,5 @@ function saltConfig(site: Installation, master: string): string {
     token_file: `${ON_MASTER}/token`,
     tls: { ca: `${ON_MASTER}/ca.crt`, server_name: BRIDGE },
   };
-  return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }], minion_data_cache: false });
+  return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }] });
 }

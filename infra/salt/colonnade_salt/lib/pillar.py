@@ -79,8 +79,11 @@ def _may_register(opts, minion_id):
         return _is_accepted_in(driver, opts, minion_id)
     folder = opts.get("cluster_pki_dir") if opts.get("cluster_id") else opts.get("pki_dir")
     accepted = os.path.join(folder, "minions") if folder else None
-    if accepted is None or not os.access(accepted, os.X_OK):
+    if accepted is None:
         return True
+    if not os.access(accepted, os.X_OK):
+        # A configuration that only salt-ssh uses has the first folder, but no accepted keys.
+        return os.path.lexists(accepted) or not os.access(folder, os.X_OK)
     return isinstance(minion_id, str) and os.path.isfile(os.path.join(accepted, minion_id))
 
 

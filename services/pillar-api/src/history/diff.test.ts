@@ -21,6 +21,14 @@ test('what was added, removed and changed is named by its place', () => {
   });
 });
 
+test('an item that comes into a list, or leaves it, is one change', () => {
+  assert.deepEqual(diff('["a","b","c","d",{"x":1}]', '["a","new","b","d",{"x":2}]').changes, [
+    { path: '/1', after: 'new' },
+    { path: '/2', before: 'c' },
+    { path: '/4/x', before: 1n, after: 2n },
+  ]);
+});
+
 test('another kind is a change of the whole; the same is none', () => {
   assert.deepEqual(diff('[]', '{}').changes, [{ path: '', before: [], after: parseValue('{}') }]);
   assert.deepEqual(diff('"1"', '1').changes, [{ path: '', before: '1', after: 1n }]);

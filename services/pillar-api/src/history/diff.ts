@@ -1,12 +1,20 @@
 import { type Change, LIMITS } from '@colonnade/contracts';
-import { canonicalBytes, entriesOf, type Value, valuesIdentical } from '@colonnade/value';
+import {
+  canonicalBytes,
+  entriesOf,
+  isMapping,
+  orderedText,
+  type Value,
+  valuesIdentical,
+} from '@colonnade/value';
+import { diffArrays } from 'diff';
 
 export type Diff = { changes: Change[]; more: boolean };
 type IsLeaf = (value: Value) => boolean;
 
 /**
- * Where two values differ: objects key by key, lists place by place, so that something put in at the front of a list
- * changes all places behind it. `1` and `1.0` differ.
+ * Where two values differ: objects key by key, lists by their longest common part. A removed item has its
+ * old position, and any other its new one. `1` and `1.0` differ.
  * @param isLeaf says which mappings are compared whole, such as markers
  * @returns at most LIMITS.diffChanges of them, and LIMITS.diffBytes
  */
@@ -23,11 +31,12 @@ export function diffValues(before: Value, after: Value, isLeaf: IsLeaf = () => f
 
 function* walk(path: string, before: Value, after: Value, isLeaf: IsLeaf): Generator<Change> {
   if (valuesIdentical(before, after)) return;
-  const [left, right] = [before, after].map((one) => (isLeaf(one) ? undefined : childrenOf(one)));
-  if (left === undefined || right === undefined || Array.isArray(before) !== Array.isArray(after)) {
+  if (Array.isArray(before) && Array.isArray(after)) return yield* walkLists(path, before, after, isLeaf);
+  if (!isMapping(before) || !isMapping(after) || isLeaf(before) || isLeaf(after)) {
     yield { path, before, after };
     return;
   }
+  const [left, right] = [new Map(entriesOf(before)), new Map(entriesOf(after))];
   for (const [key, value] of left) {
     const at = `${path}/${escapeKey(key)}`;
     const other = right.get(key);
@@ -43,9 +52,29 @@ function* walk(path: string, before: Value, after: Value, isLeaf: IsLeaf): Gener
   if (stayed.some((key, i) => key !== now[i])) yield { path, before, after };
 }
 
-function childrenOf(value: Value): Map<string, Value> | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  return new Map(Array.isArray(value) ? value.map((item, i) => [String(i), item]) : entriesOf(value));
+/** Finding the common part takes square time. Beyond this many edits, lists are compared place by place. */
+const MAX_EDITS = 200;
+
+function* walkLists(path: string, before: Value[], after: Value[], isLeaf: IsLeaf): Generator<Change> {
+  const parts =
+    diffArrays(before.map(orderedText), after.map(orderedText), { maxEditLength: MAX_EDITS }) ?? [];
+  let [i, j] = [0, 0];
+  /** The items up to these ends differ. As many as both lists have there count as changed. */
+  function* differUpTo(endBefore: number, endAfter: number): Generator<Change> {
+    for (; i < endBefore && j < endAfter; i++, j++)
+      yield* walk(`${path}/${j}`, before[i] as Value, after[j] as Value, isLeaf);
+    for (; i < endBefore; i++) yield { path: `${path}/${i}`, before: before[i] as Value };
+    for (; j < endAfter; j++) yield { path: `${path}/${j}`, after: after[j] as Value };
+  }
+  let [seenBefore, seenAfter] = [0, 0];
+  for (const { added, removed, count } of parts) {
+    const isCommon = !added && !removed;
+    if (isCommon) yield* differUpTo(seenBefore, seenAfter);
+    if (!added) seenBefore += count;
+    if (!removed) seenAfter += count;
+    if (isCommon) [i, j] = [seenBefore, seenAfter];
+  }
+  yield* differUpTo(before.length, after.length);
 }
 
 /** RFC 6901 */
