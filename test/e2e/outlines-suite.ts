@@ -144,7 +144,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     );
     assert.deepEqual(await purged(), [true, true, false]);
     assert.deepEqual((await received()).mail, { password: 'was-plain-at-first', from: 'db-1.example' });
-    await waitFor('the hooks to lose it', async () => (await share()).length === 0, { limitMs: 60_000 });
+    await waitFor('the hooks to lose it', async () => (await share()).length === 0, { limitMs: 60_000, everyMs: 200 });
   });
 
   test('an override reaches references, a hidden pillar reaches nobody, and explain says both', async () => {
@@ -252,7 +252,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
       await world.api.send('POST', '/keys/pillars/rewrap');
       return await world.api.call('POST', '/keys/pillars/min-version', { version: 2n });
     };
-    await waitFor('the rewrap', bar, { limitMs: 90_000 });
+    await waitFor('the rewrap', bar, { limitMs: 90_000, everyMs: 1000 });
     await world.api.call('POST', '/keys/pillars/destroy', { version: 1n });
     assert.deepEqual((await received()).lives, { ...expected, port: 3, key: 'other-text' });
   });
@@ -285,7 +285,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
           assert.deepEqual((await received()).served, { port, key: 'served-text', host });
           return await areGenerationsIdle(world.api);
         },
-        { limitMs: 60_000 },
+        { limitMs: 60_000, everyMs: 200 },
       );
     await serves(1, 'one');
 
@@ -296,6 +296,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     const explain = () => world.api.call('GET', '/explain?master=m1&minion_id=db-1.example');
     await waitFor('the refusal', async () => plain(await explain()).generation.reason !== undefined, {
       limitMs: 60_000,
+      everyMs: 200,
     });
     assert.deepEqual((await received()).served, { port: 1, key: 'served-text', host: 'one' });
     await rm(hook);
