@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -136,6 +137,49 @@ test('OpenSSH reads a generated key', async () => {
   assert.equal((await run('ssh-keygen', ['-y', '-f', file])).stdout.trim(), pair.public);
 });
 
+const SSHD = '/usr/sbin/sshd';
+const withoutSshd = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root and sshd' : false;
+
+test('a generated key logs in over SSH, until it is rotated', { skip: withoutSshd }, async () => {
+  const pillar = await share('login', generate({ type: 'ssh-key' }), ['login-1']);
+  const read = () => received<{ private: string; public: string }>('login-1', 'login');
+  const file = (name: string) => path.join(world.stack.dir, `ssh-${name}`);
+  await mkdir('/run/sshd', { recursive: true });
+  await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file('host')]);
+  const settings = [
+    `HostKey ${file('host')}`,
+    `AuthorizedKeysFile ${file('allowed')}`,
+    'StrictModes no',
+    'UsePAM no',
+  ];
+  await writeFile(file('config'), `${settings.join('\n')}\n`);
+  await writeFile(file('key'), (await read()).private, { mode: 0o600 });
+  const logIn = async () => {
+    await writeFile(file('allowed'), `${(await read()).public}\n`);
+    // sshd serves this one connection over its standard streams, so it needs no port.
+    const options = [
+      `ProxyCommand=${SSHD} -i -f ${file('config')}`,
+      'BatchMode=yes',
+      'IdentitiesOnly=yes',
+      'StrictHostKeyChecking=no',
+      'UserKnownHostsFile=/dev/null',
+    ];
+    const words = [
+      '-F',
+      '/dev/null',
+      '-i',
+      file('key'),
+      ...options.flatMap((one) => ['-o', one]),
+      'root@localhost',
+      'echo in',
+    ];
+    return (await run('ssh', words)).stdout;
+  };
+  assert.match(await logIn(), /^in$/mu);
+  await send('POST', `${pillar}/rotate`, {});
+  await assert.rejects(logIn(), /Permission denied/u);
+});
+
 test('a schedule rotates a shared value', async () => {
   const pillar = await share('often', generate({ type: 'password', every: '1s' }), ['often-1']);
   const first = await received('often-1', 'often');
@@ -171,6 +215,21 @@ test('each minion has its own value, which is rotated, moved and deleted with it
   assert.deepEqual(await read('a-1', 'west'), rotated);
   await send('DELETE', '/masters/west/minions/a-1');
   assert.equal((await trySend('GET', `/pillars/${own?.pid}`)).status, 404);
+});
+
+test('the worker makes the values of imported minions, but none for an overridden recipe', async () => {
+  await share('probe', generate({ type: 'password', per: 'minion' }), []);
+  const records = [
+    ...['p-1', 'p-2'].map((id) => ({ kind: 'minion', master: 'east', id, collections: ['probe'] })),
+    { kind: 'pillar', tgt_type: 'minion', master: 'east', minion_id: 'p-1', name: 'probe', value: 'mine' },
+  ];
+  const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
+  await world.api.stream('POST', '/import', { body, headers: { 'content-type': 'application/x-ndjson' } });
+  await waitFor('the worker', async () => (await ownPillars('p-2')).length === 1);
+  assert.deepEqual(
+    (await ownPillars('p-1')).map(({ name }) => name),
+    ['probe'],
+  );
 });
 
 test('the first requests of a new minion race with the worker, and all get its one certificate', async () => {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
@@ -143,7 +144,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     );
     assert.deepEqual(await purged(), [true, true, false]);
     assert.deepEqual((await received()).mail, { password: 'was-plain-at-first', from: 'db-1.example' });
-    await waitFor('the hooks to lose it', async () => (await share()).length === 0, { limitMs: 60_000 });
+    await waitFor('the hooks to lose it', async () => (await share()).length === 0, { limitMs: 60_000, everyMs: 200 });
   });
 
   test('an override reaches references, a hidden pillar reaches nobody, and explain says both', async () => {
@@ -193,7 +194,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
 
   test('a broken reference fails only its minion, and number keys are an error for an earlier module', async () => {
     const forced = (name: string, text: string) =>
-      world.api.call('POST', '/pillars', { ...own('db-2.example'), name, outline: yaml(text) });
+      world.api.call('POST', '/pillars?force=true', { ...own('db-2.example'), name, outline: yaml(text) });
     const broken = plain(await forced('loop', '{a: !ref loop:b, b: !ref loop:a}'));
     const reply = await ask('db-2.example');
     assert.deepEqual(reply.ok || reply.error, {
@@ -251,9 +252,20 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
       await world.api.send('POST', '/keys/pillars/rewrap');
       return await world.api.call('POST', '/keys/pillars/min-version', { version: 2n });
     };
-    await waitFor('the rewrap', bar, { limitMs: 90_000 });
+    await waitFor('the rewrap', bar, { limitMs: 90_000, everyMs: 1000 });
     await world.api.call('POST', '/keys/pillars/destroy', { version: 1n });
     assert.deepEqual((await received()).lives, { ...expected, port: 3, key: 'other-text' });
+  });
+
+  test("a new minion's first request has its own certificate, which goes with the minion", async () => {
+    await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*.example'] });
+    const { pid } = await create(ROOT, 'tls', '!generate {type: certificate, per: minion, ca: internal}');
+    const { tls } = await received('new-1.example');
+    assert.equal(new X509Certificate(tls.cert).subjectAltName, 'DNS:new-1.example');
+    assert.deepEqual((await received('new-1.example')).tls, tls);
+    await world.api.call('DELETE', '/masters/m1/minions/new-1.example', undefined, { 'if-match': '*' });
+    assert.notEqual((await received('new-1.example')).tls.key, tls.key);
+    await write.remove(pid);
   });
 
   test('with serve: generation, a refused change of a plain field or of a target stays undelivered', async () => {
@@ -273,7 +285,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
           assert.deepEqual((await received()).served, { port, key: 'served-text', host });
           return await areGenerationsIdle(world.api);
         },
-        { limitMs: 60_000 },
+        { limitMs: 60_000, everyMs: 200 },
       );
     await serves(1, 'one');
 
@@ -284,6 +296,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     const explain = () => world.api.call('GET', '/explain?master=m1&minion_id=db-1.example');
     await waitFor('the refusal', async () => plain(await explain()).generation.reason !== undefined, {
       limitMs: 60_000,
+      everyMs: 200,
     });
     assert.deepEqual((await received()).served, { port: 1, key: 'served-text', host: 'one' });
     await rm(hook);

@@ -18,6 +18,8 @@ import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
 import type { PillarApiConfig } from './config.ts';
 import { serveConsole } from './console/serve.ts';
+import { createWriteCheck } from './effects/check.ts';
+import { createReferenceCache } from './effects/reference-cache.ts';
 import { createChanges } from './estate/changes/changes.ts';
 import { createEstate, type Estate } from './estate/estate.ts';
 import { createRelay } from './estate/outbox-relay.ts';
@@ -126,9 +128,10 @@ export async function createPillarApi(
         ),
     }),
   );
+  const references = createReferenceCache(store);
   const write: Estate['write'] = (batch) => estate.write(batch);
   const generator = createGenerator(store, { estate: { write }, kms, auditor });
-  const examine = createExaminer({ store, bus, subscriptions, config, events, generator });
+  const examine = createExaminer({ store, references, bus, subscriptions, config, events, generator });
   const wakeDelivery = (): void => jobs.deliverEvents.wake();
   const jobs = stack.use(
     startJobs(
@@ -152,7 +155,7 @@ export async function createPillarApi(
     ),
   );
 
-  const estate = createEstate(store, (mutations) => {
+  const estate = createEstate(store, createWriteCheck(store, references), (mutations) => {
     generator.notice(mutations);
     jobs.generateValues.wake();
     jobs.relayOutbox.wake();
@@ -189,6 +192,7 @@ export async function createPillarApi(
     events,
     schemas,
     examine,
+    references,
     lifecycle,
     identities,
     subscriptions,

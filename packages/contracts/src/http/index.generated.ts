@@ -1,6 +1,7 @@
 // Written by `npm run generate`.
 import { AUTHORITY_OPERATIONS } from './authorities.ts';
 import { COLLECTION_OPERATIONS } from './collections.ts';
+import { REFERENCE_OPERATIONS } from './effects.ts';
 import { EXPLAIN_OPERATIONS } from './explain.ts';
 import { EXPOSURE_OPERATIONS } from './exposure.ts';
 import { HISTORY_OPERATIONS } from './history.ts';
@@ -26,6 +27,7 @@ import { TOKEN_OPERATIONS } from './tokens.ts';
 export * from './authorities.ts';
 export * from './collections.ts';
 export * from './common.ts';
+export * from './effects.ts';
 export * from './explain.ts';
 export * from './exposure.ts';
 export * from './field-texts.ts';
@@ -75,6 +77,7 @@ export const OPERATIONS = [
   ...OVERVIEW_OPERATIONS,
   ...HOOK_OPERATIONS,
   ...AUTHORITY_OPERATIONS,
+  ...REFERENCE_OPERATIONS,
   ...EXPOSURE_OPERATIONS,
   ...ROTATION_OPERATIONS,
 ] as const;

@@ -10,7 +10,7 @@ export const REFERENCE_TAGS = ['!ref', '!text', '!secret-ref', '!secret-text'] a
 export type ReferenceTag = (typeof REFERENCE_TAGS)[number];
 
 /** Scalars that JSON lacks: bytes in base64, and the digits of an integer from 2^63 to 2^64-1. */
-export const SCALAR_TAGS = ['!binary', '!int'] as const;
+const SCALAR_TAGS = ['!binary', '!int'] as const;
 
 export const TAGS = ['!secret', '!sealed', '!generate', ...REFERENCE_TAGS, ...SCALAR_TAGS] as const;
 export type Tag = (typeof TAGS)[number];
@@ -24,8 +24,8 @@ const KNOWN_TAGS: ReadonlySet<string> = new Set(TAGS);
 /** The tag of a marker. Undefined for every other value. */
 export function tagOf(value: Value | undefined): Tag | undefined {
   if (!isMapping(value)) return undefined;
-  // A checked outline has nothing beside a tag, so the first key decides.
-  for (const key in value) return isTag(key) ? key : undefined;
+  // A checked outline has nothing beside a tag. Asking for the first key would list all keys of a large mapping.
+  for (const tag of TAGS) if (Object.hasOwn(value, tag)) return tag;
   return undefined;
 }
 

@@ -20,8 +20,10 @@ export type Estate = {
 
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
+/** @param check refuses mutations that would break references */
 export function createEstate(
   store: EstateStore,
+  check: (mutations: readonly Mutation[]) => Promise<void>,
   onWritten: (mutations: readonly Mutation[]) => void,
 ): Estate {
   return {
@@ -32,6 +34,7 @@ export function createEstate(
         if (one.kind === 'pillar.create' || one.kind === 'pillar.restore') checkMergeOptions(one.record);
         if (one.kind === 'pillar.move') checkMergeOptions({ ...one.place, value: one.value });
       }
+      await check(mutations);
       const kept = idempotency === undefined ? {} : { idempotency };
       const atMs = Date.now();
       try {

@@ -16,6 +16,7 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
+import { asksForce, runForced } from '../estate/force.ts';
 import { collectNotes } from '../estate/reasons.ts';
 import type { Events } from '../telemetry.ts';
 import { notesOf } from './audit.ts';
@@ -237,8 +238,9 @@ function registerRoute(
       const call = { ...request.call, user: principal.sub };
       const recorded = audit === undefined ? call : { ...call, auditID: audit.auditID };
       refuseEmptyId(request);
+      const handle = () => run(request, reply, principal, recorded);
       return collectNotes(notesOf(request), () =>
-        collectChanges(operation, audit?.changed, () => run(request, reply, principal, recorded)),
+        collectChanges(operation, audit?.changed, asksForce(request) ? () => runForced(handle) : handle),
       );
     },
   });
