@@ -51,6 +51,12 @@ test('a fault names both paths and what to do', () => {
   }
 });
 
+test('a plain reference cannot find out which keys a whole secret has', () => {
+  const rest = { vault: { whole: { known: 'x' } }, alias: outline('!secret-ref vault', true) };
+  for (const path of ['vault:known', 'vault:unknown', 'alias:unknown'])
+    assert.throws(() => deliver(names({ ...rest, app: outline(`!ref ${path}`) })), /holds a secret/u);
+});
+
 test('a stamp changes with what its secret draws on, and with nothing else', () => {
   const stamp = (db: string) =>
     shown({ db: outline(db), url: outline(`!secret-text '\${db:a}@\${db:host}'`) }, 'url', 'blind');
@@ -59,6 +65,16 @@ test('a stamp changes with what its secret draws on, and with nothing else', () 
   assert.equal(stamp('{a: !sealed 00000000000a, host: x, port: 2}'), first);
   assert.notEqual(stamp('{a: !sealed 00000000000b, host: x, port: 1}'), first);
   assert.notEqual(stamp('{a: !sealed 00000000000a, host: y, port: 1}'), first);
+});
+
+test('the stamp of a reference into a whole secret follows the references in its other layers', () => {
+  const stamp = (host: string) => {
+    const layers = [{ whole: { key: 'k' } }, outline(`url: !secret-text '\${db:key}@\${host}'`, true)];
+    const rest = names({ host: { plain: host }, app: outline('!secret-ref db:url') });
+    return orderedText(deliver({ ...rest, db: { strategy: 'deep', layers } }, 'blind').app ?? null);
+  };
+  assert.equal(stamp('x'), stamp('x'));
+  assert.notEqual(stamp('x'), stamp('y'));
 });
 
 test('32 references may follow each other, in whichever order they are resolved', () => {
@@ -74,7 +90,7 @@ test('32 references may follow each other, in whichever order they are resolved'
   }
 });
 
-test('a cycle, chains that double and a reference 10,000 deep are refused under a cap on memory and time', () => {
+test('cycles, chains that double, many large texts and a reference 10,000 deep are refused under a cap on memory and time', () => {
   const script = `
     import { deliver } from ${JSON.stringify(new URL('../../test/outlines.ts', import.meta.url).href)};
     const chain = (length, step, end) => Object.fromEntries(
@@ -88,6 +104,14 @@ test('a cycle, chains that double and a reference 10,000 deep are refused under 
       chain(20, (path) => [[ref(path)]], 1n),
     ]) {
       try { deliver({ c: { layers: [{ outline }] } }); } catch (error) { console.log(error.message); }
+    }
+    const many = (length, item) => ({ outline: Array.from({ length }, () => ({ ...item })), hidden: true });
+    const big = { layers: [{ plain: 'x'.repeat(250_000) }] };
+    const texts = { layers: [many(2000, { '!text': ('$' + '{big}').repeat(4) })] };
+    const wholeAndOwn = { strategy: 'deep', layers: [{ whole: 1n }, many(2000, ref('c'))] };
+    for (const names of [{ big, c: texts }, { c: wholeAndOwn }]) {
+      const app = { layers: [{ outline: ref('c') }] };
+      try { deliver({ ...names, app }, 'blind'); } catch (error) { console.log(error.message); }
     }`;
   const options = { encoding: 'utf8', timeout: 120_000 } as const;
   const printed = execFileSync(
@@ -101,5 +125,7 @@ test('a cycle, chains that double and a reference 10,000 deep are refused under 
     "c:k0:0: references add more than 1048576 bytes to the minion's pillar",
     'c:k0: more than 32 references follow each other',
     'c: references nest it deeper than 32 levels',
+    "app: references add more than 1048576 bytes to the minion's pillar",
+    'app: c holds a secret, so use !secret-ref instead of !ref',
   ]);
 });

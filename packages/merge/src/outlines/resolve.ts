@@ -112,6 +112,8 @@ const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
 const CYCLE = 'its references form a cycle';
 const NEEDS_RESOLVE = new Unresolvable('');
 const NOTHING = literal(null);
+/** The texts of a target are built before their sum is known. Each step of the longest chain may fill the limit. */
+const MOST_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 
 /** Whether a fault is a cycle or passes a limit. No further pillar mends that, as it would mend a missing target. */
 export function isRunaway({ reason }: Pick<Fault, 'reason'>): boolean {
@@ -132,7 +134,9 @@ export function createResolver(
   const owners = new Map<ValueObject, PillarRecord>();
   const resolved = new Map<Value, Resolved>();
   const underWay = new Set<ValueObject>();
+  const blindNames = new Map<string, ValueObject>();
   let addedBytes = 0;
+  let builtBytes = 0;
 
   function mergedName(name: string): Place | undefined {
     if (!merged.has(name)) {
@@ -144,7 +148,7 @@ export function createResolver(
     return merged.get(name);
   }
 
-  /** Without plaintext, whole secrets are left out. `blindName` stands in for the name then. */
+  /** Without plaintext, whole secrets are left out. A stand-in takes the name's place then. */
   function mergeLayers({ layers, strategy }: LayeredKey): Value {
     const values = layers.flatMap((layer) => {
       if (!layer.isSecret) return [outlineOfPlain(layer.value)];
@@ -162,15 +166,18 @@ export function createResolver(
     return plaintext;
   }
 
-  /** The stand-in for a name with a whole secret, or for a path in it. Nobody knows what that secret overrides. */
-  function blindName({ name, keys }: Reference, known: Value): ValueObject {
-    const ciphertexts = (find(name)?.layers ?? [])
-      .filter(isWholeSecret)
-      .map(
-        ({ value }) =>
-          ((value as ValueObject | null)?.[ENC_MARKER] as ValueObject | undefined)?.ct_b64 ?? null,
-      );
-    return standInFor([ciphertexts, known, [...keys]]);
+  /**
+   * What references get for a name with a whole secret. Nobody knows what that secret overrides, so it covers all layers.
+   * It is made once: the name's own markers may refer to the name, and get the stand-in of what is written.
+   */
+  function blindName(name: string, node: Value): ValueObject {
+    const known = blindNames.get(name);
+    if (known !== undefined) return known;
+    const written = standInFor([ciphertextsOf(find(name)), node]);
+    blindNames.set(name, written);
+    const whole = standInFor([written, stampedPart(node)]);
+    blindNames.set(name, whole);
+    return whole;
   }
 
   function resolveNode(node: Value): Resolved {
@@ -206,10 +213,11 @@ export function createResolver(
     if (tag === '!sealed' || tag === '!secret') return { ...literal(openField(marker)), isSecret: true };
     if (tag === '!generate') return resolveNode(generated(marker));
     const isText = tag === '!text' || tag === '!secret-text';
+    const isPlain = tag === '!ref' || tag === '!text';
     const pieces = piecesOf(marker, isText).map((piece) => {
       if (typeof piece === 'string') return literal(piece);
-      const target = follow(piece);
-      if (target.isSecret && (tag === '!ref' || tag === '!text'))
+      const target = follow(locate(piece, isPlain));
+      if (target.isSecret && isPlain)
         throw new Unresolvable(
           `${show(piece)} holds a secret, so use !secret-${tag.slice(1)} instead of ${tag}`,
         );
@@ -220,6 +228,16 @@ export function createResolver(
       return target;
     });
     return isText ? joinText(pieces) : (pieces[0] as Resolved);
+  }
+
+  function joinText(pieces: readonly Resolved[]): Resolved {
+    const sum = sumUp(pieces);
+    if (sum.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+    builtBytes += sum.added;
+    if (builtBytes > MOST_BUILT_BYTES) throw new Unresolvable(TOO_LARGE);
+    const values = pieces.map(({ value }) => value);
+    const value = values.some(isStandIn) ? standInFor(values) : values.map(textOf).join('');
+    return { ...literal(value), ...sum };
   }
 
   function openField(marker: ValueObject): Value {
@@ -246,21 +264,22 @@ export function createResolver(
   }
 
   /** A copy of the resolved target of a reference. */
-  function follow(reference: Reference): Resolved {
-    const { node, isSecret, chain } = locate(reference);
+  function follow({ node, isSecret, chain }: Place): Resolved {
     const target = resolveNode(node);
     return { ...target, isSecret: isSecret || target.isSecret, chain: Math.max(chain, target.chain) };
   }
 
-  function locate(reference: Reference): Place {
+  /** @param isPlain the path ends at a whole secret, so that no fault tells which keys it has */
+  function locate(reference: Reference, isPlain = false): Place {
     const { name, keys } = reference;
     if (kindOf(name) !== undefined) throw new Unresolvable(`${show(reference)} is a policy definition`);
     let place = mergedName(name);
     if (place === undefined) throw missing(reference);
     if (place.isSecret && opened === undefined)
-      return { ...place, node: blindName(reference, stampedPart(place.node)) };
+      return { ...place, node: standInFor([blindName(name, place.node), [...keys]]) };
     for (const key of keys) {
       place = enter(place);
+      if (isPlain && place.isSecret) return { ...place, node: null };
       if (isStandIn(place.node)) return { ...place, node: standInFor([place.node, key]) };
       if (Array.isArray(place.node)) throw new Unresolvable(`${show(reference)} leads into a list`);
       const step = findStep(place.node, key);
@@ -298,6 +317,7 @@ export function createResolver(
   function resolve(name: string): Resolution {
     const { node = null, isSecret = false } = mergedName(name) ?? {};
     const isBlind = isSecret && opened === undefined;
+    const certain = isBlind ? markersAboveSecrets(find(name)) : undefined;
     let paths: Map<ValueObject, readonly Step[]> | undefined;
     const whole = build(node, (marker) => {
       if (faults.length >= mostFaults) return NOTHING;
@@ -308,13 +328,14 @@ export function createResolver(
         return done;
       } catch (thrown) {
         if (!(thrown instanceof Unresolvable)) throw thrown;
-        if (isBlind && !thrown.lacksGenerated && !isAboveSecrets(find(name), marker)) return NOTHING;
+        if (certain?.has(marker) === false && !thrown.lacksGenerated) return NOTHING;
         paths ??= new Map(markersIn(node).map((found) => [found.marker, found.path]));
         faults.push({ name, path: paths.get(marker) ?? [], ...thrown });
         return NOTHING;
       }
     });
-    if (isBlind) return { value: blindName({ name, keys: [] }, whole.value), isSecret, isMarked: false };
+    if (isBlind)
+      return { value: standInFor([ciphertextsOf(find(name)), whole.value]), isSecret, isMarked: false };
     if (whole.depth > LIMITS.valueDepth) {
       faults.push({ name, path: [], reason: TOO_DEEP, lacksGenerated: false });
       return { value: null, isSecret, isMarked: false };
@@ -350,13 +371,19 @@ export function createResolver(
   return { resolve, resolveJson, faults };
 }
 
-/** Whether a marker comes from a layer that no whole secret can override. */
-function isAboveSecrets(key: LayeredKey | undefined, marker: ValueObject): boolean {
+/** The markers of the layers that no whole secret can override. */
+function markersAboveSecrets(key: LayeredKey | undefined): Set<ValueObject> {
   const layers = key?.layers ?? [];
-  return layers
-    .slice(layers.findLastIndex(isWholeSecret) + 1)
-    .some(({ value }) =>
-      markersIn(readOutline(value)?.value ?? null).some((found) => found.marker === marker),
+  const above = layers.slice(layers.findLastIndex(isWholeSecret) + 1);
+  const found = above.flatMap(({ value }) => markersIn(readOutline(value)?.value ?? null));
+  return new Set(found.map(({ marker }) => marker));
+}
+
+function ciphertextsOf(key: LayeredKey | undefined): Value[] {
+  return (key?.layers ?? [])
+    .filter(isWholeSecret)
+    .map(
+      ({ value }) => ((value as ValueObject | null)?.[ENC_MARKER] as ValueObject | undefined)?.ct_b64 ?? null,
     );
 }
 
@@ -386,14 +413,6 @@ function sumUp(parts: readonly Resolved[]): Pick<Resolved, 'added' | 'chain' | '
     sum.isSecret ||= isSecret;
   }
   return sum;
-}
-
-function joinText(pieces: readonly Resolved[]): Resolved {
-  const sum = sumUp(pieces);
-  if (sum.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
-  const values = pieces.map(({ value }) => value);
-  const value = values.some(isStandIn) ? standInFor(values) : values.map(textOf).join('');
-  return { ...literal(value), ...sum };
 }
 
 /** Undefined: a text cannot take this value. */
