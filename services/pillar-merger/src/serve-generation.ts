@@ -89,7 +89,8 @@ export async function acceptedKeys(
   const ofTasks = [...live]
     .filter(([name, { winner }]) => isTask(winner.pillarenv) && kindOf(name) === undefined)
     .map(([name, { winner }]): LayeredKey => ({ name, strategy: 'whole', layers: [winner] }));
-  return { generation: accepted.generation ?? 'unknown', keys: [...keys, ...ofTasks] };
+  const byName = new Map([...keys, ...ofTasks].map((key) => [key.name, key]));
+  return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()] };
 }
 
 const UNSTORED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };

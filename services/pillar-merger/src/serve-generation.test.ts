@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { joinOutline, startCall } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { factsOf, neededKeys } from '@colonnade/merge';
+import { orderedText, type Value } from '@colonnade/value';
+import { buildPillar } from './build-pillar.ts';
+import { acceptedKeys } from './serve-generation.ts';
+
+const stored = (value: Value, hidden = false) => joinOutline({ $enc: { ct_b64: 'same' } }, { value, hidden });
+
+/** The pillar of a minion from its accepted outlines and its live records. */
+async function serve(outlines: Record<string, Value>, records: Partial<PillarRecord>[]): Promise<string> {
+  const place = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
+  const sources = Object.entries(outlines).map(([name, value]) => ({
+    name,
+    strategy: 'whole' as const,
+    layers: [{ ...place, value }],
+  }));
+  const live = new Map((records as PillarRecord[]).map((winner) => [winner.name, { winner, overrode: [] }]));
+  const minion = { master: 'm1', minionId: 'web-1' };
+  const { keys } = await acceptedKeys(minion, live, async () => ({ pillar: {}, sources }), startCall(60_000));
+  return orderedText(buildPillar(neededKeys(keys), factsOf('m1', 'web-1'), new Map()).pillar);
+}
+
+test('a live outline with the same secrets does not replace the accepted one', async () => {
+  const live = { name: 'app', pillarenv: 'base', isSecret: true, value: stored({ port: 2n }) };
+  assert.equal(await serve({ app: stored({ port: 1n }) }, [live]), '{"app":{"port":1}}');
+});
+
+test('references see the pillar of a task that overrides a hidden name', async () => {
+  const accepted = { app: stored({ '!ref': 'host' }), host: stored('accepted', true) };
+  const ofTask = { name: 'host', pillarenv: 'task:t1', isSecret: false, value: 'of the task' };
+  assert.equal(await serve(accepted, [ofTask]), '{"app":"of the task","host":"of the task"}');
+});
