@@ -1,15 +1,26 @@
 import assert from 'node:assert/strict';
+import { createSecretKey, randomBytes, randomUUID } from 'node:crypto';
 import { mkdir, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { type TestContext, test } from 'node:test';
-import { ColonnadeError } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  encodeTree,
+  joinOrder,
+  joinOutline,
+  pillarAad,
+  ROOT_TGT_ID,
+  zEnc,
+} from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
+import { fixedKeys, openValue, sealValue } from '@colonnade/keyring';
 import { findForTests, skipWithout } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { isDamage } from '../src/backup/damage.ts';
 import { drillBackup } from '../src/backup/drill.ts';
 import { ESTATE, LAST_PROVEN, writeManifest } from '../src/backup/manifest.ts';
+import { decryptAll } from '../src/backup/prove.ts';
 import { openInstallation } from '../src/index.ts';
 import { readOutput, startProgram } from '../src/program.ts';
 import { digest } from '../src/text.ts';
@@ -110,6 +121,24 @@ test('a backup without keys loses its proof', needsNats, async (t) => {
     message: /failed the check of the keys/u,
   });
   assert.equal(isProven(), false);
+});
+
+test('outlines and secrets with an order of keys decrypt', async () => {
+  await using temp = await tempDir('drill');
+  const estate = path.join(temp.path, ESTATE);
+  const keys = fixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
+  const mutations = ['outline', 'ordered'].map((name) => {
+    const place = { tgtType: 'root', tgtId: ROOT_TGT_ID, pillarenv: 'base', name } as const;
+    const enc = encodeTree(zEnc, sealValue(keys, pillarAad(place), { a: 1n, b: 2n }));
+    const value =
+      name === 'outline' ? joinOutline(enc, { value: 1n, hidden: true }) : joinOrder(enc, 'n 1,0');
+    return { kind: 'pillar.create', record: { pid: randomUUID(), ...place, value, isSecret: true } } as const;
+  });
+  {
+    await using store = await openSqliteStore({ path: estate });
+    await store.write({ by: 'ann', atMs: 0, mutations, events: [] });
+  }
+  assert.equal(await decryptAll(estate, (aad, sealed) => void openValue(keys, aad, sealed)), 4);
 });
 
 test('a broken archive is damage, and a full disk, a missing program or an unknown error is not', async () => {

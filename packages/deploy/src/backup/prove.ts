@@ -11,6 +11,7 @@ import {
   KMS_STATE_STREAM,
   LIMITS,
   pillarAad,
+  sealedPart,
   zAuditAnchor,
 } from '@colonnade/contracts';
 import { findOnPath, startNats } from '@colonnade/embedded/servers';
@@ -113,7 +114,7 @@ authorization { users: [{ nkey: ${publicKey} }] }\n`;
 }
 
 /** @returns the number of secrets, with their earlier versions */
-async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typeof openRestoredKeys>>) {
+export async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typeof openRestoredKeys>>) {
   await using source = await openSqliteSource(estate);
   const faults = new Set<string>();
   let count = 0;
@@ -122,7 +123,7 @@ async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typeof ope
       // A purged version has no value.
       for (const row of rows.filter(({ isSecret, value }) => isSecret && value !== null)) {
         try {
-          decrypt(pillarAad(row), row.value);
+          decrypt(pillarAad(row), sealedPart(row.value));
           count += 1;
         } catch (thrown) {
           faults.add(`${row.name} (pid ${row.pid}): ${messageOf(thrown)}`);
