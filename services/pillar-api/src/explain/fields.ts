@@ -25,13 +25,27 @@ import {
 } from '@colonnade/value/outline';
 
 type Find = (name: string) => LayeredKey | undefined;
+type Target = NonNullable<ExplainedField['refers_to']>[number];
+type Targets = { find: Find; describe: (reference: Reference) => Target };
+
+/** The targets of one minion's references. Each is traced once, however many references name it. */
+export function targetsOf(find: Find): Targets {
+  const known = new Map<string, Target>();
+  const describe = (reference: Reference): Target => {
+    const path = writeReference(reference.name, reference.keys);
+    const target = known.get(path) ?? { name: reference.name, path, from: originsOf(reference, find) };
+    known.set(path, target);
+    return target;
+  };
+  return { find, describe };
+}
 
 /** The innermost fields of a key with an outline, each with its origin. A list without markers is one field. */
 export function describeFields(
   key: LayeredKey,
   resolution: Resolution,
   faults: readonly Fault[],
-  find: Find,
+  targets: Targets,
 ): ExplainedField[] {
   const { layers, strategy } = key;
   const everyEnv = layers.map(({ pillarenv }) => pillarenv);
@@ -77,7 +91,7 @@ export function describeFields(
     const value = mask(delivered);
     const field = { path, value, is_secret: value !== delivered, from, fault: reasons.get(path) };
     if (owner === undefined) yield field;
-    else yield { ...field, ...describeMarker(written as ValueObject, owner.layer, owner.path, find) };
+    else yield { ...field, ...describeMarker(written as ValueObject, owner.layer, owner.path, targets) };
   }
   return traceMerge(parts, strategy, isMarker).flatMap(({ path, from }) => [...describe(path, from)]);
 }
@@ -86,13 +100,9 @@ function describeMarker(
   marker: ValueObject,
   layer: PillarRecord,
   path: readonly Step[],
-  find: Find,
+  { find, describe }: Targets,
 ): Partial<ExplainedField> {
-  const targets = referencesOf(marker).map((reference) => ({
-    name: reference.name,
-    path: writeReference(reference.name, reference.keys),
-    from: originsOf(reference, find),
-  }));
+  const targets = referencesOf(marker).map(describe);
   const own = tagOf(marker) === '!generate' ? find(generatedNameOf(marker) ?? '')?.layers[0] : undefined;
   return {
     from: [layer.pillarenv],

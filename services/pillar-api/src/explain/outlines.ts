@@ -2,7 +2,7 @@ import { ColonnadeError, type Explained, LIMITS, MERGE_OPTIONS, readOutline } fr
 import type { PillarRecord } from '@colonnade/estate-store';
 import { createResolver, factsOf, isHidden, isOutlined, type LayeredKey } from '@colonnade/merge';
 import { canonicalBytes } from '@colonnade/value';
-import { describeFields } from './fields.ts';
+import { describeFields, targetsOf } from './fields.ts';
 import { openVersions } from './layers.ts';
 import type { SupposedChange } from './supposed-changes.ts';
 
@@ -40,6 +40,7 @@ export async function explainOutlines(
   let resolved = resolveAll(false);
   if (resolved.faults.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
 
+  const targets = targetsOf(find);
   let room: number = LIMITS.natsPayloadBytes;
   const keys = answer.keys.flatMap((key): Key[] => {
     const one = find(key.name);
@@ -50,7 +51,7 @@ export async function explainOutlines(
     room -= canonicalBytes(resolution.value).length;
     if (room < 0) throw new ColonnadeError('too_large', 'the resolved values');
     const faults = resolved.faults.filter(({ name }) => name === key.name);
-    return [{ ...key, hidden: isHidden(one), fields: describeFields(one, resolution, faults, find) }];
+    return [{ ...key, hidden: isHidden(one), fields: describeFields(one, resolution, faults, targets) }];
   });
   return { ...answer, keys };
 }

@@ -1,0 +1,11 @@
+import assert from 'node:assert/strict';
+import { mock, test } from 'node:test';
+import { targetsOf } from './fields.ts';
+
+test('a target is traced once, however many references name it', () => {
+  const find = mock.fn(() => undefined);
+  const { describe } = targetsOf(find);
+  const paths = [['host'], ['port'], ['host']].map((keys) => describe({ name: 'db', keys }).path);
+  assert.deepEqual(paths, ['db:host', 'db:port', 'db:host']);
+  assert.equal(find.mock.callCount(), 2);
+});
