@@ -215,6 +215,34 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     await write.remove(typed.pid);
   });
 
+  test('a task gets no outline: not by a write, a move or an import', async () => {
+    await world.api.call('POST', '/tasks/templates', { id: 'job', name: 'job', schema: { type: 'object' } });
+    const minions = [{ master: 'm1', minion_id: 'db-2.example' }];
+    const { id } = plain(await world.api.call('POST', '/tasks', { tpl_id: 'job', minions, pillars: [] }));
+    const task = { tgt_type: 'task', tgt_id: id };
+    const outline = { '!ref': 'colonnade:host' };
+    const refusal = /a pillar of a task or template cannot/u;
+    assertAnswer(await world.api.send('POST', '/pillars', { ...task, name: 'node', outline }), 422, refusal);
+    const { pid } = await create(own('db-2.example'), 'node', '!ref colonnade:host');
+    assertAnswer(await change('POST', pid, '/move', task), 422, /do not move there/u);
+    const record = `{kind: pillar, tgt_type: task, tgt_id: '${id}', name: node, outline: !ref colonnade:host }`;
+    assert.match((await bulk('/import', record)).text, refusal);
+  });
+
+  test('an editor moves a minion with plain references, but none with a secret reference', async () => {
+    const other = world.bridge(await world.addMaster('m2'));
+    await write.minion('m1', 'mover', []);
+    await create(own('mover'), 'node', '!ref colonnade:master');
+    const { pid } = await create(own('mover'), 'copy', '!secret-ref node');
+    const move = () =>
+      editor.send('POST', '/masters/m1/minions/mover/move', { master: 'm2' }, { 'if-match': '*' });
+    assertAnswer(await move(), 403, /in every scope/u);
+    await write.remove(pid);
+    assert.ok((await move()).status < 300);
+    const reply = await other.ask({ minionId: 'mover', pillarenv: 'auto' });
+    assert.equal(reply.ok && (reply.pillar as ValueObject).node, 'm2');
+  });
+
   test('rename, move, undo, export, import and a rewrap keep the pillar right', async () => {
     const start = await write.pillar(ROOT, 'life', { port: 1n });
     const { pid, clock: plainClock } = plain(await world.api.call('GET', `/pillars/${start.pid}`));

@@ -6,6 +6,7 @@ import {
   type OutboxDraft,
   type PillarRecord,
 } from '@colonnade/estate-store';
+import { holdsSecrets } from '@colonnade/merge';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
@@ -15,6 +16,8 @@ import { removeGenerated } from '../generated/remove.ts';
 import { isGenerated } from '../generated/slots.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
+import { relocateValue } from '../secrets/outlines/relocate.ts';
+import { requireRelocationRights } from '../secrets/outlines/rights.ts';
 import { resealAll } from '../secrets/seal.ts';
 import { minionPath, minionsOf, settledView } from './minions.ts';
 import type { Parts } from './parts.ts';
@@ -111,10 +114,17 @@ async function sealedFor(
   master: string,
   call: Call,
 ): Promise<readonly Value[]> {
-  const secrets = pillars.filter(({ isSecret }) => isSecret);
+  const secrets = pillars.filter(holdsSecrets);
+  for (const pillar of secrets) await requireRelocationRights(principal, pillar);
   const moves = secrets.map((pillar) => ({ from: pillar, to: placeAt(pillar, master), value: pillar.value }));
   const sealed = (await resealAll(kms, principal, moves, call)).values();
-  return pillars.map((pillar) => (pillar.isSecret ? (sealed.next().value as Value) : pillar.value));
+  return await Promise.all(
+    pillars.map((pillar) =>
+      holdsSecrets(pillar)
+        ? (sealed.next().value as Value)
+        : relocateValue(kms, principal, pillar, placeAt(pillar, master), call),
+    ),
+  );
 }
 
 function placeAt({ tgtId, name }: PillarRecord, master: string) {

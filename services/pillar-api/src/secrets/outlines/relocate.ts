@@ -21,7 +21,7 @@ export async function relocateValue(
   const outline = readOutline(pillar.value);
   if (outline !== undefined) {
     requireOutlinePlace(to);
-    await requireRelocationRights(principal, pillar, outline);
+    await requireRelocationRights(principal, pillar);
   }
   if (outline?.sealed.length !== 0) return await resealOne(kms, principal, pillar, to, call);
   // There is no secret to move, so no grant is needed.

@@ -47,10 +47,9 @@ export async function requireOutlineRights(
  */
 export async function requireRelocationRights(
   principal: Principal,
-  from: PillarContext,
-  outline: Outline,
+  from: PillarContext & { value: Value },
 ): Promise<void> {
-  const markers = markersIn(outline.value);
+  const markers = markersIn(readOutline(from.value)?.value ?? null);
   if (markers.some(({ tag }) => tag === '!sealed' || tag === '!generate'))
     await requireReveal(principal, from, 'to move its secret fields');
   for (const found of markers) requireTargets(principal, found);

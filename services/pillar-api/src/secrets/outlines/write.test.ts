@@ -1,0 +1,12 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { joinOutline } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import { wasPlain } from './write.ts';
+
+test('a new secret was plain if any field of the last version spells it', () => {
+  const value = { users: [{ pin: 1234n }], other: { '!ref': 'db' } };
+  const outline = { isSecret: true, value: joinOutline({ $enc: null }, { value, hidden: false }) };
+  const seals = (secret: Value) => wasPlain([{ id: '00000000000a', value: secret }], outline);
+  assert.deepEqual([1234n, '1234', 'db', 'new'].map(seals), [true, true, false, false]);
+});
