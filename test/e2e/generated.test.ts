@@ -186,7 +186,8 @@ test('a schedule rotates a shared value', async () => {
   await waitFor('the next password', async () => (await received('often-1', 'often')) !== first, {
     everyMs: 200,
   });
-  await send('DELETE', pillar);
+  // The next rotation may come between the read and the write.
+  await waitFor('the deletion', async () => (await trySend('DELETE', pillar)).status < 300);
 });
 
 test('each minion has its own value, which is rotated, moved and deleted with it', async () => {

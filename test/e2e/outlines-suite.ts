@@ -106,6 +106,11 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
       /in every scope/u,
     );
     assertAnswer(await change('POST', pid, '/rename', { name: 'motd' }, editor), 403);
+    assertAnswer(
+      await put(pid, yaml('a: !generate {type: password, every: 59m}'), editor),
+      403,
+      /once an hour/u,
+    );
     assertAnswer(await put(pid, yaml('new: !secret')), 422, /new: an empty !secret keeps/u);
     assertAnswer(await put(pid, yaml('a: !sealed 0123456789ab')), 422, /no secret field with this id/u);
     for (const [method, action] of [
@@ -137,14 +142,20 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.deepEqual(await purged(), [false, false]);
     const folder = path.join(world.stack.dir, 'hooks', 'share');
     const share = async () => (await searchFolder(folder, ['was-plain-at-first'])).traces;
-    await waitFor('the hooks to have the plain field', async () => (await share()).length > 0);
+    await waitFor('the hooks to have the plain field', async () => (await share()).length > 0, {
+      limitMs: 60_000,
+      everyMs: 200,
+    });
     assertAnswer(
       await put(pid, yaml('password: !secret was-plain-at-first\nfrom: !ref colonnade:minion')),
       200,
     );
     assert.deepEqual(await purged(), [true, true, false]);
     assert.deepEqual((await received()).mail, { password: 'was-plain-at-first', from: 'db-1.example' });
-    await waitFor('the hooks to lose it', async () => (await share()).length === 0, { limitMs: 60_000, everyMs: 200 });
+    await waitFor('the hooks to lose it', async () => (await share()).length === 0, {
+      limitMs: 60_000,
+      everyMs: 200,
+    });
   });
 
   test('an override reaches references, a hidden pillar reaches nobody, and explain says both', async () => {
@@ -274,6 +285,8 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.deepEqual((await received()).lives, { ...expected, port: 3 });
     const replaced = await bulk('/import?replace_secrets=true', typed('!secret other-text'));
     assert.doesNotMatch(replaced.text, /other-text/u);
+    const quoted = await bulk('/import?dry_run=true&replace_secrets=true', typed('{"!secret": x}'));
+    assert.match(quoted.text, /is an ordinary key in YAML/u);
 
     await world.api.call('POST', '/keys/pillars/rotate');
     const bar = async () => {
@@ -293,6 +306,9 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.deepEqual((await received('new-1.example')).tls, tls);
     await world.api.call('DELETE', '/masters/m1/minions/new-1.example', undefined, { 'if-match': '*' });
     assert.notEqual((await received('new-1.example')).tls.key, tls.key);
+    const other =
+      '{kind: pillar, tgt_type: root, name: tls, outline: !generate {type: password, per: minion}}';
+    assert.match((await bulk('/import', other)).text, /secret_immutable/u);
     await write.remove(pid);
   });
 

@@ -8,7 +8,7 @@ const args = { name: { help: 'its name, which recipes give as "ca"' } } as const
 
 const NEXT: Record<Authority['state'], string> = {
   'trusting-new':
-    'step 1 of 3: certificates now trust a new root too; apply your states, then run this again',
+    'step 1 of 3: certificates now trust a new root too; back up crypto-kms, apply your states, then run this again',
   'signing-with-new': 'step 2 of 3: the new root now signs; apply your states, then run this again',
   steady: 'step 3 of 3: the old root is dropped; apply your states, and back up crypto-kms',
 };

@@ -102,6 +102,8 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         process.stderr.write(`${fault}\n`);
         const again = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (again.trim().toLowerCase().startsWith('y')) continue;
+        if (/!secret[ \t]+[^\s#,\]}]/u.test(await readFile(file, 'utf8')))
+          throw refusal('the YAML is not a valid value; it holds the text of a !secret, so it is not kept');
         kept = true;
         throw refusal(`the YAML is not a valid value; your text is in ${file}`);
       }

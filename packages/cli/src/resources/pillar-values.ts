@@ -140,7 +140,10 @@ export const PILLAR_VALUES = [
       const hidden = options.hidden || options.visible ? options.hidden : undefined;
       const keys = field === undefined ? undefined : readPath(field);
       const pillar = await readPillar(session, given);
-      const write = (outline: Value) => writeOutline(session, pillar, outline, { hidden, yes });
+      const write = (outline: Value) => {
+        refuseUnsealing(outlineIn(pillar), outline);
+        return writeOutline(session, pillar, outline, { hidden, yes });
+      };
       if (keys !== undefined) {
         const before = outlineIn(pillar);
         const content = await readContent(session.out, options);
@@ -160,6 +163,12 @@ export const PILLAR_VALUES = [
         return await show(session, answer, pillarFields);
       }
       if (holdsSecret(outlineIn(pillar)) && value !== undefined) throw plainOverOutline(pillar);
+      // `get --value-only` prints markers as JSON, where they would now be read as ordinary keys.
+      if (pillar.outline !== undefined && value !== undefined && plainOf(value) === undefined)
+        throw new ColonnadeError(
+          'conflict',
+          `the markers of ${pillar.name} would become ordinary keys: give --field, or YAML with tags`,
+        );
       await write(content);
     },
   }),
@@ -188,6 +197,15 @@ function refusePlainOverSecret(before: Value, keys: readonly string[], value: Va
     'conflict',
     `${showPath(keys)} is a secret field: "colonnade pillar replace --field" changes it, and "colonnade pillar unseal --field" makes it plain`,
   );
+}
+
+/** Items of lists may have moved, so they are not compared. @throws ColonnadeError `conflict` */
+function refuseUnsealing(before: Value, after: Value): void {
+  for (const { path } of markersIn(before)) {
+    const keys = path.filter((step) => typeof step === 'string');
+    const now = keys.length === path.length ? findField(after, keys) : undefined;
+    if (now !== undefined) refusePlainOverSecret(before, keys, now.value);
+  }
 }
 
 function plainOverOutline({ name }: Pillar): ColonnadeError {

@@ -49,7 +49,7 @@ function Form({ yaml, opened, draft, onClose, onSaved, onPreview }: Props & { ya
   const [first] = useState(draft?.pillar ?? opened);
   const [pillar, setPillar] = useState(opened);
   const { pid, name } = pillar;
-  const stored = withoutState(pillar.outline ?? outlineOf(pillar.value));
+  const stored = withoutState(pillar.outline === undefined ? outlineOf(pillar.value) : pillar.outline);
   const [text, setText] = useState(() => yaml.outlineToYaml(draft?.asOutline ? draft.value : stored));
   const [hidden, setHidden] = useState(draft?.asOutline?.hidden ?? pillar.hidden ?? false);
   const { value, fault, isEmpty, respellings = [], omissions = [] } = readOutline(yaml, text);

@@ -23,7 +23,8 @@ export function allowedNames(
     if (!HOST_NAME.test(name) && (isIP(name) === 0 || name.includes('%')))
       throw refuse('a name of a certificate must be a host name or an IP address, without a wildcard');
     if (isHost && name === minion.minionId) continue;
-    if (!names.some((pattern) => matches(pattern.toLowerCase(), name.toLowerCase())))
+    // A minion chooses its id, so only `hosts` allows the default name.
+    if (asked === undefined || !names.some((pattern) => matches(pattern.toLowerCase(), name.toLowerCase())))
       throw refuse(
         `the CA ${ca} does not allow the name ${name} here; "colonnade ca list" shows what it allows`,
       );

@@ -13,9 +13,11 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import {
   GENERATED_PREFIX,
+  generatedNameOf,
   isGeneratedName,
   mapMarkers,
   markerOf,
+  markersIn,
   outlineOf,
   plainOf,
   sealedIn,
@@ -64,10 +66,11 @@ export async function planOutlineRecord(
   const newIds = new Set(plan.set.map(({ id }) => id));
   await requireOutlineRights(principal, context, { before, after: { value: plan.outline, hidden }, newIds });
   const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
-  const losesField = before?.sealed.some(({ id }) => !ids.has(id)) === true;
+  const kept = new Set(secretsIn(plan.outline));
+  const losesField = secretsIn(before?.value ?? null).some((id) => !kept.has(id));
   if (losesField && !replaceSecrets) {
     const why =
-      'outline: it replaces or removes a stored secret field; keep that field, or allow replace_secrets';
+      'outline: it replaces or removes a stored secret field or generated value; keep it, or allow replace_secrets';
     throw new ColonnadeError('secret_immutable', why, { field: 'outline' });
   }
   if (wasPlain(plan.set, found))
@@ -99,6 +102,14 @@ export async function planOutlineRecord(
     ...(enc !== undefined && { verify: context }),
   };
   return { value: joinOutline(stored ?? NOT_SEALED, outline), isSecret: true, details };
+}
+
+/** The ids of an outline's secret fields, and the names under which minions hold its generated values. */
+function secretsIn(outline: Value): string[] {
+  const own = markersIn(outline).flatMap(
+    ({ tag, marker }) => (tag === '!generate' && generatedNameOf(marker)) || [],
+  );
+  return [...sealedIn(outline).map(({ id }) => id), ...own];
 }
 
 function readRecord({ outline, value, is_secret: isSecret }: Of<'pillar'>): { sent: Value; enc?: Value } {

@@ -1,5 +1,6 @@
 import type { BulkRecord, Call, ImportReport } from '@colonnade/contracts';
 import {
+  canonicalText,
   describeOmission,
   describeRespelling,
   doubtName,
@@ -37,7 +38,11 @@ export function warningsOf(
       .reduce<Value | undefined>((at, step) => (at as ValueObject | null)?.[step], record.outline);
     return tagOf(field) === '!secret';
   };
-  const doubts = [doubtName(record.name), isEmpty ? 'the secret is empty' : undefined];
+  const doubts = [
+    doubtName(record.name),
+    isEmpty ? 'the secret is empty' : undefined,
+    doubtQuotedTag(record.outline),
+  ];
   return [
     ...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isOfSecret }])),
     ...omissions.filter(isInSecret).map((one) => ({
@@ -47,6 +52,12 @@ export function warningsOf(
     })),
     ...respelled,
   ];
+}
+
+/** A record that was written as JSON, but sent as YAML, would store its secrets in the clear. */
+function doubtQuotedTag(outline: Value = null): string | undefined {
+  if (!canonicalText(outline).includes('{"!!secret":')) return undefined;
+  return 'a quoted "!secret" is an ordinary key in YAML, so its value is not encrypted; write the tag !secret, or send JSON';
 }
 
 /** A warning for each secret that gets a value of another type. */

@@ -84,10 +84,12 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
   }
 
   function compareNames({ env, scopes }: Group, some: Iterable<string>, evenHidden = false): ByName {
-    const mergings = both(scopes, merge);
+    let mergings = both(scopes, merge);
     const outcomes = new Map<string, Outcome>();
     for (const name of some) {
       if (!names.has(name)) continue;
+      // A minion's own pillars may mend the faults so far, so these must not hide those of other names.
+      if (mergings.some((one) => one.hasGivenUp())) mergings = both(scopes, merge);
       const refers = graphs.some(({ targets }) => targets.has(name));
       if (!refers && (onlyBroken || isSame(mergings[0].find(name), mergings[1].find(name)))) continue;
       const outcome = compareName(name, mergings, { onlyBroken: onlyBroken || evenHidden, evenHidden });

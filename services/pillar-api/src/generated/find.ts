@@ -64,8 +64,8 @@ export async function readOwnPillars(
 }
 
 /**
- * A minion has a slot for each recipe in its scopes, in any environment of its master. An empty slot counts only if the
- * minion's pillar needs it, so an overridden recipe makes nothing. Shared scopes are read once.
+ * A minion has a slot for each recipe in its scopes, in any environment of its master. A recipe that is overridden
+ * for the minion makes nothing and renews nothing. Shared scopes are read once.
  */
 async function openFinder(store: Store) {
   const tree = createCollectionTree(await store.listCollections());
@@ -90,10 +90,17 @@ async function openFinder(store: Store) {
       // An import can copy a recipe with its id. The nearest copy counts.
       const found = sources.map((source) => ownSlot(source, minion, pillarsOf(ownScope)));
       const slots = [...new Map(found.map((slot) => [slot.place.name, slot])).values()];
-      const isFull = slots.every(({ stored }) => stored !== undefined);
-      const needed = asked ?? (isFull ? [] : views.flatMap((view) => namesNeededBy(view, pillarsOf)));
+      const hasRival = ({ pillar }: Slot['source']) =>
+        views
+          .flat()
+          .some((scope) =>
+            pillarsOf(scope).some(({ name, pid }) => name === pillar.name && pid !== pillar.pid),
+          );
+      const sure = new Set(slots.filter(({ stored, source }) => stored !== undefined && !hasRival(source)));
+      const needed =
+        asked ?? (sure.size === slots.length ? [] : views.flatMap((view) => namesNeededBy(view, pillarsOf)));
       scopes.delete(ownScope);
-      return slots.filter(({ stored, place }) => stored !== undefined || needed.includes(place.name));
+      return slots.filter((slot) => sure.has(slot) || needed.includes(slot.place.name));
     });
   };
 }

@@ -8,8 +8,11 @@ import { isGenerated, type MinionKey } from './slots.ts';
 export async function removeGenerated(
   store: Pick<EstateStore, 'snapshot'>,
   minion: MinionKey,
+  onlyNames?: ReadonlySet<string>,
 ): Promise<Write> {
-  const pillars = (await readOwnPillars(store, minion)).filter(isGenerated);
+  const pillars = (await readOwnPillars(store, minion)).filter(
+    (pillar) => isGenerated(pillar) && (onlyNames?.has(pillar.name) ?? true),
+  );
   return {
     mutations: pillars.map(({ pid }) => ({ kind: 'pillar.delete', pid, expectTick: undefined })),
     events: pillars.map((pillar) => pillarEvent('pillar.deleted', pillar)),

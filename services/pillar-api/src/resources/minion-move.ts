@@ -40,7 +40,7 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
       for (const pillar of pillars) await requireOn(principal, 'pillar:write', pillar);
       const values = await sealedFor(kms, principal, pillars, body.master, call);
       const moved = { ...rest, id, collections: namedCollections(minion), master: body.master };
-      const replaced = await removeGenerated(estate.store, moved);
+      const replaced = await removeGenerated(estate.store, moved, new Set(pillars.map(({ name }) => name)));
       const { clock } = await estate.write({
         by: principal.sub,
         mutations: [

@@ -1,4 +1,10 @@
-import { ColonnadeError, type Outline, type PillarContext, readOutline } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  durationMs,
+  type Outline,
+  type PillarContext,
+  readOutline,
+} from '@colonnade/contracts';
 import { canonicalText, type Value } from '@colonnade/value';
 import {
   type Found,
@@ -11,6 +17,8 @@ import {
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
 import { holdsEverywhere, requireOn } from '../../auth/rights.ts';
+
+const HOUR_MS = 3_600_000;
 
 /**
  * Whoever chooses the place of a secret chooses its readers. So an editor may change a port, but cannot put a password
@@ -69,6 +77,10 @@ function requireTargets(principal: Principal, found: Found): void {
   const { tag, marker } = found;
   if (isCertificate(found) && !holdsEverywhere(principal, 'secret:reveal'))
     throw forbidden(`for the whole estate, to write the certificate at ${showField(found)}`);
+  // Each rotation adds a version, an event and a run of hooks for every minion.
+  const isFrequent = tag === '!generate' && durationMs(String(recipeOf(marker).every)) < HOUR_MS;
+  if (isFrequent && !holdsEverywhere(principal, 'secret:reveal'))
+    throw forbidden(`for the whole estate, to rotate ${showField(found)} more often than once an hour`);
   if (tag !== '!secret-ref' && tag !== '!secret-text') return;
   const target = referencesOf(marker).find(
     ({ name }) => name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name),
