@@ -218,6 +218,30 @@ test('each minion has its own value, which is rotated, moved and deleted with it
   assert.equal((await trySend('GET', `/pillars/${own?.pid}`)).status, 404);
 });
 
+test('a move keeps a value that only the new master has, and an overridden value is not rotated', async () => {
+  const pillar = await share('late', generate({ type: 'password', per: 'minion' }), ['l-2', 'l-3']);
+  const before = [await received('l-2', 'late'), await received('l-3', 'late')];
+  const override = await write.pillar(
+    { tgt_type: 'minion', master: 'east', minion_id: 'l-2' },
+    'late',
+    'mine',
+  );
+  const generatedOf = async (id: string, master?: string) =>
+    (await ownPillars(id, master)).find(({ name }) => name.startsWith('generated/'));
+  const held = await generatedOf('l-2');
+  await send('POST', `${pillar}/rotate`, {});
+  await waitFor('the rotation', async () => (await received('l-3', 'late')) !== before[1]);
+  assert.deepEqual(await generatedOf('l-2'), held);
+  await write.remove(override.pid);
+
+  await write.minion('east', 'l-1', []);
+  await write.minion('west', 'l-1', ['late']);
+  await received('l-1', 'late', 'west');
+  await write.minion('west', 'l-1', []);
+  await send('POST', '/masters/east/minions/l-1/move', { master: 'west' });
+  assert.ok(await generatedOf('l-1', 'west'));
+});
+
 test('the worker makes the values of imported minions, but none for an overridden recipe', async () => {
   await share('probe', generate({ type: 'password', per: 'minion' }), []);
   const records = [

@@ -37,6 +37,19 @@ export function testOutlines(cli: () => Cli): void {
     await refused('pillar set kept --value 1', 5, /give --field/u);
     await refused('pillar set kept --as yaml', 2, /drop the secret at password: add --yes/u, '{a: !text b}');
     await refused('pillar set kept --as yaml --yes', 2, /at a:0 is empty.*!sealed ID/u, 'a:\n- !secret\n');
+    await refused(
+      'pillar set kept --as yaml --yes',
+      5,
+      /password is a secret field/u,
+      '{a: !text b, password: x}',
+    );
+    await create('piped', '{6379: a}');
+    await refused(
+      'pillar set piped --as json',
+      5,
+      /would become ordinary keys/u,
+      await run('pillar get piped --value-only'),
+    );
     await refused('pillar replace kept', 5, /--field password/u, 'x');
     await refused('pillar replace kept --field port', 5, /no secret field/u, 'x');
     await refused('pillar replace kept --field password --as json', 7, /holds one text/u, 'null');

@@ -17,6 +17,7 @@ for (const [what, names, place, message] of [
   ['an id under another master', undefined, at('west', 'web.example'), /does not allow/u],
   ['an id in a shared place', ['web.example'], { pillarenv: 'base' }, /does not allow/u],
   ['a name that only contains an allowed one', ['a.svc.example.org'], at('lab', 'a'), /does not allow/u],
+  ['an id that only `names` allows', undefined, at('west', 'shop.svc.example'), /does not allow/u],
   ['an id that is a wildcard', undefined, at('lab', '*.example'), /wildcard/u],
   ['no name', undefined, { pillarenv: 'base' }, /needs names/u],
 ] as const)
