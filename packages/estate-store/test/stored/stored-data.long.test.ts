@@ -60,7 +60,9 @@ function rowsOf(file: string): Record<string, string[]> {
 }
 
 function withoutAdditions(sql: string): string {
-  const columns = Object.values(ADDITIONS).flatMap((addition) => addition.split(' ADD COLUMN ').slice(1));
+  const columns = Object.values(ADDITIONS).flatMap(
+    (addition) => / ADD COLUMN ([^;]+)/u.exec(addition)?.[1] ?? [],
+  );
   return columns.reduce((rest, column) => rest.replace(`, ${column}`, ''), sql);
 }
 
