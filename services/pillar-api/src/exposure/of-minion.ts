@@ -1,4 +1,4 @@
-import { ColonnadeError, minionEnv, readOutline } from '@colonnade/contracts';
+import { ColonnadeError, collectionEnv, LIMITS, minionEnv, readOutline } from '@colonnade/contracts';
 import type {
   CollectionRecord,
   EstateStore,
@@ -11,7 +11,10 @@ import { everyRow } from '../estate/estate.ts';
 import type { Found } from './of-user.ts';
 import { secretsOf, type Why } from './secrets.ts';
 
-type Store = Pick<EstateStore, 'readStates' | 'listPillars' | 'listTasks'>;
+type Store = Pick<
+  EstateStore,
+  'readStates' | 'listPillars' | 'listTasks' | 'readScopeHistory' | 'listVersions'
+>;
 type Asked = { master: string; id: string; collections: readonly string[] };
 
 /** The ticks in which something held, without `until`. A span without end still holds. */
@@ -20,7 +23,7 @@ type Span = { from: number; until: number };
 type Reached = Map<string, boolean>;
 
 /**
- * The secrets of all scopes that a minion has or had, also overridden ones.
+ * The secrets of all scopes that a minion has or had, also overridden ones, and those that once stood there.
  * @throws ColonnadeError `not_found` for an unknown master | `unprocessable` for an unknown collection
  */
 export async function findForMinion(store: Store, asked: Asked): Promise<Found> {
@@ -66,13 +69,59 @@ export async function findForMinion(store: Store, asked: Asked): Promise<Found> 
     for await (const pillar of everyRow((page) => store.listPillars(filter, page)))
       if (pillar.isSecret) pillars.set(pillar, isPresent ? 'scope' : 'former-scope');
   }
-  const findings = [...delivered(pillars)].flatMap(([pillar, why]) =>
+  const pillarenvs = new Set(envs.keys());
+  for (const id of tree.reached.keys()) {
+    pillarenvs.add(collectionEnv(id));
+    for (const { record } of await tree.statesOf(id)) pillarenvs.add(collectionEnv(id, record.owner));
+  }
+  const past = await readPast(store, pillarenvs);
+  const findings = withEarlier(pillars, past).flatMap(([pillar, why]) =>
     secretsOf(pillar).map((secret) => ({ pillar, secret, why: [why] })),
   );
   const known = states[0]
     ? `Its memberships are known from clock ${states[0].record.tick} on.`
     : 'Its memberships are not known.';
-  return { findings, limits: [known, ...gapsOf('the minion', states), ...tree.gaps], next: undefined };
+  const limits = [known, ...gapsOf('the minion', states), ...tree.gaps, ...past.limits];
+  return { findings, limits, next: undefined };
+}
+
+type Past = {
+  /** The versions that stood in the scopes, of pillars that have changed and ever were secret. */
+  stood: PillarRecord[];
+  /** Those pillars as they are now, by pid. Undefined: it is deleted. */
+  now: Map<string, PillarRecord | undefined>;
+  limits: string[];
+};
+
+async function readPast(store: Store, pillarenvs: ReadonlySet<string>): Promise<Past> {
+  const past: Past = { stood: [], now: new Map(), limits: [] };
+  for (const pillarenv of pillarenvs) {
+    const { marks } = await store.readScopeHistory(pillarenv, {
+      pids: undefined,
+      limit: LIMITS.scopeVersions,
+    });
+    if (marks === undefined)
+      past.limits.push(`The history of ${pillarenv} is too long, so only its present pillars count.`);
+    for (const [pid, own] of Map.groupBy(marks ?? [], (mark) => mark.pid)) {
+      if (past.now.has(pid) || own.length === 1 || !own.some(({ isSecret }) => isSecret)) continue;
+      const versions = await store.listVersions(pid);
+      for (const version of versions) if (pillarenvs.has(version.pillarenv)) past.stood.push(version);
+      past.now.set(pid, versions.at(-1)?.op === 'delete' ? undefined : versions.at(-1));
+    }
+  }
+  return past;
+}
+
+/** What the scopes deliver, and the pillars that they delivered before a move, a hiding, or the end of a reference. */
+function withEarlier(present: ReadonlyMap<PillarRecord, Why>, past: Past): [PillarRecord, Why][] {
+  const found = new Map([...delivered(present)].map((entry) => [entry[0].pid, entry]));
+  const ever = new Map([...present, ...past.stood.map((version) => [version, 'former-scope'] as const)]);
+  for (const [version, why] of delivered(ever)) {
+    const pillar = past.now.has(version.pid) ? past.now.get(version.pid) : version;
+    if (pillar === undefined || found.has(pillar.pid)) continue;
+    found.set(pillar.pid, [pillar, why === 'referred' ? why : 'former-scope']);
+  }
+  return [...found.values()];
 }
 
 const EVER_BEFORE: Span = { from: 0, until: Number.MAX_SAFE_INTEGER };

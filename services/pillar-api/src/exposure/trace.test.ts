@@ -61,6 +61,23 @@ const CASES: Record<string, [Partial<PillarVersion>[], string, Reveal?]> = {
   'fields inherit from a whole secret': [[{ ...whole('1'), ...ADA }, fields({ a: A })], 'a wrote'],
   'splitting a whole secret reveals it': [[whole('1'), { ...fields({ a: A }), ...ADA }], 'a wrote,revealed'],
   'a purge hides where a field came from': [[PURGED, fields({ a: A })], 'a purged'],
+  'a field was unsealed, and that was undone': [
+    [
+      fields({ a: A, b: B }),
+      { value: { a: 'text' }, isSecret: false },
+      { ...fields({ a: A, b: B }), op: 'restore' },
+    ],
+    'a was-plain',
+  ],
+  'a restore brings back a whole secret that was unsealed': [
+    [whole('1'), { ...PURGED, isSecret: false }, whole('2'), { ...whole('1'), op: 'restore' }],
+    ' was-plain',
+  ],
+  'a reveal outlasts several purged versions': [
+    [PURGED, PURGED, fields({ a: A })],
+    'a purged,revealed',
+    { atMs: 0, clock: 1 },
+  ],
   'a deleted pillar has no present value': [
     [
       { ...whole('1'), ...ADA },

@@ -1,5 +1,6 @@
-import { isWholeSecret } from '@colonnade/contracts';
+import { isWholeSecret, readOutline } from '@colonnade/contracts';
 import type { PillarVersion } from '@colonnade/estate-store';
+import { findField, markersIn, outlineOf, parsePath } from '@colonnade/value/outline';
 import { type Finding, type Secret, secretsOf, type Why } from './secrets.ts';
 
 /** Follows the secrets of one pillar through its versions. No I/O, and no plaintext. */
@@ -37,13 +38,16 @@ export function traceUser(
       if (isShown) whole.add('revealed');
       continue;
     }
+    // A restore brings the same plaintext back as a secret.
+    if (before && isWholeSecret(before) && !version.isSecret) whole.add('was-plain');
+    for (const id of unsealedIds(before, version)) fields.get(id)?.add('was-plain');
+    // Nobody can tell which fields the purged versions had.
+    const wasShown = before?.purged === true && [...wholes.values()].some((known) => known.has('revealed'));
     for (const { ids, isGenerated } of secretsOf(version)) {
       for (const id of ids) {
         const known =
           fields.get(id) ?? new Set(isGenerated ? [] : [...wrote, ...inherited(before, whole, wrote)]);
         fields.set(id, known);
-        // Nobody can tell which fields a purged version had.
-        const wasShown = before?.purged === true && before.isSecret && whole.has('revealed');
         if (isShown || wasShown || revealedIds.has(id)) known.add('revealed');
       }
     }
@@ -53,6 +57,16 @@ export function traceUser(
   return secretsOf(pillar)
     .map((secret) => ({ pillar, secret, why: [...whyOf(secret)] }))
     .filter(({ why }) => why.length > 0);
+}
+
+/** The secret fields in whose place a version has a plain value. */
+function unsealedIds(before: PillarVersion | undefined, version: PillarVersion): string[] {
+  if (before === undefined || version.purged) return [];
+  const outline = readOutline(version.value)?.value ?? outlineOf(version.value);
+  return secretsOf(before).flatMap(({ field, ids }) => {
+    const now = findField(outline, parsePath(field));
+    return now === undefined || markersIn(now.value).length > 0 ? [] : ids;
+  });
 }
 
 /** If that version is removed, the oldest one that is kept may still hold the same secrets. */
