@@ -17,6 +17,12 @@ MERGER_CODES = (
 ).split()
 
 
+def marked_reply(entry, pillar, names):
+    error = {"code": "bad_request", "message": "update the module"}
+    marked = {"clock": 42, "names": names, "pillar": pillar}
+    return json.dumps({"error": error, "id": entry, "marked": marked, "ok": False, "v": 1})
+
+
 class Answers(ModuleCase):
     def merger(self, behave):
         merger = FakeMerger(self.redis.connection(), MASTER, behave)
@@ -40,6 +46,28 @@ class Answers(ModuleCase):
         self.assertEqual(answer, pillar)
         self.assertIs(type(answer["f"]), float)
         self.assertIs(type(answer["i"]), int)
+
+    def test_number_keys_bytes_and_large_integers_arrive_in_the_names_that_are_marked(self):
+        outline = {"!int 6379": [{"!binary": "i/8AAQ=="}], "6379": {"!int": str(2**64 - 1)}, "!!int": {"!int -1": 1.0}}
+        self.merger(lambda request, entry: marked_reply(entry, {"redis": outline, "literal": outline}, ["redis"]))
+        # More often than the breaker allows failures.
+        for _ in range(2):
+            answer = self.compile(breaker={"failures": 1, "cooldown_ms": 60_000})
+        redis = {6379: [b"\x8b\xff\x00\x01"], "6379": 2**64 - 1, "!int": {-1: 1.0}}
+        self.assertEqual(repr(answer["redis"]), repr(redis))
+        self.assertEqual((answer["literal"], answer["colonnade"]["clock"]), (outline, 42))
+
+    def test_an_unknown_marker_is_an_error(self):
+        outlines = [
+            *({"!date": TOKEN}, {"!sealed": TOKEN}, {"!int x": 1}, {"!int 01": 1}, {"!int": 5}, {"!int": str(2**64)}),
+            *({"!binary": "*"}, {"!binary": "é"}, {"!binary": "AA==", "more": 1}),
+        ]
+        cases = [*(({"x": [one]}, ["x"]) for one in outlines), ({}, ["x"]), ({"x": 1}, "x"), ([], []), (None, [])]
+        asked = iter(cases)
+        self.merger(lambda request, entry: marked_reply(entry, *next(asked)))
+        for case in cases:
+            with self.subTest(case):
+                self.refuse("COLONNADE_BAD_REPLY")
 
     def test_the_request_is_what_the_bridge_expects(self):
         merger = self.merger(lambda request, entry: {})

@@ -4,6 +4,8 @@ import importlib.util
 import pathlib
 import unittest
 
+from colonnade_salt.lib.masking import MASK, mask_fields
+
 FILE = pathlib.Path(__file__).parent.parent / "colonnade_salt" / "output" / "colonnade.py"
 
 
@@ -57,6 +59,11 @@ class Output(unittest.TestCase):
     def test_an_explanation_is_a_tree(self):
         self.assertEqual(load().output(FOUND), TREE)
 
+    def test_number_keys_bytes_and_masked_fields_show_as_what_they_are(self):
+        key = {"value": {80: [b"\x8b\xff"], "80": MASK}, "from": ["colonnade"]}
+        line = load().output({**FOUND, "keys": {"x": key}}).splitlines()[1]
+        self.assertEqual(line, '└─ x = {80: [!!binary i/8=], "80": *******}')
+
     def test_errors_and_notes_come_first(self):
         found = {**FOUND, "keys": {}, "errors": ["COLONNADE_TIMEOUT"], "note": "run it again"}
         lines = load().output(found).splitlines()
@@ -65,6 +72,31 @@ class Output(unittest.TestCase):
     def test_what_is_no_explanation_is_shown_as_it_is(self):
         self.assertEqual(load().output("Colonnade has no minion"), "Colonnade has no minion")
         self.assertEqual(load().output({"a": [1]}), '{\n    "a": [\n        1\n    ]\n}')
+
+
+def fields_of(values):
+    return [{"path": path, "value": value} for path, value in values.items()]
+
+
+class Masks(unittest.TestCase):
+    def test_only_secret_fields_are_masked(self):
+        ours = {80: b"\0", "80": "s1", "a:b": [{"user": "u", "pw": "s2"}], "tls": {"key": "s3", "cert": "c"}, "e": {}}
+        told = {"80": {"!binary": "AA=="}, "'80'": MASK, r"a\:b:0:user": "u", r"a\:b:0:pw": MASK, "e": {}}
+        fields = fields_of({**told, "tls": {"key": MASK, "cert": "c"}})
+        masked = {**ours, "80": MASK, "a:b": [{"user": "u", "pw": MASK}], "tls": {"key": MASK, "cert": "c"}}
+        self.assertEqual(mask_fields({"of_sls": 1, **ours}, ours, fields), {"of_sls": 1, **masked})
+
+    def test_what_pillar_api_does_not_show_is_masked(self):
+        for ours, told, masked in (
+            ({"a": "secret"}, {"": MASK}, MASK),
+            ({"a": "secret", "b": 1}, {"a": "plain by now", "b": 1}, {"a": MASK, "b": 1}),
+            ({"a": {"secret key": 1}}, {"a:b": 1}, {"a": MASK}),
+            ({"a": {"secret key": 1}}, {"a": {"b": 1}}, {"a": MASK}),
+            (["secret", "plain"], {"0": "plain", "1": MASK}, [MASK, MASK]),
+            ({"a": "secret"}, {"a": {"!new": "secret"}}, MASK),
+            ({"a": "secret"}, {}, MASK),
+        ):
+            self.assertEqual(mask_fields(ours, ours, fields_of(told)), masked)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import time
 from .connection import connected
 from .errors import ColonnadeError
 from .options import is_text
+from .outline import from_outline
 from .redis_client import translate
 
 log = logging.getLogger(__name__)
@@ -104,6 +105,9 @@ def _check_reply(data, entry):
         raise ColonnadeError("bad_reply", f"the reply to request {entry} is not JSON") from None
     if not isinstance(reply, dict) or reply.get("id") != entry or reply.get("v") != 1:
         raise ColonnadeError("bad_reply", f"the reply to request {entry} is not a reply to it")
+    if reply.get("ok") is False and "marked" in reply:
+        # Its error is for modules that know no markers.
+        reply = _unmarked(reply["marked"], entry)
     if reply.get("ok") is False:
         raise _refusal(reply.get("error"), entry)
     pillar, clock = reply.get("pillar"), reply.get("clock")
@@ -112,6 +116,19 @@ def _check_reply(data, entry):
     if "_errors" in pillar:
         raise ColonnadeError("bad_reply", "a pillar must not be named _errors")
     return reply
+
+
+def _unmarked(marked, entry):
+    """The good reply that ``marked`` stands for. Only the values of its ``names`` are outlines."""
+    try:
+        pillar, names = marked["pillar"], marked["names"]
+        if not isinstance(names, list):
+            raise TypeError
+        values = {name: from_outline(pillar[name]) for name in names}
+        return {"ok": True, "clock": marked["clock"], "pillar": {**pillar, **values}}
+    except (KeyError, TypeError, ValueError, RecursionError):
+        why = f"the reply to request {entry} has a marker that this module cannot read: update the module"
+        raise ColonnadeError("bad_reply", why) from None
 
 
 def _refusal(error, entry):

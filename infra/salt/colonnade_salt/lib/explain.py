@@ -10,10 +10,9 @@ import salt.pillar
 import salt.utils.minions
 
 from .api import ApiError, call_api
+from .masking import MASK, mask_fields
 from .options import MARKER, read_secret, required_options
 from .pillar import environments
-
-MASK = "*******"
 
 
 def explain_pillar(opts, minion, pillarenv, saltenv, key):
@@ -118,6 +117,8 @@ def _explain_key(name, parts, scope):
     # A key of Colonnade that pillar-api did not explain may be a secret made a moment ago.
     secret = "colonnade" in sources and (scope is None or scope.get("is_secret") is not False)
     entry = {"value": MASK if secret else value, "from": sources or ["unknown"]}
+    if secret and scope is not None and "fields" in scope:
+        entry["value"] = mask_fields(value, parts["colonnade"][name], scope["fields"])
     if len(sources) > 1:
         entry["merged"] = _explain_merge(name, value, parts, sources)
     if scope is not None and "colonnade" in sources:

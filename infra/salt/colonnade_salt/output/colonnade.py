@@ -1,5 +1,6 @@
 """Outputter: what the runner ``colonnade.explain`` found, as a tree. ``--out=json`` and the like show its data instead."""
 
+import base64
 import json
 
 
@@ -23,6 +24,13 @@ def _branches(items):
 
 
 def _value(value):
+    """JSON, but with bare number keys and masks, and with bytes as in YAML."""
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{_value(key)}: {_value(item)}" for key, item in value.items()) + "}"
+    if isinstance(value, list):
+        return f"[{', '.join(map(_value, value))}]"
+    if isinstance(value, bytes):
+        return f"!!binary {base64.b64encode(value).decode()}"
     return value if value == "*******" else json.dumps(value, ensure_ascii=False, default=str)
 
 
