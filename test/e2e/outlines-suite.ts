@@ -246,6 +246,11 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.deepEqual((await received()).lives, { ...expected, port: 3 });
     const replaced = await bulk('/import?replace_secrets=true', typed('!secret other-text'));
     assert.doesNotMatch(replaced.text, /other-text/u);
+    // A secret may equal a value that stays plain, but not one that the import would have to purge.
+    const likePort = typed("!secret '3'");
+    const again = (text: string) => bulk('/import?replace_secrets=true&dry_run=true', text);
+    assert.match((await again(likePort)).text, /"acceptable":true/u);
+    assert.match((await again(likePort.replace('port: 3', 'port: 4'))).text, /is plain in the estate/u);
 
     await world.api.call('POST', '/keys/pillars/rotate');
     const bar = async () => {

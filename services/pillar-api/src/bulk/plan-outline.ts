@@ -19,10 +19,11 @@ import {
   outlineOf,
   plainOf,
   sealedIn,
+  writePath,
 } from '@colonnade/value/outline';
-import { checkSent, planOutline, requireOutlinePlace } from '../secrets/outlines/plan.ts';
+import { checkSent, type OutlinePlan, planOutline, requireOutlinePlace } from '../secrets/outlines/plan.ts';
 import { requireOutlineRights } from '../secrets/outlines/rights.ts';
-import { wasPlain } from '../secrets/outlines/write.ts';
+import { readableIn, wasPlain } from '../secrets/outlines/write.ts';
 import { checkOpenValue, isSealedValue } from '../secrets/pillar-value.ts';
 import { type Of, type Planned, type Planning, refuse } from './planned.ts';
 
@@ -70,7 +71,7 @@ export async function planOutlineRecord(
       'outline: it replaces or removes a stored secret field; keep that field, or allow replace_secrets';
     throw new ColonnadeError('secret_immutable', why, { field: 'outline' });
   }
-  if (wasPlain(plan.set, found))
+  if (wasPlain(newlySecret(plan, before?.value ?? null), found))
     throw refuse(
       'outline',
       'a new secret field is plain in the estate; an import cannot purge that, so seal the field first',
@@ -99,6 +100,15 @@ export async function planOutlineRecord(
     ...(enc !== undefined && { verify: context }),
   };
   return { value: joinOutline(stored ?? NOT_SEALED, outline), isSecret: true, details };
+}
+
+/** Leaves out a field that was secret before, and equals a value that stays plain. No purge would hide that value. */
+function newlySecret({ outline, set }: OutlinePlan, before: Value): OutlinePlan['set'] {
+  const wasSealed = new Set(sealedIn(before).map(({ path }) => writePath(path)));
+  const replacing = sealedIn(outline).filter(({ path }) => wasSealed.has(writePath(path)));
+  const ids = new Set(replacing.map(({ id }) => id));
+  const staysPlain = readableIn(outline);
+  return set.filter((field) => !(ids.has(field.id) && staysPlain(field)));
 }
 
 function readRecord({ outline, value, is_secret: isSecret }: Of<'pillar'>): { sent: Value; enc?: Value } {

@@ -92,8 +92,13 @@ async function requireAuthorities(kms: Pick<Kms, 'listAuthorities'>, names: read
 /** Whether a new secret equals a plain value of the last version. */
 export function wasPlain(set: OutlinePlan['set'], stored: Stored | undefined): boolean {
   if (stored === undefined || set.length === 0 || isWholeSecret(stored)) return false;
-  const readable = new Set(scalarsOf(readOutline(stored.value)?.value ?? outlineOf(stored.value)));
-  return set.some(({ value }) => readable.has(textOf(value)));
+  return set.some(readableIn(readOutline(stored.value)?.value ?? outlineOf(stored.value)));
+}
+
+/** A test of whether a secret field equals a plain value of this outline. */
+export function readableIn(outline: Value): (field: { value: Value }) => boolean {
+  const readable = new Set(scalarsOf(outline));
+  return ({ value }) => readable.has(textOf(value));
 }
 
 function scalarsOf(outline: Value): string[] {
