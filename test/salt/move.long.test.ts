@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { appendFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { orderedText } from '@colonnade/value';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { type Salt, startSalt } from '../support/salt.ts';
+import { fromPlain, orderedText, toPlain } from '@colonnade/value';
+import { type Salt, type SaltVersion, startSalt } from '../support/salt.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { reasonToSkip } from './full-stack.ts';
 
-const version = isSoakTest ? '3007' : '3008';
+const version = (/move-(\d+)\.soak/u.exec(process.argv[1] ?? '')?.[1] ?? '3008') as SaltVersion;
 
 /** Grains by minion. These minions run only during a call, so the export finds their grains in the master's cache. */
 const MINIONS = {
@@ -20,18 +20,20 @@ const MINIONS = {
 };
 const RUNNING = 'mail-1';
 const OTHER_SOURCE = { cmd_json: `echo '{"rack": "r7", "place": "unknown"}'` };
-const SECRETS = /hash-of-the-operator|password-of-the-shop|opened-by-gpg/u;
+const SECRETS = /hash-of-the-operator|password-of-the-shop|opened-by-gpg|only-of-ann|in-the-vault|i\/8AAQ/u;
 
 type Report = {
   summary: string;
   problems?: string[];
   warnings: string[];
   collections: object;
-  secrets: object;
+  secrets: Record<string, string>;
+  shared: Record<string, string>;
 };
 
 let world: TestStack;
 let salt: Salt;
+let itemsFromFiles: string;
 const highstates = new Map<string, string>();
 
 const fileOf = (...parts: string[]) => path.join(salt.dir, ...parts);
@@ -65,17 +67,53 @@ async function run(command: 'export' | 'compare', ...args: string[]) {
   return { ...(value as Report), code, text };
 }
 
-const inKeyring = (program: string, args: string[], input = '') =>
+const inKeyring = (program: string, args: string[], input: string | Buffer = '') =>
   execFileSync(program, ['--homedir', fileOf('etc', 'gpgkeys'), ...args], {
     input,
     stdio: 'pipe',
   }).toString();
 
+const encrypted = (plain: string | Buffer) =>
+  JSON.stringify(inKeyring('gpg', ['--armor', '--encrypt', '-r', 'master'], plain));
+
+/** What the running minion gets, as Python writes it. */
+async function itemsOfRunning(): Promise<string> {
+  const { code, text } = await salt.salt('--out=pprint', 'pillar.items');
+  assert.equal(code, 0, text);
+  return text.replace(/'colonnade': \{[^}]*\},\s*/u, '');
+}
+
+/** Secrets among plain fields, a file that is encrypted as a whole, and what JSON lacks. */
+async function addFilesOfRunning(): Promise<void> {
+  const relay = `#!yaml|gpg
+relay:
+  port: 25
+  login: ${encrypted('opened-by-gpg')}
+  accounts:
+    - {name: ann, word: ${encrypted('only-of-ann')}}
+    - {name: bob, word: ${encrypted('bob')}}
+  keystore: ${encrypted(Buffer.from('8bff0001', 'hex'))}
+redis: {6379: {maxmemory: 1gb}, '6379': text, '!mask': 18446744073709551615}
+`;
+  await writeFile(fileOf('pillars', 'relay.sls'), relay);
+  const vault = JSON.parse(encrypted('vault: {a: in-the-vault}\nslots: {1: in-the-vault}'));
+  await writeFile(fileOf('pillars', 'vault.sls'), `#!gpg|yaml\n${vault}`);
+  await appendFile(fileOf('pillars', 'top.sls'), "  'mail-*': [relay, vault]\n");
+}
+
+/** Gives the running minion a pillar of its own, until the result is disposed of. */
+async function giveRunning(name: string, outline: object): Promise<AsyncDisposable> {
+  const body = fromPlain({ tgt_type: 'minion', master: 'm1', minion_id: RUNNING, name, outline });
+  const { value = null } = await world.api.call('POST', '/pillars?force=true', body);
+  const { pid } = toPlain(value) as { pid: string };
+  return { [Symbol.asyncDispose]: async () => void (await writeEstate(world.api).remove(pid)) };
+}
+
 /** Ciphertext under harmless names: in an SLS, in an import, below the key of an include, and for `decrypt_pillar`. */
 async function addEncryptedFiles(): Promise<void> {
   await mkdir(fileOf('etc', 'gpgkeys'), { mode: 0o700 });
   inKeyring('gpg', ['--batch', '--passphrase', '', '--quick-generate-key', 'master', 'future-default']);
-  const text = JSON.stringify(inKeyring('gpg', ['--armor', '--encrypt', '-r', 'master'], 'opened-by-gpg'));
+  const text = encrypted('opened-by-gpg');
   const files = {
     'licence.sls': `#!yaml|gpg\nlicence: ${text}`,
     'postgres/direct.sls': `#!yaml|gpg\ndirect: ${text}`,
@@ -137,9 +175,12 @@ describe(`a pillar tree moves from Salt ${version}`, {
   test('what cannot move as it is stops the import, with what to do', async () => {
     const file = fileOf('pillars', 'dmz.sls');
     const original = await readFile(file, 'utf8');
-    await writeFile(file, `${original}listen: {80: http}\nnonce: {{ salt['random.rand_int'](1, 10**15) }}\n`);
+    await writeFile(
+      file,
+      `${original}listen: {80: {rate: .inf}}\nnonce: {{ salt['random.rand_int'](1, 10**15) }}\n`,
+    );
     for (const [keep, problem] of [
-      ['nothing', /web-2: listen has a key that is not text.*keep=listen/u],
+      ['nothing', /web-2: \S+\/dmz\.sls: listen:80:rate is infinite.*keep=listen/u],
       ['listen', /nonce changes with each rendering/u],
       ['listen,nonce', /add site to the option inventory_grains/u],
     ] as const) {
@@ -188,11 +229,32 @@ describe(`a pillar tree moves from Salt ${version}`, {
   });
 
   test('one command imports, seals the secrets and compares every minion', async () => {
-    const { code, text, summary } = await run('export', 'apply=True');
+    await addFilesOfRunning();
+    itemsFromFiles = await itemsOfRunning();
+    const { code, text, summary, secrets, shared } = await run('export', 'apply=True');
     assert.equal(code, 0, text);
+    assert.equal(secrets.vault, 'its file is encrypted as a whole');
+    assert.match(String(secrets.slots), /number keys.*its keys stay readable/u);
+    assert.equal(
+      shared['shared/direct'],
+      'in collection m1.00-shared, for 5 places: direct, imported:one, included:licence, late, relay:login',
+    );
     assert.match(summary, /All 5 minions get the same/u);
     assert.match(text, /rendered 5 of 5 minions/u);
     assert.doesNotMatch(await stored('/explain?master=m1&minion_id=db-1'), SECRETS);
+  });
+
+  test('a second export replaces secrets only if it may', async () => {
+    const refused = await run('export', 'cached=True', 'apply=True');
+    assert.match(String(refused.problems), /relay: .*allow replace_secrets/u, refused.text);
+    const { summary, shared, text } = await run(
+      'export',
+      'cached=True',
+      'apply=True',
+      'replace_secrets=True',
+    );
+    assert.match(summary, /All 5 minions get the same/u, text);
+    assert.deepEqual(Object.keys(shared).sort(), ['shared/direct', 'shared/users/operator/password']);
   });
 
   test('the comparison finds a value that differs', async () => {
@@ -217,6 +279,54 @@ describe(`a pillar tree moves from Salt ${version}`, {
     const { local } = JSON.parse(await firstPillarOf('db-1', MINIONS['db-1']));
     const opened = [local.direct, local.imported.one, local.included.licence, local.late];
     assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
+  });
+
+  test("pillar.items is what it was, with Python's types", async () => {
+    for (const part of ["b'\\x8b\\xff\\x00\\x01'", "6379: {'maxmemory'", "'!mask': 18446744073709551615"])
+      assert.ok(itemsFromFiles.includes(part), itemsFromFiles);
+    assert.equal(await itemsOfRunning(), itemsFromFiles);
+  });
+
+  test('explain masks only the secret fields, and a repeated password exists once', async () => {
+    const colonnade = { ...(await readConfig('master')).colonnade, api_token_file: fileOf('secrets', 'api') };
+    await configureMaster({ colonnade });
+    const { text } = await salt.saltRun('--out=colonnade', 'colonnade.explain', RUNNING);
+    assert.doesNotMatch(text, SECRETS);
+    for (const line of [
+      'relay = {"port": 25, "login": *******, "accounts": [{"name": "ann", "word": *******}, {"name": "bob", "word": *******}], "keystore": *******}',
+      'redis = {6379: {"maxmemory": "1gb"}, "6379": "text", "!mask": 18446744073709551615}',
+      'slots = {1: *******}',
+      'vault = *******',
+    ])
+      assert.ok(text.includes(`─ ${line}\n`), text);
+    const { value = null } = await world.api.call('POST', '/pillars/search', {});
+    assert.equal(orderedText(value).match(/\{"!secret-ref":"shared\/direct"\}/gu)?.length, 5);
+  });
+
+  test('a reference that was broken by force makes state.apply refuse', async () => {
+    await writeFile(fileOf('states', 'nothing.sls'), 'nothing: test.nop');
+    await using _ = await giveRunning('broken', { '!ref': 'nowhere' });
+    const { text } = await salt.salt('state.apply', 'nothing');
+    assert.match(text, /Pillar failed to render.*COLONNADE_BAD_REQUEST/su);
+    assert.doesNotMatch(text, /"result"/u);
+  });
+
+  test('a generated SSH key and a certificate arrive', async () => {
+    await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*'] });
+    await using _ = await giveRunning('made', {
+      ssh: { '!generate': { type: 'ssh-key' } },
+      tls: { '!generate': { type: 'certificate', per: 'minion', ca: 'internal' } },
+    });
+    const { value, text } = await salt.salt('pillar.items');
+    type Made = { ssh: { private: string; public: string }; tls: { key: string; cert: string } };
+    const { ssh, tls } = (value as Record<string, { made?: Made }>)[RUNNING]?.made ?? assert.fail(text);
+    await writeFile(fileOf('id_ed25519'), ssh.private, { mode: 0o600 });
+    const [, derived] = execFileSync('ssh-keygen', ['-y', '-f', fileOf('id_ed25519')])
+      .toString()
+      .split(/\s/u);
+    assert.equal(ssh.public.split(/\s/u)[1], derived);
+    const certificate = new X509Certificate(tls.cert);
+    assert.ok(certificate.checkHost(RUNNING) && certificate.checkPrivateKey(createPrivateKey(tls.key)));
   });
 
   test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {

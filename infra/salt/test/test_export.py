@@ -3,12 +3,17 @@
 import functools
 import json
 import random
+import re
 import types
 import unittest
 
 from colonnade_salt.lib.export import rules
 from colonnade_salt.lib.export.plan import Plan
-from colonnade_salt.lib.export.values import find_secrets, merge, text_of
+from colonnade_salt.lib.export.secret_fields import Pillar
+from colonnade_salt.lib.export.shared_secrets import share_secrets
+from colonnade_salt.lib.export.stored import Stored, stored_of
+from colonnade_salt.lib.export.values import field_id, find_secrets, merge, text_of
+from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
 
 GRAINS = {
     "web1": {"os": "Debian", "roles": ["app", "cache"], "rack": {"row": 4}},
@@ -79,7 +84,7 @@ class Plans(unittest.TestCase):
 
         def value(depth=2):
             if depth == 0 or dice.random() < 0.2:
-                return dice.choice([1, 1.0, True, None, [1], [2, 2]])
+                return dice.choice([1, 1.0, True, None, [1], [2, 2], {"!binary": "AA=="}, {"!int": str(2**63)}])
             return {key: value(depth - 1) for key in dice.sample("abc", dice.randint(0, 3))}
 
         for _ in range(500):
@@ -97,4 +102,91 @@ class Plans(unittest.TestCase):
 
     def test_what_looks_like_a_secret(self):
         value = {"db": [{"Password": 1234}], "url": "redis://:pw@host", "UsePassword": "no", "keyboard": "de"}
-        self.assertEqual(list(find_secrets(value, ("x",))), [("x", "db", "Password"), ("x", "url")])
+        self.assertEqual(list(dict(find_secrets(value, ("x",))).values()), [("x", "db", "Password"), ("x", "url")])
+
+
+class Outlines(unittest.TestCase):
+    def test_a_value_comes_back_with_its_types(self):
+        value = {6379: [b"\x8b\xff"], "6379": 2**64 - 1, "!binary": {"!int 5": -(2**63)}, "!": [1.0, True, None]}
+        self.assertEqual(repr(from_outline(json.loads(text_of(to_outline(value))))), repr(value))
+
+    def test_what_cannot_move_is_refused_with_its_path_and_cause(self):
+        for value, message in (
+            ({80: [float("inf")]}, "x:80:0 is infinite"),
+            ({"80": 2**64}, "x:'80' is an integer outside"),
+            ({"a:b": {True: 1}}, r"x:a\:b has a key that is a boolean"),
+            ({None: 1}, "x has a key that is null"),
+            ({"a": {1}}, "x:a has the type set"),
+        ):
+            with self.subTest(message), self.assertRaisesRegex(NoOutline, f"^{re.escape(message)}"):
+                to_outline(value, ("x",))
+
+
+LONG = "a long password"
+SEALED = {"!sealed": "0123456789ab"}
+SHARED, WEB, DB = ("collection", "m.00-shared"), ("collection", "web"), ("minion", "db1")
+
+
+def marked(value, scope=WEB, decrypted=(), stored=None, joins_lists=False, secrets=(), plain=()):
+    """The pillar ``x``. ``decrypted``: pairs of a path and a value. ``stored``: as pillar-api shows it."""
+    record = {"tgt_type": scope[0], f"{scope[0]}_id": scope[1], "master": "m", "name": "x", "value": to_outline(value)}
+    pillar = Pillar(record, stored_of({"name": "x", "is_secret": True, **stored}) if stored else Stored())
+    estate = types.SimpleNamespace(encrypted=set(), decrypted={field_id(*one) for one in decrypted})
+    pillar.mark(estate, types.SimpleNamespace(secrets=secrets, plain=plain), joins_lists)
+    return pillar
+
+
+def content(pillar):
+    return {field: value for field, value in pillar.record().items() if field in ("value", "outline", "is_secret")}
+
+
+class Secrets(unittest.TestCase):
+    def test_only_decrypted_and_telling_fields_are_secret(self):
+        pillar = marked({"l": ["a", "b"], "other": "b", "pw": 1, "token": None}, decrypted=[(("x", "l"), "b")])
+        outline = {"l": ["a", {"!secret": "b"}], "other": "b", "pw": {"!secret": 1}, "token": None}
+        self.assertEqual(content(pillar), {"outline": outline})
+
+    def test_a_value_without_markers_keeps_its_keys(self):
+        self.assertEqual(content(marked({"!a": 1, "pw": "p"}, plain=["x"])), {"value": {"!a": 1, "pw": "p"}})
+
+    def test_whole_secrets(self):
+        value = {"users": [{"pw": "p"}]}
+        for how in ({"secrets": ["x"]}, {"joins_lists": True}, {"stored": {"value": "*******"}}):
+            self.assertEqual(content(marked(value, **how)), {"value": value, "is_secret": True}, how)
+        self.assertEqual(content(marked("p", decrypted=[(("x",), "p")])), {"value": "p", "is_secret": True})
+
+    def test_a_whole_secret_with_a_number_key_has_each_scalar_sealed(self):
+        pillar = marked({80: ["a", b"\0", None]}, secrets=["x"])
+        sealed = [{"!secret": "a"}, {"!secret": {"!binary": "AA=="}}, None]
+        self.assertEqual(content(pillar), {"outline": {"!int 80": sealed}})
+        self.assertRegex(str(pillar.reasons), "its keys stay readable")
+        self.assertRegex(marked({80: "a"}, stored={"value": "*******"}).problems[0], "delete that pillar")
+
+    def test_a_field_that_somebody_sealed_stays_secret(self):
+        pillar = marked({"a": 1, "l": ["new", "open"]}, stored={"outline": {"a": SEALED, "l": ["open", SEALED]}})
+        self.assertEqual(content(pillar), {"outline": {"a": {"!secret": 1}, "l": [{"!secret": "new"}, "open"]}})
+        self.assertEqual(pillar.problems, [])
+
+    def test_a_field_that_is_plain_in_the_estate_must_be_sealed_first(self):
+        stored = {"is_secret": False, "value": {"l": ["open", "s"]}}
+        [problem] = marked({"l": ["s", "open"]}, DB, [(("x", "l"), "s")], stored).problems
+        self.assertRegex(problem, "^x:l:1 is plain.*run colonnade pillar seal x --minion db1 --master m --field l:1$")
+
+    def test_a_long_secret_in_several_places_exists_once(self):
+        own = marked({"pw": LONG, "a b": {"pw": "only of db1 twice", "psk": "only of db1 twice"}, "key": "short"}, DB)
+        web = marked({"pw": LONG, "key": "short", "token": "long, but only once"})
+        shared = share_secrets([web, own, marked({"pw": LONG}, secrets=["x"])], {}, SHARED)
+        found = [(one.name, one.scope, len(one.places)) for one in shared]
+        self.assertEqual(found, [("shared/x/pw", SHARED, 2), ("shared/x/a_b/pw", DB, 2)])
+        self.assertEqual(content(own)["outline"]["pw"], {"!secret-ref": "shared/x/pw"})
+
+    def test_a_shared_name_of_the_estate_serves_only_the_places_that_refer_to_it(self):
+        def names(stored, scope):
+            first = [marked({"pw": "another password"}, one) for one in (WEB, DB)]
+            second = [marked({"pw": LONG}, one, stored=stored) for one in (WEB, DB)]
+            return [one.name for one in share_secrets(first + second, {(scope, "shared/x/pw"): Stored()}, SHARED)]
+
+        refers = {"outline": {"pw": {"!secret-ref": "shared/x/pw"}}}
+        self.assertEqual(names(refers, SHARED), ["shared/x/pw-2", "shared/x/pw"])
+        self.assertEqual(names(None, SHARED), ["shared/x/pw-2", "shared/x/pw-3"])
+        self.assertEqual(names(refers, DB), ["shared/x/pw-2", "shared/x/pw-3"])

@@ -44,6 +44,7 @@ def export(
     replace_secrets=False,
     cached=False,
     workers=None,
+    share=True,
 ):
     """
     Move the pillar files of this master into Colonnade. Without ``apply=True`` it only shows what it would import.
@@ -51,11 +52,13 @@ def export(
     token_file
         A file (0600) with an API token that may import.
     keep, secrets, plain
-        Pillar names to leave in their files, to encrypt, and not to encrypt. Globs, separated by commas.
+        Pillar names to leave in their files, to encrypt as a whole, and not to encrypt. Globs, separated by commas.
     skip
         Minions to leave out. Globs, separated by commas.
     replace_secrets
         Overwrite the secrets of an earlier export.
+    share
+        Store a repeated secret once, as a hidden pillar with references. Default: True.
     cached
         Take grains from the master's cache, and ask no minion.
     workers
@@ -68,8 +71,9 @@ def export(
         salt-run colonnade.export ~/api-token
         salt-run colonnade.export ~/api-token apply=True keep=motd secrets='licence,snmp*'
     """
-    importing = {"apply": apply, "secrets": secrets, "plain": plain, "replace_secrets": replace_secrets}
-    return _run(_move().export_estate, token_file, keep=keep, skip=skip, cached=cached, workers=workers, **importing)
+    rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers}
+    marking = {"secrets": secrets, "plain": plain, "share": share}
+    return _run(_move().export_estate, token_file, apply=apply, replace_secrets=replace_secrets, **rendering, **marking)
 
 
 def compare(keep=None, skip=None, cached=False, workers=None):

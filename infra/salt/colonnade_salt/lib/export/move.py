@@ -10,12 +10,16 @@ from ..errors import ColonnadeError, misconfigured
 from ..fleet import counted, quantity, say
 from ..inventory import facts_of, sent_grains
 from ..options import given_options, read_options, read_secret, required_options
+from ..outline import to_outline, write_path
 from ..pillar import environments
 from ..redis_client import import_redis
-from .plan import MERGE_OPTIONS, Plan
+from .plan import Plan
 from .render import find_minions, render_estate
 from .rules import grains_in
-from .values import find_secrets, matches_any, text_of
+from .secret_fields import Pillar
+from .shared_secrets import share_secrets
+from .stored import Stored, read_stored, scope_of
+from .values import keys_of, matches_any, text_of
 
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
@@ -34,6 +38,7 @@ class Choices:
     plain: list = None
     apply: bool = False
     replace_secrets: bool = False
+    share: bool = True
 
     def __post_init__(self):
         for field in dataclasses.fields(self):
@@ -61,14 +66,22 @@ def export_estate(opts, token_file, **arguments):
         return _failed("Nothing was imported.", problems)
     plan = Plan(estate, options["master"], opts.get("nodegroups") or {}, _strategy_of(opts))
     grains = {grain for one in plan.collections.values() for grain in grains_in(one.rule)}
+    shared_id = f"{options['master']}.00-shared"
+    stored = read_stored(options, token, {shared_id, *plan.collections}, plan.own)
     records = list(_records(estate, plan, options, bool(grains)))
-    secrets = _mark_secrets(records, estate, choices)
+    pillars = _mark_secrets(records, stored, estate, plan, choices)
+    shared = share_secrets(pillars.values(), stored, ("collection", shared_id)) if choices.share else []
+    records = [pillars[line].record() if line in pillars else record for line, record in enumerate(records, 1)]
+    records.extend(_shared_records(shared, shared_id, plan, options))
     send = _importer(options, token, records, choices.replace_secrets)
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(dry_run="true")
-    warnings = [*_warnings(estate, plan, records, options), *_other_sources(opts)]
-    report = {**_report(plan, preview), "secrets": secrets, "warnings": warnings}
-    problems = [f"{_describe(records[one['line'] - 1])}: {one['detail']}" for one in preview["problems"]]
+    warnings = [*_warnings(estate, plan, pillars.values(), options), *_other_sources(opts)]
+    report = {**_report(plan, preview), **_report_secrets(pillars.values(), shared), "warnings": warnings}
+    # Our own problems of a record say more than pillar-api's.
+    by_line = {one["line"]: [one["detail"]] for one in preview["problems"]}
+    by_line.update({line: pillar.problems for line, pillar in pillars.items() if pillar.problems})
+    problems = [f"{_describe(records[line - 1])}: {one}" for line, found in sorted(by_line.items()) for one in found]
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
     if problems:
@@ -130,24 +143,24 @@ def _records(estate, plan, options, with_inventories):
         yield from pillars(own, tgt_type="minion", master=master, minion_id=minion)
 
 
-def _mark_secrets(records, estate, choices):
-    """Set ``is_secret``, and return the reasons by name."""
-    found = {}
-    for record in records:
-        if record["kind"] != "pillar" or (name := record["name"]) == MERGE_OPTIONS:
-            continue
-        if matches_any(name, choices.secrets):
-            reasons = {"you named it"}
-        elif matches_any(name, choices.plain):
-            reasons = set()
-        elif name in estate.encrypted:
-            reasons = {"its file is encrypted"}
-        else:
-            reasons = {f"{':'.join(path)} looks like a secret" for path in find_secrets(record["value"], (name,))}
-        if reasons:
-            record["is_secret"] = True
-            found.setdefault(name, set()).update(reasons)
-    return {name: _some(reasons) for name, reasons in found.items()}
+def _mark_secrets(records, stored, estate, plan, choices):
+    """The pillars with their secrets, by the lines of their records."""
+    pillars = {}
+    for line, record in enumerate(records, 1):
+        if record["kind"] == "pillar":
+            pillars[line] = pillar = Pillar(record, stored.get((scope_of(record), record["name"])) or Stored())
+            pillar.mark(estate, choices, plan.strategies.get(pillar.name) == "deep_unique")
+    return pillars
+
+
+def _shared_records(shared, collection_id, plan, options):
+    if any(one.scope[0] == "collection" for one in shared):
+        yield {"kind": "collection", "id": collection_id, "name": "Shared secrets", "rule": plan.of_master}
+    for one in shared:
+        kind, scope = one.scope
+        target = {"collection_id": scope} if kind == "collection" else {"master": options["master"], "minion_id": scope}
+        content = {"name": one.name, "outline": {"!secret": one.scalar}, "hidden": True}
+        yield {"kind": "pillar", "tgt_type": kind, **target, **content}
 
 
 def _importer(options, token, records, replace_secrets):
@@ -176,9 +189,25 @@ def _report(plan, preview):
     }
 
 
-def _warnings(estate, plan, records, options):
+def _report_secrets(pillars, shared):
+    def line(one):
+        paths = {write_path(keys_of(path)) for _, path in one.places}
+        return f"in {' '.join(one.scope)}, for {len(one.places)} places: {_some(paths)}"
+
+    reasons, lines = {}, {}
+    for pillar in pillars:
+        reasons.setdefault(pillar.name, set()).update(pillar.reasons)
+    for one in shared:
+        lines.setdefault(one.name, []).append(line(one))
+    return {
+        "secrets": {name: _some(found) for name, found in reasons.items() if found},
+        "shared": {name: "; ".join(found) for name, found in lines.items()},
+    }
+
+
+def _warnings(estate, plan, pillars, options):
     by_grains = {one.id for one in plan.collections.values() if grains_in(one.rule)}
-    with_secrets = {record.get("collection_id") for record in records if record.get("is_secret")}
+    with_secrets = {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
     found = {
         "no minion matches these targets, so they are not exported": [
             text for (_, text, _), members in estate.targets.items() if not members
@@ -186,7 +215,7 @@ def _warnings(estate, plan, records, options):
         "no membership rule fits their targets, so new minions do not join these collections": [
             one.id for one in plan.collections.values() if one.is_fixed
         ],
-        "a new minion needs its own value for": [":".join(path) for path in plan.gaps],
+        "a new minion needs its own value for": [write_path(path) for path in plan.gaps],
         "as in Salt, a minion that forges its grains gets the secrets of": by_grains & with_secrets,
         "without the option inventory_token_file, no new minion joins": (
             [] if "inventory_token_file" in options else by_grains
@@ -239,7 +268,7 @@ def _compare(opts, estate, bridge, keep):
         except ColonnadeError as error:
             summary = "The comparison stopped. Mend the cause, then run colonnade.compare."
             return _failed(summary, [f"{minion}: {error}: {error.detail}"])
-        given = {name: text_of(value) for name, value in pillar.items() if not matches_any(name, keep)}
+        given = {name: text_of(to_outline(value)) for name, value in pillar.items() if not matches_any(name, keep)}
         for name, how in _differing(wanted, given):
             found.setdefault(f"{name} {how}", []).append(minion)
     if found:

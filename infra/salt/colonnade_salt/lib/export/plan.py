@@ -11,6 +11,7 @@ import functools
 import json
 import re
 
+from ..outline import is_marker, write_key
 from . import rules
 from .sharing import find_shares
 from .values import difference, merge, text_of
@@ -30,13 +31,17 @@ class Collection:
 
 
 class Plan:
-    """``collections`` by id, ``own`` pillars by minion, and the ``gaps``: paths that a new minion would lack."""
+    """
+    ``collections`` by id, ``own`` pillars by minion, and the ``gaps``: paths that a new minion would lack.
+
+    Values are outlines. ``strategies`` says how Colonnade merges a name, unless it replaces it whole.
+    """
 
     def __init__(self, estate, master, nodegroups, strategy):
         self.collections, self.own, self.gaps = {}, {minion: {} for minion in estate.pillars}, set()
         self._nodegroups, self._strategy = nodegroups, strategy
         self._grains = {minion: estate.minions[minion]["grains"] for minion in estate.pillars}
-        self._of_master = {"field": "master", "op": "eq", "value": master}
+        self.of_master = {"field": "master", "op": "eq", "value": master}
         self._ids = {}
         digits = max(2, len(str(len(estate.targets))))
         for number, (target, members) in enumerate(estate.targets.items(), 1):
@@ -44,12 +49,13 @@ class Plan:
         self.collections = dict(sorted(self.collections.items()))
         kinds = {"whole": (), "deep": dict, "deep_unique": (dict, list)}[strategy]
         shared = (pillar for one in self.collections.values() for pillar in one.pillars.items())
-        merged = {name: strategy for name, value in shared if isinstance(value, kinds)}
+        merged = {name: strategy for name, value in shared if isinstance(value, kinds) and not is_marker(value)}
+        self.strategies = merged
         for minion, pillar in estate.pillars.items():
             self._complete(minion, pillar, merged)
         if merged:
-            options = Collection(f"{master}.00-merge", "Merge options", frozenset(self.own), self._of_master)
-            options.pillars[MERGE_OPTIONS] = merged
+            options = Collection(f"{master}.00-merge", "Merge options", frozenset(self.own), self.of_master)
+            options.pillars[MERGE_OPTIONS] = {write_key(name): how for name, how in merged.items()}
             self.collections = {options.id: options, **self.collections}
 
     def _add_target(self, target_id, target, members):
@@ -68,7 +74,7 @@ class Plan:
         for name, values in given.items():
             texts = {minion: self._merge_texts(values.get(minion, [None])) for minion in members}
             for share in find_shares(texts, read[name], self._grains):
-                self.gaps.update((name, *path) for path in share.gaps)
+                self.gaps.update((write_key(name), *path) for path in share.gaps)
                 if () not in share.gaps:
                     self._collection(target_id, text, rule, share).pillars[name] = share.value
 
@@ -90,7 +96,7 @@ class Plan:
         return self.collections[self._ids[key]]
 
     def _for_master(self, rule):
-        return rules.joined("all", [self._of_master, rule])
+        return rules.joined("all", [self.of_master, rule])
 
     def _selects(self, rule, members):
         """A rule counts only if it gives exactly the minions that Salt matched."""
@@ -111,7 +117,7 @@ class Plan:
                 # A merge can neither remove nor move a key.
                 own[name] = json.loads(text)
                 if strategy != "whole":
-                    own.setdefault(MERGE_OPTIONS, {})[name] = "whole"
+                    own.setdefault(MERGE_OPTIONS, {})[write_key(name)] = "whole"
 
 
 def _merge_all(values, strategy):

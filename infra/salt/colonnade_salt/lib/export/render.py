@@ -23,7 +23,7 @@ _WORKER = "import runpy, sys; runpy.run_path(sys.argv[1]); from colonnade_salt.l
 
 @dataclasses.dataclass
 class Estate:
-    """What Salt gives today. Values are JSON texts, so equal means equal in type and order too."""
+    """What Salt gives today. Values are outlines as JSON texts, so equal means equal in type and order too."""
 
     # Minion -> its id, grains, saltenv and pillarenv.
     minions: dict
@@ -31,8 +31,10 @@ class Estate:
     pillars: dict = dataclasses.field(default_factory=dict)
     # (environment, target, matcher) -> member -> the target's files, in the order of the top file.
     targets: dict = dataclasses.field(default_factory=dict)
-    # Names from files that Salt decrypted.
+    # Names from files that are encrypted as a whole.
     encrypted: set = dataclasses.field(default_factory=set)
+    # The `field_id` of each single value that Salt decrypted.
+    decrypted: set = dataclasses.field(default_factory=set)
     # Reason -> the minions that cannot be exported for it.
     errors: dict = dataclasses.field(default_factory=dict)
 
@@ -95,6 +97,7 @@ def _add(estate, minion, result):
         return
     estate.pillars[minion] = result["pillar"]
     estate.encrypted.update(result["encrypted"])
+    estate.decrypted.update(result["decrypted"])
     for target, files in result["targets"]:
         members = estate.targets.setdefault(tuple(target), {})
         if files is not None:

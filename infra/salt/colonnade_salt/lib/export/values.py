@@ -1,8 +1,10 @@
-"""Pillar values: how Colonnade merges them, what several have in common, and which look like secrets."""
+"""Pillar values as outlines: how Colonnade merges them, what several have in common, and which look like secrets."""
 
 import fnmatch
 import json
 import re
+
+from ..outline import from_outline, is_marker, read_key
 
 ENCRYPTED = re.compile(r"-----BEGIN PGP MESSAGE-----|NACL\[")
 _SECRET_KEY = re.compile(r"pass(w|phrase)|secret|token|private|credential|apikey|(^|[_.-])(key|pass|pwd?|psk)$", re.I)
@@ -19,9 +21,51 @@ def matches_any(name, globs):
     return any(fnmatch.fnmatchcase(str(name), glob) for glob in globs)
 
 
+def is_mapping(value):
+    """A marker counts as a scalar."""
+    return isinstance(value, dict) and not is_marker(value)
+
+
+def is_plain(value):
+    """Whether JSON can hold it without markers and number keys."""
+    if isinstance(value, list):
+        return all(map(is_plain, value))
+    if not is_mapping(value):
+        return not is_marker(value)
+    return all(isinstance(read_key(key), str) and is_plain(item) for key, item in value.items())
+
+
+def leaves(value, path):
+    """Yield the path and the value of each scalar but null."""
+    if is_mapping(value) or isinstance(value, list):
+        for step, item in enumerate(value) if isinstance(value, list) else value.items():
+            yield from leaves(item, (*path, step))
+    elif value is not None:
+        yield path, value
+
+
+def replaced(value, by_path, path):
+    """The value with other scalars at some paths."""
+    if is_mapping(value):
+        return {key: replaced(item, by_path, (*path, key)) for key, item in value.items()}
+    if isinstance(value, list):
+        return [replaced(item, by_path, (*path, at)) for at, item in enumerate(value)]
+    return by_path.get(path, value)
+
+
+def keys_of(path):
+    """The path without its list positions."""
+    return tuple(step for step in path if isinstance(step, str))
+
+
+def field_id(path, scalar):
+    """A text by which a scalar is found again after any merge, since only its list positions can change."""
+    return text_of([keys_of(path), scalar])
+
+
 def merge(below, above, strategy):
     """As Colonnade merges with ``whole``, ``deep`` and ``deep_unique``."""
-    if strategy != "whole" and isinstance(below, dict) and isinstance(above, dict):
+    if strategy != "whole" and is_mapping(below) and is_mapping(above):
         return {**below, **{key: merge(below.get(key), value, strategy) for key, value in above.items()}}
     if strategy == "deep_unique" and isinstance(below, list) and isinstance(above, list):
         unique = {}
@@ -33,7 +77,7 @@ def merge(below, above, strategy):
 
 def difference(given, wanted):
     """The part of ``wanted`` that ``given`` lacks or has otherwise."""
-    if not (isinstance(given, dict) and isinstance(wanted, dict)):
+    if not (is_mapping(given) and is_mapping(wanted)):
         return wanted
     changed = [key for key in wanted if key not in given or text_of(given[key]) != text_of(wanted[key])]
     return {key: difference(given.get(key), wanted[key]) for key in changed}
@@ -45,7 +89,7 @@ def common(values, path=()):
 
     A key that all have with different values is null, so that it keeps its position.
     """
-    if not all(isinstance(value, dict) for value in values):
+    if not all(map(is_mapping, values)):
         return (values[0], []) if len(set(map(repr, values))) == 1 else (None, [path])
     shared, gaps = {}, []
     for key in values[0]:
@@ -56,14 +100,16 @@ def common(values, path=()):
 
 
 def find_secrets(value, path):
-    """Yield the paths that look like secrets, by a key or by the text."""
-    if isinstance(value, dict):
-        for key, item in value.items():
-            yield from find_secrets(item, (*path, key))
-    elif isinstance(value, list):
-        for item in value:
-            yield from find_secrets(item, path)
-    elif str(value).lower() not in ("", "none", "true", "false", "yes", "no"):
-        named = next((at for at, key in enumerate(path, 1) if _SECRET_KEY.search(key)), None)
-        if named or _SECRET_TEXT.search(str(value)):
-            yield path[:named]
+    """Yield the path of each scalar that looks like a secret, with the keys that lead to the telling key or text."""
+    for inner, scalar in leaves(value, path):
+        if str(scalar).lower() in ("", "none", "true", "false", "yes", "no"):
+            continue
+        keys = keys_of(inner)
+        named = next((at for at, key in enumerate(keys, 1) if _SECRET_KEY.search(key)), None)
+        if named or _SECRET_TEXT.search(_readable(scalar)):
+            yield inner, keys[:named]
+
+
+def _readable(scalar):
+    value = from_outline(scalar)
+    return value.decode(errors="replace") if isinstance(value, bytes) else str(value)

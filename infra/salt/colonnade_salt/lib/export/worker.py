@@ -1,5 +1,6 @@
 """A process that renders the pillars of some minions with Salt, and notes which target of the top file gave what."""
 
+import collections
 import copy
 import fnmatch
 import functools
@@ -13,26 +14,12 @@ import salt.config
 import salt.loader.lazy
 import salt.pillar
 import salt.utils.entrypoints
-import salt.utils.jinja
 
-from .values import ENCRYPTED, matches_any, text_of
+from ..outline import NoOutline, from_outline, read_key, to_outline, write_key
+from .decryption import Rendering, changed, under_way, watch_salt
+from .values import ENCRYPTED, field_id, keys_of, leaves, matches_any, text_of
 
 MINION_LIMIT_S = 120
-# For each SLS that is being rendered, the outermost first: the texts that its Jinja has imported.
-_imported = []
-
-
-def _watch_imports():
-    """Ciphertext may stand in a file that an SLS imports."""
-    get_source = salt.utils.jinja.SaltCacheLoader.get_source
-
-    def watched(*args):
-        found = get_source(*args)
-        if _imported:
-            _imported[-1].append(found[0])
-        return found
-
-    salt.utils.jinja.SaltCacheLoader.get_source = watched
 
 
 def _list_modules_once():
@@ -74,12 +61,18 @@ class _WatchedGrains(dict):
         return super().get(name, default)
 
 
+# An SLS that the top file names, with its includes. `opened`: see `Rendering`.
+_File = collections.namedtuple("_File", "env sls state grains opened")
+
+
 class _Compiler(salt.pillar.Pillar):
     """Salt's compiler. It changes nothing, and keeps what the top file and each SLS gave."""
 
     def __init__(self, opts, grains, minion):
         self.targets, self.files, self.encrypted, self.of_files = [], [], set(), {}
-        self._read, self._encrypted_keys = getattr(grains, "read", set()), set()
+        # The path and the result of each SLS. An included one comes before the one that includes it.
+        self.sources = []
+        self._read, self._encrypted_keys, self._opened = getattr(grains, "read", set()), set(), set()
         super().__init__(opts, grains, minion["id"], minion.get("saltenv"), pillarenv=minion.get("pillarenv"))
 
     def top_matches(self, top, *args, **kwargs):
@@ -91,22 +84,28 @@ class _Compiler(salt.pillar.Pillar):
         return matches
 
     def render_pstate(self, sls, saltenv, *args, **kwargs):
-        is_outermost = not _imported
+        is_outermost = not under_way
         if is_outermost:
             self._read.clear()
-            self._encrypted_keys.clear()
-        _imported.append([])
-        state, mods, errors = super().render_pstate(sls, saltenv, *args, **kwargs)
-        texts = _imported.pop()
+            self._encrypted_keys, self._opened = set(), set()
+        under_way.append(Rendering(sls))
+        try:
+            state, mods, errors = super().render_pstate(sls, saltenv, *args, **kwargs)
+        finally:
+            rendering = under_way.pop()
         if isinstance(state, dict):
             if path := self.client.get_state(sls, saltenv).get("dest"):
-                texts.append(pathlib.Path(path).read_text(errors="replace"))
-            if any(map(ENCRYPTED.search, texts)):
+                rendering.texts.append(pathlib.Path(path).read_text(errors="replace"))
+            self.sources.append((path or sls, state))
+            self._opened |= rendering.opened
+            if rendering.is_whole_secret(state):
                 self._encrypted_keys.update(state)
             if is_outermost:
                 # An include with `key` puts the keys of its file below another name.
                 self.encrypted.update(str(key) for key in state if _has_key({key: state[key]}, self._encrypted_keys))
-                self.files.append((saltenv, sls, self._decrypted(state), sorted(map(str, self._read))))
+                plain = self._decrypted(state)
+                opened = self._opened | set(changed(state, plain))
+                self.files.append(_File(saltenv, sls, plain, sorted(map(str, self._read)), opened))
         return state, mods, errors
 
     def render_pillar(self, *args, **kwargs):
@@ -117,7 +116,6 @@ class _Compiler(salt.pillar.Pillar):
     def _decrypted(self, pillar):
         plain = copy.deepcopy(pillar)
         self.decrypt_pillar(plain)
-        self.encrypted.update(str(name) for name in plain if plain[name] != pillar[name])
         return plain
 
 
@@ -131,26 +129,32 @@ def _render(opts, minion, keep, watch):
 
     def files_of(env, globs):
         return [
-            {"values": _texts(state, keep), "grains": read}
+            {"values": _texts(file.state, keep), "grains": file.grains}
             for glob in globs
-            for its_env, sls, state, read in compiler.files
-            if its_env == env and fnmatch.fnmatch(sls, glob)
+            for file in compiler.files
+            if file.env == env and fnmatch.fnmatch(file.sls, glob)
         ]
 
-    return {
-        "pillar": _texts(compiler.of_files, keep),
-        "targets": [(key, None if globs is None else files_of(key[0], globs)) for key, globs in compiler.targets],
-        "encrypted": sorted(compiler.encrypted),
-    }
+    try:
+        return {
+            "pillar": _texts(compiler.of_files, keep),
+            "targets": [(key, None if globs is None else files_of(key[0], globs)) for key, globs in compiler.targets],
+            "encrypted": sorted(compiler.encrypted),
+            "decrypted": [field for file in compiler.files if file.opened for field in _opened_fields(file, keep)],
+        }
+    except NoOutline as fault:
+        return {"error": _describe(fault, compiler)}
 
 
 def _has_key(value, keys):
     return isinstance(value, dict) and any(key in keys or _has_key(item, keys) for key, item in value.items())
 
 
-class _NotExportable(Exception):
-    def __init__(self, name, why):
-        super().__init__(f"{name} {why}, or leave it in its file with keep={name}")
+def _opened_fields(file, keep):
+    for name, text in _texts(file.state, keep).items():
+        for path, scalar in leaves(json.loads(text), (write_key(name),)):
+            if (read_key(keys_of(path)[-1]), from_outline(scalar)) in file.opened:
+                yield field_id(path, scalar)
 
 
 def _texts(pillar, keep):
@@ -158,15 +162,31 @@ def _texts(pillar, keep):
 
 
 def _exact_text(name, value):
-    try:
-        text = text_of(value)
-    except (TypeError, ValueError):
-        raise _NotExportable(name, "holds binary data or another type that JSON lacks: make it text") from None
-    if not isinstance(name, str) or json.loads(text) != value:
-        raise _NotExportable(name, "has a key that is not text, such as 80 or yes: quote the key")
+    if not isinstance(name, str):
+        raise NoOutline((write_key(str(name)),), "is a name that is not text: quote it")
+    root = (write_key(name),)
+    text = text_of(outline := to_outline(value, root))
     if ENCRYPTED.search(text):
-        raise _NotExportable(name, "is still encrypted: give this master the key")
+        path = next((path for path, scalar in leaves(outline, root) if ENCRYPTED.search(str(scalar))), root)
+        raise NoOutline(path, "is still encrypted: give this master the key")
     return text
+
+
+def _describe(fault, compiler):
+    name = read_key(fault.path[0])
+    file = next((f"{file}: " for file, state in compiler.sources if _has_fault(state, fault)), "")
+    return f"{file}{fault}, or leave it in its file with keep={name}"
+
+
+def _has_fault(state, fault):
+    """An include with ``key`` puts more keys before a path."""
+    for name, value in state.items():
+        try:
+            _exact_text(name, value)
+        except NoOutline as found:
+            if found.why == fault.why and found.path == fault.path[-len(found.path) :]:
+                return True
+    return False
 
 
 def main():
@@ -179,12 +199,9 @@ def main():
     # Other external pillars are not exported, but with ext_pillar_first the files may read them.
     others = [entry for entry in opts["ext_pillar"] or [] if "colonnade" not in entry]
     opts["ext_pillar"] = others if opts.get("ext_pillar_first") else []
-    _watch_imports()
+    watch_salt()
     _list_modules_once()
     for minion in order["minions"]:
         signal.alarm(MINION_LIMIT_S)
-        try:
-            result = _render(opts, minion, order["keep"], order["watch"])
-        except _NotExportable as error:
-            result = {"error": str(error)}
+        result = _render(opts, minion, order["keep"], order["watch"])
         print(json.dumps(result), file=results, flush=True)

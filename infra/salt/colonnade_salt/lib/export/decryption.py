@@ -1,0 +1,91 @@
+"""Watches what Salt decrypts while it renders an SLS."""
+
+import copy
+import dataclasses
+import re
+
+import salt.template
+import salt.utils.jinja
+
+from .values import ENCRYPTED
+
+_RENDERERS = ("gpg", "nacl")
+_DECRYPTING_CALL = re.compile(r"\b(gpg\.decrypt|nacl\.(dec|\w+_decrypt))")
+
+
+@dataclasses.dataclass
+class Rendering:
+    """One SLS, without the files that it includes."""
+
+    sls: str
+    # Its own text, and those that its Jinja has imported. Ciphertext may stand in each.
+    texts: list = dataclasses.field(default_factory=list)
+    # What its renderers decrypted: pairs of the nearest key and a plaintext.
+    opened: set = dataclasses.field(default_factory=set)
+    has_renderer: bool = False
+    # Plaintext went into a template or a parser, so any key or value may hold a part of it.
+    is_mixed: bool = False
+
+    def is_whole_secret(self, state):
+        """Whether nobody can tell which parts of its result were encrypted."""
+        if self.is_mixed:
+            return True
+        if not any(map(ENCRYPTED.search, self.texts)):
+            return False
+        # Ciphertext that is still there is left to the option decrypt_pillar.
+        is_followed = self.has_renderer or ENCRYPTED.search(repr(state))
+        return not is_followed or any(map(_DECRYPTING_CALL.search, self.texts))
+
+
+# The SLS files that are being rendered, the outermost first.
+under_way = []
+
+
+def watch_salt():
+    """From now on, the last rendering of ``under_way`` learns of imports and of decrypted values."""
+    get_source, read_pipe = salt.utils.jinja.SaltCacheLoader.get_source, salt.template.check_render_pipe_str
+
+    def watched_source(*args):
+        found = get_source(*args)
+        if under_way:
+            under_way[-1].texts.append(found[0])
+        return found
+
+    def watched_pipe(*args, **kwargs):
+        return [(_watched(render), argline) for render, argline in read_pipe(*args, **kwargs)]
+
+    salt.utils.jinja.SaltCacheLoader.get_source = watched_source
+    salt.template.check_render_pipe_str = watched_pipe
+
+
+def changed(before, after, key=None):
+    """Yield each text or bytes of ``after`` that differs from ``before``, with its nearest key."""
+    if isinstance(after, dict):
+        for inner, item in after.items():
+            yield from changed(before.get(inner) if isinstance(before, dict) else None, item, inner)
+    elif isinstance(after, list):
+        earlier = dict(enumerate(before)) if isinstance(before, list) else {}
+        for at, item in enumerate(after):
+            yield from changed(earlier.get(at), item, key)
+    elif isinstance(after, (str, bytes)) and after != before:
+        yield key, after
+
+
+def _watched(render):
+    if not under_way or render.__module__.rpartition(".")[2] not in _RENDERERS:
+        return render
+    rendering = under_way[-1]
+
+    def watched(data, saltenv, sls, **kwargs):
+        # The renderers change their input.
+        before = data.getvalue() if hasattr(data, "getvalue") else copy.deepcopy(data)
+        after = render(data, saltenv, sls, **kwargs)
+        opened = set(changed(before, after))
+        rendering.has_renderer = True
+        if isinstance(before, dict) and sls == rendering.sls:
+            rendering.opened |= opened
+        elif opened:
+            rendering.is_mixed = True
+        return after
+
+    return watched

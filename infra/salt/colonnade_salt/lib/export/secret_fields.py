@@ -1,0 +1,97 @@
+"""Which parts of a planned pillar are secret, and the record that says so."""
+
+import shlex
+
+from ..outline import from_outline, write_key, write_path
+from .plan import MERGE_OPTIONS
+from .stored import scope_of
+from .values import field_id, find_secrets, is_plain, keys_of, leaves, matches_any, replaced
+
+
+class Pillar:
+    """
+    A planned pillar. ``record`` has its outline as ``value``, without marks. Paths begin with the name.
+
+    ``fields`` maps the path of each secret field to its scalar, and ``references`` some of these paths to the name of
+    a shared secret. ``reasons`` are for the preview. ``problems`` stop the import.
+    """
+
+    def __init__(self, record, stored):
+        self.name, self.scope, self.stored = record["name"], scope_of(record), stored
+        self.is_whole, self.fields, self.references = False, {}, {}
+        self.reasons, self.problems = set(), []
+        self._record, self._outline, self._root = record, record["value"], (write_key(self.name),)
+
+    def mark(self, estate, choices, joins_lists):
+        """Find the secrets. ``joins_lists``: Colonnade merges this name with ``deep_unique``."""
+        if self.name == MERGE_OPTIONS:
+            return
+        if matches_any(self.name, choices.secrets):
+            self._mark_whole("you named it")
+        elif matches_any(self.name, choices.plain):
+            return
+        elif self.name in estate.encrypted:
+            self._mark_whole("its file is encrypted as a whole")
+        elif self.stored.is_whole_secret:
+            self._mark_whole("it is a whole secret in the estate")
+        else:
+            self._mark_fields(estate.decrypted)
+            if joins_lists and any(path != keys_of(path) for path in self.fields):
+                # A merge cannot tell that two secret fields are equal, so it would keep both items.
+                self._mark_whole("pillar_merge_lists joins its lists, which have secrets")
+        self.problems.extend(self._find_exposed())
+
+    def record(self):
+        """The record to import."""
+        record = {field: value for field, value in self._record.items() if field != "value"}
+        # A pillar that is one secret field has nothing to read beside it.
+        is_whole = self.is_whole or (self._root in self.fields and not self.references)
+        if is_plain(self._outline) and is_whole and not self.stored.has_outline:
+            return {**record, "value": from_outline(self._outline), "is_secret": True}
+        if is_plain(self._outline) and not self.fields:
+            return {**record, "value": from_outline(self._outline)}
+        markers = {path: {"!secret": scalar} for path, scalar in self.fields.items()}
+        markers.update({path: {"!secret-ref": name} for path, name in self.references.items()})
+        return {**record, "outline": replaced(self._outline, markers, self._root)}
+
+    def _mark_whole(self, reason):
+        self.is_whole, self.reasons = True, {reason}
+        self.fields = dict(leaves(self._outline, self._root))
+        if is_plain(self._outline) and not self.stored.has_outline:
+            return
+        why = "has an outline in the estate" if is_plain(self._outline) else "has number keys, bytes or large integers"
+        self.reasons.add(f"it {why}, so each value is encrypted and its keys stay readable")
+        if self.stored.is_whole_secret:
+            self.problems.append(f"it {why}, which its whole secret in the estate cannot hold: delete that pillar")
+
+    def _mark_fields(self, decrypted):
+        suspects = dict(find_secrets(self._outline, self._root))
+        sealed = set(map(keys_of, self.stored.secret))
+        readable = {field_id(*field) for field in self.stored.plain.items() if keys_of(field[0]) in sealed}
+        for path, scalar in leaves(self._outline, self._root):
+            if field_id(path, scalar) in decrypted:
+                self.reasons.add(f"{write_path(keys_of(path))} is encrypted")
+            elif path in suspects:
+                self.reasons.add(f"{write_path(suspects[path])} looks like a secret")
+            elif keys_of(path) in sealed and field_id(path, scalar) not in readable:
+                self.reasons.add(f"{write_path(keys_of(path))} is a secret in the estate")
+            else:
+                continue
+            self.fields[path] = scalar
+
+    def _find_exposed(self):
+        """An import cannot purge the history, so the user seals what was plain."""
+        if self.is_whole and is_plain(self._outline) and not self.stored.has_outline:
+            # pillar-api refuses a whole secret over a plain value, and says so.
+            return
+        in_lists = {field_id(path, scalar) for path, scalar in self.fields.items() if path != keys_of(path)}
+        for path, scalar in self.stored.plain.items():
+            # In a list, the position does not tell which field it is.
+            if path in self.fields if path == keys_of(path) else field_id(path, scalar) in in_lists:
+                yield f"{write_path(path)} is plain in the estate, and now counts as a secret: run {self._seal(path)}"
+
+    def _seal(self, path):
+        kind, scope = self.scope
+        words = ["colonnade", "pillar", "seal", self.name, f"--{kind}", scope]
+        words += ["--master", self._record["master"]] if kind == "minion" else []
+        return shlex.join(words + (["--field", write_path(path[1:])] if path[1:] else []))

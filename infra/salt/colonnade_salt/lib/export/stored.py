@@ -1,0 +1,62 @@
+"""What the estate has already in the scopes of an export. A second export must fit it."""
+
+import dataclasses
+
+from ..api import call_api
+from ..outline import is_marker, to_outline, write_key
+from .values import leaves
+
+_PAGE_ROWS, _MOST_SCOPES = 500, 100
+_SECRET_TAGS = {"!sealed", "!generate", "!secret-ref", "!secret-text"}
+
+
+@dataclasses.dataclass
+class Stored:
+    """One pillar of the estate. The default stands for none. Paths begin with the name."""
+
+    is_whole_secret: bool = False
+    has_outline: bool = False
+    # Path -> the marker of a secret.
+    secret: dict = dataclasses.field(default_factory=dict)
+    # Path -> any other scalar or marker.
+    plain: dict = dataclasses.field(default_factory=dict)
+
+
+def scope_of(record):
+    """The scope of a pillar's record: its kind, and the id of its collection or minion."""
+    return record["tgt_type"], record.get("collection_id") or record["minion_id"]
+
+
+def read_stored(options, token, collections, minions):
+    """The pillars of these collections and minions, by scope and name. Raises ``ApiError``."""
+    envs = [f"minion_id:{minion};master:{options['master']}" for minion in minions]
+    searches = [{"scopes": envs[at : at + _MOST_SCOPES]} for at in range(0, len(envs), _MOST_SCOPES)]
+    # A collection's environment names its owner, whom the export does not know.
+    searches.append({"tgt_type": "collection"})
+    return {
+        ((pillar["tgt_type"], pillar["tgt_id"]), pillar["name"]): stored_of(pillar)
+        for search in searches
+        for pillar in _search(options, token, search)
+        if pillar["tgt_type"] == "minion" or pillar["tgt_id"] in collections
+    }
+
+
+def stored_of(pillar):
+    """From a pillar as pillar-api shows it."""
+    stored = Stored(has_outline="outline" in pillar)
+    if pillar["is_secret"] and not stored.has_outline:
+        return Stored(is_whole_secret=True)
+    outline = pillar["outline"] if stored.has_outline else to_outline(pillar["value"])
+    for path, leaf in leaves(outline, (write_key(pillar["name"]),)):
+        (stored.secret if is_marker(leaf) and leaf.keys() & _SECRET_TAGS else stored.plain)[path] = leaf
+    return stored
+
+
+def _search(options, token, search):
+    body = {**search, "limit": _PAGE_ROWS}
+    while True:
+        page = call_api(options, token, "POST", "/pillars/search", body, timeout_s=120)
+        yield from page["items"]
+        if page["next_cursor"] is None:
+            return
+        body["cursor"] = page["next_cursor"]

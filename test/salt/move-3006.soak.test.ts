@@ -1,0 +1,2 @@
+// The same move, from Salt 3006.
+import './move.long.test.ts';
