@@ -287,6 +287,11 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.doesNotMatch(replaced.text, /other-text/u);
     const quoted = await bulk('/import?dry_run=true&replace_secrets=true', typed('{"!secret": x}'));
     assert.match(quoted.text, /is an ordinary key in YAML/u);
+    // A secret may equal a value that stays plain, but not one that the import would have to purge.
+    const likePort = typed("!secret '3'");
+    const again = (text: string) => bulk('/import?replace_secrets=true&dry_run=true', text);
+    assert.match((await again(likePort)).text, /"acceptable":true/u);
+    assert.match((await again(likePort.replace('port: 3', 'port: 4'))).text, /is plain in the estate/u);
 
     await world.api.call('POST', '/keys/pillars/rotate');
     const bar = async () => {
