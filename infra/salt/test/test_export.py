@@ -104,6 +104,16 @@ class Plans(unittest.TestCase):
         value = {"db": [{"Password": 1234}], "url": "redis://:pw@host", "UsePassword": "no", "keyboard": "de"}
         self.assertEqual(list(dict(find_secrets(value, ("x",))).values()), [("x", "db", "Password"), ("x", "url")])
 
+    def test_a_setting_a_path_and_a_public_key_are_no_secrets(self):
+        value = {
+            "server_tokens": "off",
+            "proxy_pass": ["http://app", "http://app:pw@host"],
+            "ssl_key": "/etc/ssl/site.key",
+            "ssh_key": "ssh-ed25519 AAAAC3Nz ann@host",
+            "api_key": "/9j4AAQ+Sk",
+        }
+        self.assertEqual(list(dict(find_secrets(value, ("x",)))), [("x", "proxy_pass", 1), ("x", "api_key")])
+
 
 class Outlines(unittest.TestCase):
     def test_a_value_comes_back_with_its_types(self):

@@ -8,6 +8,8 @@ from ..outline import from_outline, is_marker, read_key
 
 ENCRYPTED = re.compile(r"-----BEGIN PGP MESSAGE-----|NACL\[")
 _SECRET_KEY = re.compile(r"pass(w|phrase)|secret|token|private|credential|apikey|(^|[_.-])(key|pass|pwd?|psk)$", re.I)
+_SETTING_KEY = re.compile(r"(proxy|fastcgi|uwsgi|scgi|grpc)_pass|server_tokens|routing_key", re.I)
+_PUBLIC_TEXT = re.compile(r"/(etc|home|opt|root|run|srv|usr|var)/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?")
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|://[^/\s:]*:[^/\s@]+@|^\$(\d[a-z]?|y|apr1|argon2\w*)\$")
 
 
@@ -105,9 +107,14 @@ def find_secrets(value, path):
         if str(scalar).lower() in ("", "none", "true", "false", "yes", "no"):
             continue
         keys = keys_of(inner)
-        named = next((at for at, key in enumerate(keys, 1) if _SECRET_KEY.search(key)), None)
-        if named or _SECRET_TEXT.search(_readable(scalar)):
+        text = _readable(scalar)
+        named = next((at for at, key in enumerate(keys, 1) if _tells_of_secret(key)), None)
+        if (named and not _PUBLIC_TEXT.fullmatch(text)) or _SECRET_TEXT.search(text):
             yield inner, keys[:named]
+
+
+def _tells_of_secret(key):
+    return _SECRET_KEY.search(key) and not _SETTING_KEY.fullmatch(key)
 
 
 def _readable(scalar):
