@@ -296,6 +296,16 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.button('Rotate for all its minions').click();
     await tab.sees('made is rotated');
     assert.notEqual(await fieldOf('made'), made);
+
+    const outline = { pin: { '!secret': 1234n }, gone: { '!ref': 'nowhere' } };
+    await world.api.call('PUT', `/pillars/${pid}/outline?force=true`, { outline }, { 'if-match': '*' });
+    await tab.go(`pillars/${pid}`);
+    await row('pin').getByRole('button', { name: 'Replace' }).click();
+    await field().fill('5678');
+    await tab.sees('The secret is a number, and would become text');
+    await tab.button('Cancel').click();
+    await tab.go(SHOP);
+    await tab.sees('the minion gets no pillar');
     await write.remove(pid);
   });
 

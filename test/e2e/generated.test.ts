@@ -259,7 +259,7 @@ test('the worker makes the values of imported minions, but none for an overridde
 
 test('the first requests of a new minion race with the worker, and all get its one certificate', async () => {
   const outline = generate({ type: 'certificate', per: 'minion', ca: 'internal' });
-  const { pid } = await send('POST', '/pillars', { tgt_type: 'root', name: 'host', outline });
+  const { pid } = await send('POST', '/pillars?force=true', { tgt_type: 'root', name: 'host', outline });
   try {
     const answers = await Promise.all(Array.from({ length: 6 }, () => received<Tls>('new.example', 'host')));
     assert.equal(new Set(answers.map(({ key }) => key)).size, 1);
@@ -279,7 +279,15 @@ test('the first requests of a new minion race with the worker, and all get its o
 
 test('crypto-kms refuses the name of another minion, and the merge and health say so', async () => {
   const recipe = { type: 'certificate', per: 'minion', ca: 'internal', names: ['db-1.example'] };
-  const pillar = await share('db', generate(recipe), ['db-1.example', 'db-2.example']);
+  const pillar = await share('db', generate(recipe), ['db-1.example']);
+  const refused = await trySend('PUT', `${pillar}/outline`, {
+    outline: generate({ ...recipe, names: ['nope.org'] }),
+  });
+  assert.match(
+    String(refused.body.detail),
+    /^east\/db-1\.example would get no pillar: db: .* nope\.org .*--force/u,
+  );
+  await write.minion('east', 'db-2.example', ['db']);
   assert.ok((await ask('db-1.example')).ok);
   const reply = await ask('db-2.example');
   assert.match(

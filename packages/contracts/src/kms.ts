@@ -99,7 +99,12 @@ export const kmsTypes = defineEndpoint({
   subject: subjectOf('kms', 'types.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: kmsCheck.request,
+  /** `field`: the id of one secret field, whose type is wanted. */
+  request: z.strictObject({
+    items: batchOf(
+      z.strictObject({ context: zItemContext, enc: zStoredEnc, field: z.string().max(32).optional() }),
+    ),
+  }),
   response: z.strictObject({ items: z.array(itemResult(z.enum(VALUE_TYPES))) }),
 });
 

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import { encodeTree, zExplanation } from '@colonnade/contracts';
+import { encodeTree, zExplained } from '@colonnade/contracts';
 import { orderedText } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
 import { writeCliEnv } from './cli-env.ts';
@@ -136,7 +136,7 @@ async function show(stack: Stack, options: StartOptions, report: (text: string) 
   });
   const demo = await demonstrate(bridge.ask, api, SHOWN.master, SHOWN.minionId);
   const { pillar, explanation } = demo;
-  const document = { pillar, explanation: encodeTree(zExplanation, explanation), api: stack.api.url };
+  const document = { pillar, explanation: encodeTree(zExplained, explanation), api: stack.api.url };
   process.stdout.write(options.json ? `${orderedText(document)}\n` : `\n${renderDemonstration(demo)}\n\n`);
   return true;
 }

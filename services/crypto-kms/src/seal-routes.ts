@@ -21,7 +21,7 @@ import { checkValue, typeOfValue, type Value, ValueError } from '@colonnade/valu
 import { onRecord, pillarRef, type Trail } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkOpenContext, checkSealContext } from './context.ts';
-import { changeFields } from './fields.ts';
+import { changeFields, pickFields } from './fields.ts';
 import type { Generate } from './generate/recipes.ts';
 import type { GrantGuard } from './grants.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -84,9 +84,10 @@ export function upkeepRoutes(
     route(kmsTypes, ({ items }, call) =>
       answer('check', kmsTypes, call, async () => {
         checkBatchBytes(items);
-        return answerEach(items, call, ({ context, enc }) => {
+        return answerEach(items, call, ({ context, enc, field }) => {
           checkOpenContext(context);
-          return typeOfValue(openValue(keys, aadOf(context), enc));
+          const value = openValue(keys, aadOf(context), enc);
+          return typeOfValue(field === undefined ? value : (pickFields(value, [field])[field] ?? null));
         });
       }),
     ),

@@ -1,5 +1,6 @@
 import { openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, type Route } from '@colonnade/bus';
+import type { Mutation } from '@colonnade/estate-store';
 import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/estate-store';
 import { placeOf } from '@colonnade/estate-store/settings';
 import { createKeySet } from '@colonnade/identity';
@@ -25,6 +26,7 @@ import { createEstate, type Estate } from './estate/estate.ts';
 import { createRelay } from './estate/outbox-relay.ts';
 import { createRetention } from './estate/retention.ts';
 import { totalsRoute } from './estate/totals.ts';
+import { checkCertificateNames } from './generated/check-names.ts';
 import { generateRoute } from './generated/generate-route.ts';
 import { createGenerator } from './generated/generator.ts';
 import { createExaminer } from './health/examine.ts';
@@ -155,7 +157,12 @@ export async function createPillarApi(
     ),
   );
 
-  const estate = createEstate(store, createWriteCheck(store, references), (mutations) => {
+  const checkReferences = createWriteCheck(store, references);
+  const checkWrite = async (mutations: readonly Mutation[]) => {
+    await checkReferences(mutations);
+    await checkCertificateNames({ store, kms }, mutations);
+  };
+  const estate = createEstate(store, checkWrite, (mutations) => {
     generator.notice(mutations);
     jobs.generateValues.wake();
     jobs.relayOutbox.wake();

@@ -152,7 +152,7 @@ async function openFields(
   await confirm(`show ${pathsText(fields)} of ${pillar.name} ${READERS}`, yes);
   const opened = new Map<string, Value>();
   for (const field of fields.map(({ path }) => writePath(path))) {
-    const request = { params: { pid: pillar.pid }, query: { field } };
+    const request = { params: { pid: pillar.pid }, query: { field: field || undefined } };
     opened.set(field, (await session.api().call('POST /pillars/:pid/reveal', request)).value);
   }
   return mapMarkers(outline, ({ path, marker }) => opened.get(writePath(path)) ?? marker);

@@ -6,6 +6,7 @@ import { saveOutline } from '../api/pillars.ts';
 import { readEntry, toEntry } from '../lib/typed.ts';
 import { isSame } from '../lib/values.ts';
 import { Confirm, useSaveLabel } from './confirm.tsx';
+import { useSecretType } from './secret-type.tsx';
 import { announce } from './toast.tsx';
 import { useLeaveWarning } from './unsaved.tsx';
 import { ValueField } from './value-field.tsx';
@@ -21,6 +22,11 @@ export function ReplaceField({ pid, field, marker, onClose }: FieldProps) {
   const { value, fault, isEmpty } = readEntry(entry, true);
   const isGiven = value !== undefined && value !== null && !isEmpty;
   const label = useSaveLabel(pid);
+  const type = useSecretType(
+    { pid, clock: 0, is_secret: true },
+    isGiven ? value : undefined,
+    field || undefined,
+  );
   useLeaveWarning(isGiven);
   const save = async () => {
     const pillar = await call('GET /pillars/:pid', { params: { pid } });
@@ -35,12 +41,12 @@ export function ReplaceField({ pid, field, marker, onClose }: FieldProps) {
     <Confirm
       title={`New secret for ${nameOf(field)}`}
       action={label}
-      onConfirm={isGiven ? save : undefined}
+      onConfirm={isGiven && type.isSettled ? save : undefined}
       onCancel={onClose}
     >
       <ValueField entry={entry} isSecret onChange={setEntry} />
       {fault !== undefined && <p class="alarm">This is not JSON: {fault}.</p>}
-      {isGiven && <p class="faint">To be saved: {describeValue(value)}.</p>}
+      {type.notice}
     </Confirm>
   );
 }

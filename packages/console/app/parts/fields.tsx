@@ -83,7 +83,9 @@ function Field({
   const tag = tagOf(row.marker);
   const isOwnSecret = isPresent && pid !== undefined && (tag === '!sealed' || tag === '!generate');
   const isPerMinion = tag === '!generate' && recipeOf(marker).per === 'minion';
-  const revealed = isPerMinion ? row.generated_pid && { pid: row.generated_pid } : pid && { pid, field };
+  const revealed = isPerMinion
+    ? row.generated_pid && { pid: row.generated_pid, field: '' }
+    : pid && { pid, field };
   const isOnlySecret = tag === '!sealed' || typeof row.value === 'string';
   const onClose = () => setChanging(false);
   return (
@@ -93,7 +95,9 @@ function Field({
       </span>
       <b>{from.map((scope) => describeScope(scope).short).join(' + ')}</b>
       {!(isOwnSecret && revealed && isOnlySecret) && <p class="mono">{showField(row)}</p>}
-      {isOwnSecret && revealed && <Secret key={showBriefly({ outline: marker })} {...revealed} />}
+      {isOwnSecret && revealed && !isChanging && (
+        <Secret key={showBriefly({ outline: marker })} {...revealed} />
+      )}
       {targets.map((target) => (
         <p class="faint">from {target.name === 'colonnade' ? target.path : linkTarget(target)}</p>
       ))}

@@ -10,9 +10,11 @@ import {
 import {
   checkOutline,
   contentOf,
+  findField,
   isInSecret,
   markersIn,
   outlineOf,
+  plainOf,
   showPath,
   withoutState,
 } from '@colonnade/value/outline';
@@ -87,6 +89,7 @@ function Form({ yaml, opened, draft, onClose, onSaved, onPreview }: Props & { ya
     </Button>
   );
   const warnings = [
+    ...(isChanged ? unsealedFields(stored, value) : []).map((path) => `${path} is no longer secret`),
     ...omissions
       .filter(({ path }) => isInSecret(value ?? null, path ?? []))
       .map((one) => `Line ${one.line}: ${describeOmission(one)}`),
@@ -125,6 +128,7 @@ function Form({ yaml, opened, draft, onClose, onSaved, onPreview }: Props & { ya
       {warnings.slice(0, 5).map((warning) => (
         <p class="alarm">{warning}.</p>
       ))}
+      {onPreview && hasNewSecret && <p class="faint">A draft with a new secret has no preview.</p>}
       {isChanged && (
         <Difference before={{ outline: stored, hidden: pillar.hidden }} after={{ outline: value, hidden }} />
       )}
@@ -140,6 +144,15 @@ function readOutline(yaml: Yaml, text: string): Partial<Typed> & { fault?: strin
   } catch (thrown) {
     return { fault: (thrown as Error).message };
   }
+}
+
+/** Items of lists may have moved, so they are not compared. */
+function unsealedFields(before: Value, after: Value): string[] {
+  return markersIn(before).flatMap(({ tag, path }) => {
+    const keys = path.filter((step) => typeof step === 'string');
+    const now = tag === '!sealed' && keys.length === path.length ? findField(after, keys)?.value : undefined;
+    return now === undefined || plainOf(now) === undefined ? [] : [showPath(path)];
+  });
 }
 
 /** A recipe keeps its value only at its path. */

@@ -16,12 +16,18 @@ import { readEntry } from '../lib/typed.ts';
  * Keeps a secret from changing its type unnoticed. `isSettled`: it may be saved. `notice` says what would be saved,
  * and asks where the type is in doubt.
  */
-export function useSecretType({ pid, clock, is_secret }: PillarView, value: Value | undefined) {
+export function useSecretType(
+  { pid, clock, is_secret }: Pick<PillarView, 'pid' | 'clock' | 'is_secret'>,
+  value: Value | undefined,
+  field?: string,
+) {
   const loaded = useLoad(
     // An earlier pillar-api has no such route.
     (signal) =>
       is_secret
-        ? call('GET /pillars/:pid/type', { params: { pid }, signal }).catch(() => ({ type: null }))
+        ? call('GET /pillars/:pid/type', { params: { pid }, query: { field }, signal }).catch(() => ({
+            type: null,
+          }))
         : undefined,
     [pid, clock],
   );

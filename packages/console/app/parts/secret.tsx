@@ -1,8 +1,9 @@
+import { entriesOf, showName, type Value } from '@colonnade/value/json';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { call, may } from '../api/client.ts';
 import { isVisible } from '../api/live.ts';
 import { useAction } from '../api/load.ts';
-import { MASK, showFully } from '../lib/values.ts';
+import { isMapping, MASK, showFully } from '../lib/values.ts';
 import { Button } from './controls.tsx';
 import { Icon } from './icon.tsx';
 import { ActionError } from './states.tsx';
@@ -15,8 +16,11 @@ export function Secret({ pid, field }: { pid: string; field?: string }) {
   const [isShown, setShown] = useState(false);
   const { run, error } = useAction();
   const reveal = async () => {
-    const { value } = await call('POST /pillars/:pid/reveal', { params: { pid }, query: { field } });
-    place.current?.replaceChildren(showFully({ value }));
+    const { value } = await call('POST /pillars/:pid/reveal', {
+      params: { pid },
+      query: { field: field || undefined },
+    });
+    place.current?.replaceChildren(field === undefined ? showFully({ value }) : showParts(value));
     setShown(true);
   };
   useLayoutEffect(() => {
@@ -47,4 +51,12 @@ export function Secret({ pid, field }: { pid: string; field?: string }) {
       <ActionError error={error} />
     </div>
   );
+}
+
+/** The parts of a generated value stand one below the other, so that a key can be copied. */
+function showParts(value: Value): string {
+  if (!isMapping(value)) return showFully({ value });
+  return entriesOf(value)
+    .map(([key, part]) => `${showName(key)}:\n${showParts(part)}`)
+    .join('\n');
 }

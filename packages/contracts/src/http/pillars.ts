@@ -186,13 +186,16 @@ export const zPillarReveal = z.strictObject({
   clock: int(),
 });
 
+/** An empty field is refused, because a script with an unset variable would get all secrets. */
+const zFieldQuery = z.strictObject({ field: z.string().min(1, 'is empty').max(4096).optional() });
+
 export const REVEAL_OPERATIONS = [
   operation('POST /pillars/:pid/reveal', {
     summary: 'Shows the value of one secret',
     permission: 'secret:reveal',
     scope: 'target',
     idempotency: 'refused',
-    query: z.strictObject({ field: z.string().max(4096).optional() }),
+    query: zFieldQuery,
     answer: zPillarReveal,
     fields: {
       field:
@@ -204,6 +207,8 @@ export const REVEAL_OPERATIONS = [
     summary: 'Shows the type of a value, also of a secret. It is `null` if crypto-kms does not say',
     permission: 'pillar:write',
     scope: 'target',
+    query: zFieldQuery,
+    fields: { field: 'For an outline, the path of a secret field.' },
     answer: z.strictObject({ type: z.enum(VALUE_TYPES).nullable() }),
     example: { params: { pid: '$key' } },
   }),

@@ -17,7 +17,8 @@ export type Root = { cert: string; secret: Uint8Array };
 export const KEY_PAIRS = {
   async sshKey(_: null): Promise<{ private: string; public: string }> {
     const { privateKey, publicKey } = getKeys(randomBytes(32));
-    return { private: privateKey, public: publicKey };
+    // The library writes an empty line after the first, which OpenSSH does not.
+    return { private: privateKey.replace('-----\n\n', '-----\n'), public: publicKey };
   },
 
   async root({ name, validMs }: { name: string; validMs: number }): Promise<Root> {

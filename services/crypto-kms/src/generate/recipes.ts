@@ -1,7 +1,6 @@
 import { randomInt } from 'node:crypto';
-import { DEFAULT_VALID, durationMs, type OpenContext, type Recipe } from '@colonnade/contracts';
+import { allowedNames, DEFAULT_VALID, durationMs, type OpenContext, type Recipe } from '@colonnade/contracts';
 import type { Authorities, Signer } from '../authorities/authorities.ts';
-import { allowedNames } from '../authorities/names.ts';
 import type { KeyThread } from './thread.ts';
 
 /** A password, or the parts that GENERATED_PARTS lists. */

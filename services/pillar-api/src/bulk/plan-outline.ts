@@ -20,7 +20,9 @@ import {
   markersIn,
   outlineOf,
   plainOf,
+  type Step,
   sealedIn,
+  showPath,
   writePath,
 } from '@colonnade/value/outline';
 import { checkSent, type OutlinePlan, planOutline, requireOutlinePlace } from '../secrets/outlines/plan.ts';
@@ -67,11 +69,10 @@ export async function planOutlineRecord(
   const newIds = new Set(plan.set.map(({ id }) => id));
   await requireOutlineRights(principal, context, { before, after: { value: plan.outline, hidden }, newIds });
   const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
-  const kept = new Set(secretsIn(plan.outline));
-  const losesField = secretsIn(before?.value ?? null).some((id) => !kept.has(id));
-  if (losesField && !replaceSecrets) {
-    const why =
-      'outline: it replaces or removes a stored secret field or generated value; keep it, or allow replace_secrets';
+  const kept = new Set(secretsIn(plan.outline).map(({ id }) => id));
+  const lost = secretsIn(before?.value ?? null).find(({ id }) => !kept.has(id));
+  if (lost !== undefined && !replaceSecrets) {
+    const why = `outline: it replaces or removes the stored secret ${showPath(lost.path, asked.name)}; keep it, or allow replace_secrets (--replace-secrets)`;
     throw new ColonnadeError('secret_immutable', why, { field: 'outline' });
   }
   if (wasPlain(newlySecret(plan, before?.value ?? null), found))
@@ -106,11 +107,11 @@ export async function planOutlineRecord(
 }
 
 /** The ids of an outline's secret fields, and the names under which minions hold its generated values. */
-function secretsIn(outline: Value): string[] {
-  const own = markersIn(outline).flatMap(
-    ({ tag, marker }) => (tag === '!generate' && generatedNameOf(marker)) || [],
-  );
-  return [...sealedIn(outline).map(({ id }) => id), ...own];
+function secretsIn(outline: Value): { id: string; path: readonly Step[] }[] {
+  return markersIn(outline).flatMap(({ tag, marker, path }) => {
+    const own = tag === '!generate' ? generatedNameOf(marker) : undefined;
+    return (own === undefined ? sealedIn(marker).map(({ id }) => id) : [own]).map((id) => ({ id, path }));
+  });
 }
 
 /** Leaves out a field that was secret before, and equals a value that stays plain. No purge would hide that value. */

@@ -24,7 +24,7 @@ import { asFailedCreate } from '../http/etag.ts';
 import { recordsOf, type Write } from '../http/records.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
 import { checkDefinition, refuseSecretDefinition } from '../policies/check-definition.ts';
-import { revealField } from '../secrets/outlines/reveal.ts';
+import { findFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
@@ -278,7 +278,11 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
     implement('GET /pillars/:pid/type', async (input) => {
       const pillar = await pillars.find(input);
       if (!pillar.isSecret) return { body: { type: typeOfValue(pillar.value) } };
-      if (hasOutline(pillar.value)) return { body: { type: null } };
+      const outline = readOutline(pillar.value);
+      if (outline !== undefined)
+        return {
+          body: { type: await findFieldType(kms, pillar, outline, input.query.field ?? '', input.call) },
+        };
       const [type = null] = await findTypes(kms, [{ context: pillar, value: pillar.value }], input.call);
       return { body: { type } };
     }),

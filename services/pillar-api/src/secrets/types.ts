@@ -9,15 +9,16 @@ import { chunksOf, type Sealed, toWire } from '../kms/kms-check.ts';
  */
 export async function findTypes(
   kms: Pick<Kms, 'types'>,
-  secrets: readonly Sealed[],
+  secrets: readonly (Sealed & { field?: string })[],
   call: Call,
 ): Promise<(ValueType | undefined)[]> {
   const types: (ValueType | undefined)[] = [];
   const brief = restartCall(remainingMs(call) / 2, call);
   try {
     for (const chunk of chunksOf(secrets)) {
-      const items = chunk.map(({ context, value }) => ({
+      const items = chunk.map(({ context, value, field }) => ({
         context: toWire(context),
+        field,
         enc: sealedPart(value),
       }));
       const answer = await kms.types({ items }, brief);

@@ -1,3 +1,4 @@
+import { showName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
 import { refresh } from '../../api/load.ts';
@@ -35,6 +36,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
   return (
     <div class="page">
       <Title master={master} id={id} now={now} rows={rows.data} policies={policies?.order.length} />
+      <Broken rows={rows.data ?? []} />
       {generation && <GenerationLine generation={generation} />}
       <Rail changes={changes} span={span} isPreview={drafts.all.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
@@ -87,6 +89,31 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
         />
       )}
     </>
+  );
+}
+
+const BROKEN_SHOWN = 5;
+
+/** One broken reference in a delivered key fails the whole merge. */
+function Broken({ rows }: { rows: readonly KeyRow[] }) {
+  const broken = rows.flatMap(({ name, shown }) =>
+    shown?.hidden
+      ? []
+      : (shown?.fields ?? []).filter(({ fault }) => fault !== undefined).map(({ path }) => ({ name, path })),
+  );
+  if (broken.length === 0) return null;
+  return (
+    <p class="alarm" role="alert">
+      <b>With these values, the minion gets no pillar.</b> Broken:{' '}
+      {broken.slice(0, BROKEN_SHOWN).map(({ name, path }) => (
+        <>
+          <a class="mono" href={linkTo(address.value.path, { ...address.value.query, key: name })}>
+            {showName(path === '' ? name : `${name}:${path}`)}
+          </a>{' '}
+        </>
+      ))}
+      {broken.length > BROKEN_SHOWN && `and ${broken.length - BROKEN_SHOWN} more`}
+    </p>
   );
 }
 

@@ -1,5 +1,6 @@
 import type { Explained } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
+import { isGeneratedName } from '@colonnade/value/outline';
 import type { Item } from '../../api/client.ts';
 import { definitionOf } from '../../lib/policies.ts';
 import { contrast, type Holder, isSame } from '../../lib/values.ts';
@@ -34,7 +35,7 @@ export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
   const rows = rowsByName(now);
   const changed = new Map<string, KeyRow>();
   const rankOf = (place: { pillarenv: string } | undefined) => now.scopes.indexOf(place?.pillarenv ?? '');
-  for (const change of changes.filter(({ clock }) => clock <= now.clock)) {
+  for (const change of changes.filter(({ clock, name }) => clock <= now.clock && !isGeneratedName(name))) {
     // A rename or a move also takes the key away from where it was.
     for (const place of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
       const row = rows.get(place.name) ?? missingRow(place.name);

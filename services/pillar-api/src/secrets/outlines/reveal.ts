@@ -1,8 +1,10 @@
 import { type Call, ColonnadeError, type Outline, type PillarContext } from '@colonnade/contracts';
+import type { ValueType } from '@colonnade/value';
 import { type Value, ValueError } from '@colonnade/value';
 import {
   contentOf,
   findField,
+  isMarker,
   madeBy,
   mapMarkers,
   markersIn,
@@ -10,9 +12,11 @@ import {
   plainOf,
   sealedIn,
   showPath,
+  tagOf,
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { Kms } from '../../kms/kms.ts';
+import { findTypes } from '../types.ts';
 
 /**
  * A field of an outline with the secrets in it opened, and the ids of these. References stay as markers. A field
@@ -44,6 +48,24 @@ export async function revealField(
     tag === '!sealed' ? (opened[contentOf(marker) as string] ?? null) : marker,
   );
   return { value: plainOf(filled) ?? filled, ids };
+}
+
+/** The type of a secret field. Null: it is none, holds bytes or a large integer, or crypto-kms does not say. */
+export async function findFieldType(
+  kms: Pick<Kms, 'types'>,
+  pillar: PillarContext & { value: Value },
+  outline: Outline,
+  path: string,
+  call: Call,
+): Promise<ValueType | null> {
+  const marker = findField(outline.value, readFieldPath(path))?.value;
+  if (!isMarker(marker) || tagOf(marker) !== '!sealed') return null;
+  const [type = null] = await findTypes(
+    kms,
+    [{ context: pillar, value: pillar.value, field: String(contentOf(marker)) }],
+    call,
+  );
+  return type === 'mapping' ? null : type;
 }
 
 /** @throws ColonnadeError `unprocessable` */

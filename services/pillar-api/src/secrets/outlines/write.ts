@@ -84,8 +84,9 @@ export async function sealFields(
 /** A recipe with an unknown CA would fail the merges of all its minions. @throws ColonnadeError `unprocessable` */
 async function requireAuthorities(kms: Pick<Kms, 'listAuthorities'>, names: readonly string[], call: Call) {
   const known = names.length === 0 ? [] : (await kms.listAuthorities(call)).map(({ name }) => name);
-  if (names.every((name) => known.includes(name))) return;
-  const why = 'outline: a certificate names a CA that does not exist; "colonnade ca create" creates it';
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  const why = `outline: a certificate names a CA that does not exist, ${JSON.stringify(unknown)}; "colonnade ca list" shows the CAs, and "colonnade ca create" creates one`;
   throw new ColonnadeError('unprocessable', why, { field: 'outline' });
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minionEnv } from '@colonnade/contracts';
-import { allowedNames } from './names.ts';
+import { allowedNames } from './authority-names.ts';
+import { minionEnv } from './pillarenv.ts';
 
 const ca = { name: 'internal', hosts: ['east/*.example', 'lab/*'], names: ['*.svc.example', '10.0.*.1'] };
 const at = (master: string, id: string) => ({ pillarenv: minionEnv(id, master) });

@@ -1,5 +1,8 @@
 import { isIP } from 'node:net';
-import { type Authority, ColonnadeError, type OpenContext, parseEnv } from '@colonnade/contracts';
+import { ColonnadeError } from './errors.ts';
+import type { OpenContext } from './kms.ts';
+import type { Authority } from './kms-authorities.ts';
+import { parseEnv } from './pillarenv.ts';
 
 const HOST_NAME = /^(?=.{1,253}$)[\w-]{1,63}(?:\.[\w-]{1,63})*$/u;
 
