@@ -138,7 +138,10 @@ export function testOutlines(cli: () => Cli): void {
     assert.match(await run('pillar undo back --yes'), /is_secret +false/u);
     for (const stdin of ['one', 'two']) await run('pillar set back --field pin --secret', { stdin });
     await refused('pillar undo back', 2, /bring back the earlier secret at pin, .*add --yes/u);
-    await run('pillar undo back --yes');
+    assert.match(
+      await run('pillar undo back --yes'),
+      /warning: this brought back the earlier secret at pin/u,
+    );
     assert.equal(await run('pillar reveal back --field pin'), 'one');
   });
 
@@ -161,9 +164,49 @@ export function testOutlines(cli: () => Cli): void {
     );
   });
 
+  test('text with a tag is refused if it would leave a secret readable', async () => {
+    const text = 'p: !secret abc\nport: 1\n';
+    await privateFile(cli().dir, 'state.sls', text);
+    await refused('pillar create state --value-file state.sls', 7, /readable.*--as yaml.*--as text/u);
+    await run('pillar create state --value-file state.sls --as text');
+    await refused('pillar set state', 7, /standard input is read as text/u, text);
+    assert.match(await run('pillar set state', { stdin: '!ref db:host' }), /warning: .* has !ref/u);
+  });
+
+  test('a rotation says what it replaced, and a reveal names the own value of a minion', async () => {
+    await create('turn', '{all: !generate password, own: !generate {type: password, per: minion}}');
+    assert.match(await run('pillar rotate turn --field all'), /turn:all is replaced for all minions/u);
+    const one = await run('pillar rotate turn --field own --minion salt/web-1');
+    assert.match(one, /turn:own is replaced for salt\/web-1 alone; .* cannot be undone/u);
+    const advice = await run('pillar reveal turn --field own', { code: 5 });
+    const command = /"colonnade (.*)"/u.exec(advice)?.[1] ?? '';
+    const shown = await cli().pipe(command.replace('MINION', 'web-1').replace('MASTER', 'salt').split(' '));
+    assert.equal(shown.code, 0, shown.stderr);
+    assert.match(await run('pillar rotate turn --field own'), /in the background/u);
+  });
+
+  test('a restore warns of an earlier whole secret', async () => {
+    const made = await run('pillar create whole --secret', { stdin: 'one' });
+    await run('pillar replace whole', { stdin: 'two' });
+    const restored = await run(`pillar restore whole --clock ${/clock +(\d+)/u.exec(made)?.[1]}`);
+    assert.match(restored, /warning: this brought back the earlier secret,/u);
+  });
+
+  test('tables tell secret fields from none, and cut a long outline to its change', async () => {
+    await run('pillar create bare --hidden --value 1');
+    await create('wide', `{note: ${'x'.repeat(80)}, pin: !secret one}`);
+    const replaced = await run('pillar replace wide --field pin', { stdin: '1234' });
+    assert.match(replaced, /reads as a number.*--as json/u);
+    assert.match(await run('pillar list'), /^(?=.* bare +no\n)(?=.* wide +fields\n)/su);
+    const history = await run('history wide');
+    assert.match(history, /\{"pin": !sealed \w{12}, /u);
+    assert.doesNotMatch(history, /x{60}/u);
+  });
+
   test('a file of records may have tags', async () => {
     const record = 'kind: pillar\ntgt_type: collection\ncollection_id: shop\nname: filed\n';
     await privateFile(cli().dir, 'filed.yaml', `${record}outline: {80: !secret one}\n`);
+    assert.match(await run('import filed.yaml --dry-run --effects'), /\{80: "\*{7}"\}/u);
     await run('import filed.yaml --yes');
     assert.equal(await run('pillar reveal filed --field 80'), 'one');
   });

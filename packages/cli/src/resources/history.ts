@@ -1,6 +1,6 @@
 import type { Answer } from '@colonnade/api-client';
-import { orderedText, type Value } from '@colonnade/value';
-import { plainOf } from '@colonnade/value/outline';
+import { entriesOf, isMapping, objectOf, orderedText, type Value } from '@colonnade/value';
+import { isMarker, plainOf } from '@colonnade/value/outline';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import {
@@ -15,20 +15,13 @@ import {
   valueText,
 } from '../terminal/answers.ts';
 import { outlineText } from '../terminal/outline-text.ts';
+import { clip } from '../terminal/table.ts';
 import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 export type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
 export type Diff = Answer<'GET /pillars/:pid/diff'>;
 
-const COLUMNS: Columns<Version> = {
-  CLOCK: { right: 'clock' },
-  AT: 'at',
-  BY: 'by',
-  WHAT: 'op',
-  NAME: 'name',
-  VALUE: versionValue,
-  REASON: 'reason',
-};
+const OUTLINE_WIDTH = 60;
 
 /** What a pillar was, and what is kept of that. */
 export const HISTORY = [
@@ -54,7 +47,8 @@ export const HISTORY = [
   defineCommand({
     path: 'history',
     summary: 'list the versions of a pillar, oldest first',
-    details: 'It also works for a deleted pillar. Secrets are masked. A value that was purged is gone.',
+    details:
+      'It also works for a deleted pillar. Secrets are masked. A value that was purged is gone. A long outline is cut to the fields that changed: --clock shows all of it.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -70,7 +64,12 @@ export const HISTORY = [
       const { clock, limit } = given.options;
       const pid = await resolvePid(session.api(), given, { orDeleted: true });
       if (clock === undefined)
-        return await showList(session, 'GET /pillars/:pid/versions', { params: { pid }, limit }, COLUMNS);
+        return await showList(
+          session,
+          'GET /pillars/:pid/versions',
+          { params: { pid }, limit },
+          versionColumns(),
+        );
       const version = await session
         .api()
         .call('GET /pillars/:pid/versions/:tick', { params: { pid, tick: clock } });
@@ -121,6 +120,38 @@ export const HISTORY = [
     calls: 'GET /history/retention',
   }),
 ];
+
+/** The columns of one table, whose rows come oldest first. */
+function versionColumns(): Columns<Version> {
+  let previous: Value | undefined;
+  const value = (version: Version) => {
+    const text = shortValue(version, previous);
+    previous = version.outline;
+    return text;
+  };
+  return {
+    CLOCK: { right: 'clock' },
+    AT: 'at',
+    BY: 'by',
+    WHAT: 'op',
+    NAME: 'name',
+    VALUE: { of: value, csv: versionValue },
+    REASON: 'reason',
+  };
+}
+
+/** A long outline is cut. Its unchanged fields go first, so that the rows differ. */
+function shortValue(version: Version, previous: Value | undefined): string {
+  const { outline } = version;
+  const whole = versionValue(version);
+  if (outline === undefined || whole.length <= OUTLINE_WIDTH) return whole;
+  if (!isMapping(outline) || isMarker(outline) || !isMapping(previous)) return clip(whole, OUTLINE_WIDTH);
+  const old = new Map(entriesOf(previous).map(([key, member]) => [key, orderedText(member)]));
+  const members = entriesOf(outline);
+  const changed = members.filter(([key, member]) => old.get(key) !== orderedText(member));
+  if (changed.length === 0 || changed.length === members.length) return clip(whole, OUTLINE_WIDTH);
+  return clip(`${valueText({ ...version, outline: objectOf(changed) }).slice(0, -1)}, …}`, OUTLINE_WIDTH);
+}
 
 export function versionValue(version: Version): string {
   return version.purged ? '(purged)' : valueText(version);

@@ -1,7 +1,9 @@
+import { findField, markersIn, recipeOf, showPath } from '@colonnade/value/outline';
 import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { pillarFields, show } from '../terminal/answers.ts';
+import { type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { readPath } from './outline-input.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, type TargetOptions } from './target.ts';
 
 export const PILLAR_ROTATION = [
@@ -37,9 +39,23 @@ export const PILLAR_ROTATION = [
         headers: conditionOn(etag),
       });
       await show(session, answer, pillarFields);
+      session.out.note(describeRotation(answer, options.field, minion));
     },
   }),
 ];
+
+function describeRotation({ name, outline = null }: Pillar, field?: string, minion?: string): string {
+  const named = field === undefined ? undefined : findField(outline, readPath(field))?.value;
+  const rotated = markersIn(outline).find(
+    ({ tag, marker }) => tag === '!generate' && (named === undefined || marker === named),
+  );
+  const what = showPath(rotated?.path ?? [], name);
+  if (minion !== undefined)
+    return `${what} is replaced for ${minion} alone; this is no version of ${name}, and cannot be undone`;
+  if (rotated !== undefined && recipeOf(rotated.marker).per === 'minion')
+    return `the values of all minions at ${what} are being replaced in the background; this cannot be undone`;
+  return `${what} is replaced for all minions that get it`;
+}
 
 /** `--minion` names the pillar's target, unless it has the form MASTER/ID or stands beside another target. */
 function splitMinion(options: TargetOptions): { target: TargetOptions; minion: string | undefined } {

@@ -18,7 +18,7 @@ import {
   showPath,
   tagOf,
 } from '@colonnade/value/outline';
-import { apiCommand, IF_MATCH_OPTION } from '../api-command.ts';
+import { IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { refuseFile } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -30,8 +30,9 @@ import { outlineText } from '../terminal/outline-text.ts';
 import { confirm } from '../terminal/prompt.ts';
 import { asSecretFields, FIELD_OPTION, readPath } from './outline-input.ts';
 import { outlineIn, readPillar, requestFor, requireField, writeOutline } from './outline-write.ts';
-import { inOldType, refuseJsonAsText, typeWarning } from './secret-type.ts';
-import { PILLAR, PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
+import { adviseOnOwnValue } from './own-values.ts';
+import { inOldType, pointOutTextField, refuseJsonAsText, typeWarning } from './secret-type.ts';
+import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 type ReplaceOptions = ValueOptions & { yes: boolean };
 
@@ -59,8 +60,9 @@ export const PILLAR_SECRETS = [
       await replaceWhole(session, pillar, given.options);
     },
   }),
-  apiCommand('pillar reveal', {
-    ...PILLAR,
+  defineCommand({
+    path: 'pillar reveal',
+    args: PILLAR_ARGUMENT,
     summary: 'show the value of a secret',
     details:
       'The audit log records every reveal. Text is printed as it is, and a pipe gets no added newline. Bytes go into a pipe or file as they are; a terminal shows them in base64. Other values are printed as JSON. References are not followed.',
@@ -75,8 +77,15 @@ export const PILLAR_SECRETS = [
       ['pillar reveal postgres --collection shop --field password', 'one secret field'],
     ],
     calls: 'POST /pillars/:pid/reveal',
-    query: ({ options: { field } }) => ({ field }),
-    async shows(session, answer, { options: { 'output-file': file } }) {
+    async run(session, given) {
+      const { field, 'output-file': file } = given.options;
+      const api = session.api();
+      const params = { pid: await resolvePid(api, given) };
+      const answer = await api
+        .call('POST /pillars/:pid/reveal', { params, query: { field } })
+        .catch(async (thrown: unknown) => {
+          throw (await adviseOnOwnValue(api, params.pid, field ?? '', thrown)) ?? thrown;
+        });
       const { out, json } = session;
       if (json && file === undefined) return await out.json(answer);
       const isShown = file === undefined && out.isTerminal;
@@ -136,13 +145,15 @@ async function replaceField(
   const before = outlineIn(pillar);
   const { value: old } = requireField(before, keys);
   if (tagOf(old) !== '!sealed') throw new ColonnadeError('conflict', whyNotReplaced(pillar, keys, old));
-  const secret = sealScalars(await readValue(session.out, options, { isSecret: true }));
+  const read = await readValue(session.out, options, { isSecret: true });
+  const secret = sealScalars(read);
   if (tagOf(secret) !== '!secret')
     throw new ColonnadeError(
       'value_invalid',
       'a secret field holds one text, number, boolean or binary value, so nothing was stored; for the input as it is, give --as text',
     );
   await writeOutline(session, pillar, setField(before, keys, secret), options);
+  pointOutTextField(session.out, read, options);
 }
 
 function whyNotReplaced({ name }: Pillar, keys: readonly string[], field: Value): string {

@@ -37,10 +37,11 @@ import {
   requireField,
   writeOutline,
 } from './outline-write.ts';
+import { pointOutTextField } from './secret-type.ts';
 import { PILLAR, PILLAR_ARGUMENT, requireTarget, TARGET_OPTIONS } from './target.ts';
 
 const TAG_DETAILS =
-  'YAML may have the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate and !!binary. An empty !secret keeps the secret field at its path. In a list, or for a new field, the command asks for it.';
+  'YAML may have the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate and !!binary. Standard input, --value and .sls files are not read as YAML without --as yaml. An empty !secret keeps the secret field at its path. In a list, or for a new field, the command asks for it.';
 const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through references' } };
 
 /** What reads or writes the value of a pillar. */
@@ -149,7 +150,9 @@ export const PILLAR_VALUES = [
         const content = await readContent(session.out, options);
         const value = secret ? asSecretFields(session.out, content) : content;
         refusePlainOverSecret(before, keys, value);
-        return await write(asUsage('--field', () => setField(before, keys, value)));
+        await write(asUsage('--field', () => setField(before, keys, value)));
+        if (secret) pointOutTextField(session.out, content, options);
+        return;
       }
       if (hidden !== undefined && contentOptionsIn(options).length === 0)
         return await write(outlineIn(pillar));

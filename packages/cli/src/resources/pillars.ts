@@ -1,4 +1,4 @@
-import type { Body } from '@colonnade/api-client';
+import type { Api, Body } from '@colonnade/api-client';
 import { TGT_TYPES } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
@@ -9,7 +9,7 @@ import {
   PILLAR_COLUMNS,
   type Pillar,
   pillarFields,
-  secretText,
+  SECRET_COLUMN,
   showPages,
   showTable,
   targetText,
@@ -206,6 +206,27 @@ function compareTexts(a: string, b: string): number {
   return Number(a > b) - Number(a < b);
 }
 
+/** Reads the pillars that a collection names, by pid: its own answer lacks their outlines. Most share one scope. */
+async function readNamed(api: Api, named: readonly { pid: string }[]): Promise<Map<string, Pillar>> {
+  const read = new Map<string, Pillar>();
+  for (const { pid } of named) {
+    const pillar = read.has(pid) ? undefined : await api.tryCall('GET /pillars/:pid', { params: { pid } });
+    if (pillar === undefined) continue;
+    read.set(pid, pillar);
+    if (named.every((one) => read.has(one.pid))) break;
+    const { tgt_type, tgt_id, pillarenv } = pillar;
+    let cursor: string | undefined;
+    do {
+      const page = await api.call('GET /pillars/for-target', {
+        query: { tgt_type, tgt_id, pillarenv, cursor },
+      });
+      for (const one of page.items) read.set(one.pid, one);
+      cursor = page.next_cursor ?? undefined;
+    } while (cursor !== undefined);
+  }
+  return read;
+}
+
 async function showNamesIn(
   session: Session,
   collection: string,
@@ -216,6 +237,11 @@ async function showNamesIn(
   const found = await api.call('GET /collections/:id', { params: { id: collection } });
   if (session.json) return await session.out.json(found);
   const wanted = found.pillars.filter(({ name }) => options.name === undefined || name === options.name);
-  await showTable(session, wanted, { PID: 'pid', NAME: 'name', SECRET: secretText });
+  const secrets = await readNamed(
+    api,
+    wanted.filter(({ is_secret }) => is_secret),
+  );
+  const rows = wanted.map((one) => secrets.get(one.pid) ?? one);
+  await showTable(session, rows, { PID: 'pid', NAME: 'name', SECRET: SECRET_COLUMN });
   if (found.pillars_more) session.out.note('the list is incomplete: there are more pillars');
 }

@@ -37,6 +37,16 @@ function unparsedText(value: Value, options: ValueOptions): string | undefined {
   return isUnparsed && typeof value === 'string' ? value : undefined;
 }
 
+/** Warns of text in a secret field that may be meant as another type. The API does not give the type of a field. */
+export function pointOutTextField(out: Output, value: Value, options: ValueOptions): void {
+  const read = tryJson(unparsedText(value, options) ?? '');
+  const type = read && typeOfValue(read.value);
+  if (type === 'number' || type === 'boolean')
+    out.note(
+      `warning: the field is stored as text, although it reads as ${nameType(type)}; for that type, repeat this with --as json`,
+    );
+}
+
 /** Refuses to replace a mapping or a list with text that was meant as JSON. @throws ColonnadeError `value_invalid` */
 export function refuseJsonAsText(value: Value, old: ValueType | undefined, options: ValueOptions): void {
   const text = unparsedText(value, options);

@@ -4,14 +4,7 @@ import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import {
-  allFields,
-  isWholeSecret,
-  type Pillar,
-  pillarFields,
-  show,
-  targetText,
-} from '../terminal/answers.ts';
+import { allFields, isWholeSecret, pillarFields, show, targetText } from '../terminal/answers.ts';
 import { countOf } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { type Diff, diffLines } from './history.ts';
@@ -24,7 +17,7 @@ export const UNDO = [
     path: 'pillar restore',
     summary: 'restore an earlier value, or a deleted pillar',
     details:
-      'If several deleted pillars had this name and target, the one deleted last comes back. "pillar deleted" lists them. It asks before it brings back an earlier secret field or generated value.',
+      'If several deleted pillars had this name and target, the one deleted last comes back. "pillar deleted" lists them. It asks before it brings back an earlier secret field or generated value. It warns of every earlier secret, also with --yes.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -51,10 +44,12 @@ export const UNDO = [
           'the pillar is not deleted: give --clock, or revert its last change with "pillar undo"',
         );
       const tick = wanted ?? (await api.call('GET /pillars/:pid/diff', { params })).to.clock;
-      const revival = pillar && (await findRevival(session, pillar, tick));
-      if (revival !== undefined) await confirm(revival, given.options.yes);
+      const revived = await findRevived(session, params.pid, tick);
+      if (revived !== undefined && pillar !== undefined && !isWholeSecret(pillar))
+        await confirm(`bring back ${revived}`, given.options.yes);
       const request = { params, body: { tick }, headers: conditionOn(present) };
       await show(session, await api.call('POST /pillars/:pid/restore', request), pillarFields);
+      warnOfRevived(session, revived);
     },
   }),
   defineCommand({
@@ -78,27 +73,40 @@ export const UNDO = [
       const { question, post } = planUndo(diff);
       for (const line of ['the last change:', ...diffLines(diff)]) session.out.note(line);
       const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
-      const revival = isRestore ? await findRevival(session, pillar, diff.from.clock) : undefined;
-      await confirm(revival === undefined ? question : `${question}, and ${revival}`, given.options.yes);
-      if (post !== undefined)
-        return await show(
-          session,
-          await api.call(post.name, { params, body: post.body, headers }),
-          pillarFields,
-        );
+      const revived = isRestore ? await findRevived(session, params.pid, diff.from.clock) : undefined;
+      await confirm(
+        revived === undefined ? question : `${question}, and bring back ${revived}`,
+        given.options.yes,
+      );
+      if (post !== undefined) {
+        await show(session, await api.call(post.name, { params, body: post.body, headers }), pillarFields);
+        return warnOfRevived(session, revived);
+      }
       await api.call('DELETE /pillars/:pid', { params, headers });
       await show(session, { pid: diff.pid, deleted: true }, allFields);
     },
   }),
 ];
 
-/** The question about the secrets that a version would bring back. Undefined: there are none. */
-async function findRevival(session: Session, pillar: Pillar, clock: bigint): Promise<string | undefined> {
-  const params = { pid: pillar.pid, tick: String(clock) };
-  const version = await session.api().tryCall('GET /pillars/:pid/versions/:tick', { params });
-  const revived = revivedBy(version?.outline ?? null, pillar.outline ?? null);
-  if (revived.length === 0) return undefined;
-  return `bring back the earlier secret at ${pathsText(revived)}, which may be exposed or overdue`;
+/** Names the secrets of a version that the newest version no longer has. Undefined: there are none. */
+async function findRevived({ api }: Session, pid: string, clock: bigint): Promise<string | undefined> {
+  const read = (tick: bigint) =>
+    api().tryCall('GET /pillars/:pid/versions/:tick', { params: { pid, tick: String(tick) } });
+  const version = await read(clock);
+  if (!version?.is_secret) return undefined;
+  const diff = await api().call('GET /pillars/:pid/diff', {
+    params: { pid },
+    query: { from: String(clock) },
+  });
+  if (diff.to.clock === version.clock) return undefined;
+  const doubt = 'which may be exposed or overdue';
+  if (version.outline === undefined) return diff.value_changed ? `the earlier secret, ${doubt}` : undefined;
+  const revived = revivedBy(version.outline, (await read(diff.to.clock))?.outline ?? null);
+  return revived.length === 0 ? undefined : `the earlier secret at ${pathsText(revived)}, ${doubt}`;
+}
+
+function warnOfRevived({ out }: Session, revived: string | undefined): void {
+  if (revived !== undefined) out.note(`warning: this brought back ${revived}`);
 }
 
 type Reverting = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;

@@ -64,20 +64,23 @@ export function valueText({
   return is_secret === true ? textOf(value) : orderedText(value ?? null);
 }
 
-export function secretText({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outline'>): string {
+function secretText({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outline'>): string {
   if (outline === undefined) return is_secret ? 'yes' : 'no';
   return markersIn(outline).some(({ tag }) => /^!(?:sealed|generate|secret)/u.test(tag)) ? 'fields' : 'no';
 }
+
+export const SECRET_COLUMN = {
+  of: secretText,
+  csv: (pillar: Pick<Pillar, 'is_secret' | 'outline'>) =>
+    pillar.outline === undefined ? secretText(pillar) : 'outline',
+};
 
 /** CSV masks an outline, since an import would store its tags as text. */
 export const PILLAR_COLUMNS: Columns<Pillar> = {
   PID: 'pid',
   TARGET: targetText,
   NAME: 'name',
-  SECRET: {
-    of: secretText,
-    csv: (pillar) => (pillar.outline === undefined ? secretText(pillar) : 'outline'),
-  },
+  SECRET: SECRET_COLUMN,
   VALUE: { of: valueText, csv: ({ value, is_secret }) => valueText({ value, is_secret }) },
   BY: 'updated_by',
   CHANGED: 'updated_at',

@@ -1,8 +1,10 @@
 import type { Answer } from '@colonnade/api-client';
 import { quantity } from '@colonnade/contracts';
 import { orderedText, type Value } from '@colonnade/value';
+import { isScalarTag, markersIn, plainOf } from '@colonnade/value/outline';
 import type { Session } from '../session.ts';
 import { showTable } from './answers.ts';
+import { outlineText } from './outline-text.ts';
 
 type Effects = NonNullable<Answer<'POST /import'>['effects']>;
 type Row = Effects['changes'][number] & { reason?: string };
@@ -39,6 +41,9 @@ function minionsText({ minions, count, new_minion }: Row): string {
   return [...minions.slice(0, MINIONS_SHOWN), ...rest, ...(new_minion ? ['new minions'] : [])].join(', ');
 }
 
+/** A value with number keys, bytes or large integers comes as an outline. Other markers are resolved. */
 function valueText(value: Value | undefined): string {
-  return value === undefined ? '' : orderedText(value);
+  if (value === undefined) return '';
+  const isOutline = plainOf(value) === undefined && markersIn(value).every(({ tag }) => isScalarTag(tag));
+  return isOutline ? outlineText(value) : orderedText(value);
 }

@@ -25,6 +25,7 @@ import { refusal, refuseFile, usageError } from '../errors.ts';
 import { readPrivate } from '../host/profiles.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
+import { checkTagsInText, tagsIn } from './tags-in-text.ts';
 
 const FORMATS = { json: asJson, yaml: asOutlineYaml, text: asText };
 type FormatName = keyof typeof FORMATS | 'binary';
@@ -37,7 +38,7 @@ export const VALUE_OPTIONS = {
   as: {
     value: 'FORMAT',
     choices: ['json', 'yaml', 'text', 'binary'] as const,
-    help: 'format of the input (default: by the file’s ending; else text for a secret, and JSON or text for a plain pillar)',
+    help: 'format of the input (default: by the file’s ending; else text for a secret, and JSON or text for a plain pillar); standard input and .sls are YAML only with --as yaml',
   },
 } satisfies Record<string, OptionSpec>;
 
@@ -85,6 +86,9 @@ export async function readValue(
       throw new ColonnadeError('value_invalid', `${where} is empty, so nothing was stored; ${how}`);
     out.note(`warning: ${where} is empty`);
   }
+  const isText = format === 'text' || (format === undefined && !/^\s*"/u.test(String(input)));
+  if (isText && typeof value === 'string' && !isSecret && options.as === undefined)
+    checkTagsInText(out, where, value);
   if (isSecret) pointOut(out, where, typed, true);
   else pointOutOutline(out, where, typed);
   const isCut = format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
@@ -132,6 +136,8 @@ function parseInput(input: string | Buffer, format: FormatName | undefined, wher
     if (!(thrown instanceof ValueError)) throw thrown;
     if (Buffer.byteLength(input) > limits.maxBytes) throw tooLarge(where);
     if (!isUtf8(Buffer.from(input))) throw asInvalid(thrown, where, ' (to store its bytes: --as binary)');
+    if (format !== 'yaml' && tagsIn(String(input)).length > 0)
+      throw asInvalid(thrown, where, ' (for YAML with tags: --as yaml; for plain text: --as text)');
     const mayBeText = format !== 'yaml' && (thrown.code === 'syntax' || thrown.code === 'number_range');
     throw asInvalid(thrown, where, mayBeText ? ' (for plain text: --as text)' : '');
   }

@@ -1,7 +1,16 @@
 import { ValueError } from '../errors.ts';
 import { entriesOf, objectOf } from '../order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
-import { contentOf, isMarker, isReferenceTag, isScalarTag, markerOf, type Tag, tagOf } from './markers.ts';
+import {
+  contentOf,
+  isMarker,
+  isReferenceTag,
+  isScalarTag,
+  markerOf,
+  readKey,
+  type Tag,
+  tagOf,
+} from './markers.ts';
 import { findStep, parseReference, parseText, type Reference, type Step, showPath } from './paths.ts';
 
 /** A marker and its place in an outline. */
@@ -71,8 +80,8 @@ export function memberOf(container: Value, step: Step): Value {
 }
 
 /**
- * The outline with a field set. Missing mappings on the way are created.
- * @throws ValueError if the path leads through something that is no mapping, or past the end of a list
+ * The outline with a field set. Missing mappings on the way are created. The position after a list's last item appends.
+ * @throws ValueError if the path leads through something that is no mapping, or to a later position
  */
 export function setField(outline: Value, keys: readonly string[], field: Value): Value {
   const set = (container: Value, depth: number): Value => {
@@ -82,10 +91,12 @@ export function setField(outline: Value, keys: readonly string[], field: Value):
     const member = step === undefined ? objectOf([]) : memberOf(container, step);
     if (Array.isArray(container) && typeof step === 'number')
       return container.with(step, set(member, depth + 1));
+    if (Array.isArray(container) && readKey(key) === BigInt(container.length))
+      return [...container, set(member, depth + 1)];
     if (isMapping(container) && !isMarker(container))
       return objectOf([...entriesOf(container), [String(step ?? key), set(member, depth + 1)]]);
     const what = Array.isArray(container)
-      ? `a list without the position ${showPath([key])}; positions count from 0`
+      ? `a list without the position ${showPath([key])}; positions count from 0, and ${container.length} appends an item`
       : `${isMarker(container) ? `a ${tagOf(container)}` : 'no mapping'}, so it has no fields`;
     throw new ValueError('syntax', `${showPath(keys.slice(0, depth))} is ${what}`);
   };

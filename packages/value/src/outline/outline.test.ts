@@ -107,8 +107,9 @@ test('a field is set in place, and sealing marks each scalar', () => {
     '{"users":[{"name":{"!secret":"b"},"pin":{"!secret":1},"note":null,"host":{"!ref":"h"}}]}',
   );
   assert.throws(
-    () => setField(users, parsePath('users:1:name'), 'b'),
-    /users is a list without the position 1/u,
+    () => setField(users, parsePath('users:2:name'), 'b'),
+    /users is a list without the position 2; .* 1 appends/u,
   );
+  assert.equal(orderedText(setField(read('[a]'), parsePath('1:name'), 'b')), '["a",{"name":"b"}]');
   assert.throws(() => setField(users, parsePath('users:0:host:x'), 'b'), /users:0:host is a !ref/u);
 });

@@ -1,0 +1,39 @@
+import type { Api } from '@colonnade/api-client';
+import { ColonnadeError, parseEnv } from '@colonnade/contracts';
+import { findField, generatedNameOf, markersIn, showPath, tagOf } from '@colonnade/value/outline';
+import { readPath } from './outline-input.ts';
+
+/**
+ * The error of a refused reveal, with the command that shows a minion's own value.
+ * Undefined: the refusal has another cause.
+ */
+export async function adviseOnOwnValue(
+  api: Api,
+  pid: string,
+  field: string,
+  thrown: unknown,
+): Promise<ColonnadeError | undefined> {
+  if (!(thrown instanceof ColonnadeError) || !['conflict', 'unprocessable'].includes(thrown.code))
+    return undefined;
+  const pillar = await api.call('GET /pillars/:pid', { params: { pid } }).catch(() => undefined);
+  if (pillar?.outline === undefined) return undefined;
+  const { outline, name, pillarenv } = pillar;
+  const keys = readPath(field);
+  // The path may go on into the generated value, as to the private part of a key.
+  const depth = keys.findIndex((_, i) => tagOf(findField(outline, keys.slice(0, i))?.value) === '!generate');
+  const [outer, inner] = depth < 0 ? [keys, []] : [keys.slice(0, depth), keys.slice(depth)];
+  const found = findField(outline, outer);
+  const own = markersIn(found?.value ?? null).find(
+    ({ tag, marker }) => tag === '!generate' && generatedNameOf(marker) !== undefined,
+  );
+  if (found === undefined || own === undefined) return undefined;
+  const env = parseEnv(pillarenv);
+  const minion = env.kind === 'minion' ? `${pillar.tgt_id} --master ${env.master}` : 'MINION --master MASTER';
+  const part = inner.length === 0 ? '' : ` --field ${showPath(inner)}`;
+  const command = `colonnade pillar reveal ${generatedNameOf(own.marker)} --minion ${minion}${part}`;
+  const what = showPath([...found.path, ...own.path], name);
+  return new ColonnadeError(
+    thrown.code,
+    `${what} is generated for each minion: "${command}" shows its value`,
+  );
+}
