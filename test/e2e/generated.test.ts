@@ -380,7 +380,8 @@ test('a step of a change of the CA is refused while a certificate has not follow
   const recipe = { type: 'certificate', per: 'minion', ca: 'slow' };
   const pillar = await share('slow', generate(recipe), ['slow-1']);
   await received('slow-1', 'slow');
-  await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, names: ['refused.example'] }) });
+  const outline = generate({ ...recipe, names: ['refused.example'] });
+  await send('PUT', `${pillar}/outline?force=true`, { outline });
   await send('POST', '/authorities/slow/rotate');
   const { status, body } = await trySend('POST', '/authorities/slow/rotate');
   assert.equal(status, 409);

@@ -304,7 +304,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
   });
 
   test("a new minion's first request has its own certificate, which goes with the minion", async () => {
-    await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*.example'] });
+    await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*', 'm2/*'] });
     const { pid } = await create(ROOT, 'tls', '!generate {type: certificate, per: minion, ca: internal}');
     const { tls } = await received('new-1.example');
     assert.equal(new X509Certificate(tls.cert).subjectAltName, 'DNS:new-1.example');
