@@ -156,6 +156,10 @@ class Secrets(unittest.TestCase):
         outline = {"l": ["a", {"!secret": "b"}], "other": "b", "pw": {"!secret": 1}, "token": None}
         self.assertEqual(content(pillar), {"outline": outline})
 
+    def test_a_text_that_contains_a_secret_is_sealed_too(self):
+        outline = {"pw": {"!secret": LONG}, "args": {"!secret": f"-p{LONG}"}, "host": "db"}
+        self.assertEqual(content(marked({"pw": LONG, "args": f"-p{LONG}", "host": "db"})), {"outline": outline})
+
     def test_a_value_without_markers_keeps_its_keys(self):
         self.assertEqual(content(marked({"!a": 1, "pw": "p"}, plain=["x"])), {"value": {"!a": 1, "pw": "p"}})
 

@@ -32,6 +32,9 @@ export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
       return await rotateAll(estate, source, by, dropsPrevious);
     const slot = body.minion === undefined ? sharedSlot(source) : await slotOf(estate, source, body.minion);
     const [failure] = (await makeValues({ estate, kms }, [slot], { by, call, dropsPrevious })).values();
+    // The generator was faster with the minion's first value.
+    if (failure?.code === 'already_exists')
+      throw new ColonnadeError('precondition_failed', 'the value was made meanwhile', { cause: failure });
     if (failure !== undefined) throw failure;
   };
   return [

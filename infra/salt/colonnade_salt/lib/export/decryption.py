@@ -28,13 +28,12 @@ class Rendering:
 
     def is_whole_secret(self, state):
         """Whether nobody can tell which parts of its result were encrypted."""
-        if self.is_mixed:
+        if self.is_mixed or any(map(_DECRYPTING_CALL.search, self.texts)):
             return True
         if not any(map(ENCRYPTED.search, self.texts)):
             return False
         # Ciphertext that is still there is left to the option decrypt_pillar.
-        is_followed = self.has_renderer or ENCRYPTED.search(repr(state))
-        return not is_followed or any(map(_DECRYPTING_CALL.search, self.texts))
+        return not (self.has_renderer or ENCRYPTED.search(repr(state)))
 
 
 # The SLS files that are being rendered, the outermost first.
@@ -82,7 +81,8 @@ def _watched(render):
         after = render(data, saltenv, sls, **kwargs)
         opened = set(changed(before, after))
         rendering.has_renderer = True
-        if isinstance(before, dict) and sls == rendering.sls:
+        # The defaults of an include go into the template of that file.
+        if isinstance(before, dict) and sls == rendering.sls and before.get("include") == after.get("include"):
             rendering.opened |= opened
         elif opened:
             rendering.is_mixed = True

@@ -78,6 +78,15 @@ class Pillar:
             else:
                 continue
             self.fields[path] = scalar
+        self._mark_copies()
+
+    def _mark_copies(self):
+        """A template may have put a secret into a command line. Shorter texts may be equal by chance."""
+        texts = {one for one in self.fields.values() if isinstance(one, str) and len(one) >= 12}
+        for path, scalar in leaves(self._outline, self._root):
+            if path not in self.fields and isinstance(scalar, str) and any(text in scalar for text in texts):
+                self.reasons.add(f"{write_path(keys_of(path))} contains a secret")
+                self.fields[path] = scalar
 
     def _find_exposed(self):
         """An import cannot purge the history, so the user seals what was plain."""

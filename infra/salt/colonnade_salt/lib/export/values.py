@@ -8,7 +8,7 @@ from ..outline import from_outline, is_marker, read_key
 
 ENCRYPTED = re.compile(r"-----BEGIN PGP MESSAGE-----|NACL\[")
 _SECRET_KEY = re.compile(r"pass(w|phrase)|secret|token|private|credential|apikey|(^|[_.-])(key|pass|pwd?|psk)$", re.I)
-_SETTING_KEY = re.compile(r"(proxy|fastcgi|uwsgi|scgi|grpc)_pass|server_tokens|routing_key", re.I)
+_SETTING_KEY = re.compile(r"(proxy|fastcgi|uwsgi|scgi|grpc)_pass|server_tokens", re.I)
 _PUBLIC_TEXT = re.compile(r"/(etc|home|opt|root|run|srv|usr|var)/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?")
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|://[^/\s:]*:[^/\s@]+@|^\$(\d[a-z]?|y|apr1|argon2\w*)\$")
 

@@ -86,8 +86,8 @@ class _Compiler(salt.pillar.Pillar):
     def render_pstate(self, sls, saltenv, *args, **kwargs):
         is_outermost = not under_way
         if is_outermost:
+            # What was decrypted stays known, because Salt does not render an included file twice.
             self._read.clear()
-            self._encrypted_keys, self._opened = set(), set()
         under_way.append(Rendering(sls))
         try:
             state, mods, errors = super().render_pstate(sls, saltenv, *args, **kwargs)
