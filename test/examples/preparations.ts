@@ -20,7 +20,7 @@ export const STAND_INS: readonly (readonly [RegExp, string])[] = [
 const LOGIN =
   'unset COLONNADE_URL COLONNADE_TOKEN_FILE; c login --profile test --url "$URL" --token-file token';
 const NO_MINION = 'c minion delete salt-east shop-1.example -y';
-const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db postgres; do c pillar delete $p --collection shop -y; done`;
+const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pillar delete $p --collection shop -y; done`;
 const DEFAULTS = 'c template defaults deploy --values values.yaml';
 const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
 const subscribe = (service: string) => `c subscription set ${service} 'pillar.*' --webhook "$SUBSCRIBER"`;
@@ -75,7 +75,7 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/old_motd/u, 'c pillar rename motd old_motd --root; c pillar delete old_motd --root -y'],
   [/^pillar seal/u, 'c pillar unseal db_password --collection shop -y'],
   [/^pillar rotate/u, 'c pillar create cache --root --generate password'],
-  [/^ca rotate/u, `c ca create internal --names '*.svc.example'`],
+  [/^ca rotate/u, `c ca create internal --names '*.svc.example' || :`],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
   [/^service create/u, 'c service delete shop -y'],
   [/^service unenrol/u, `c service enrol shop; ID=$(c service get shop | jq -r '.enrolment_ids[0]')`],
