@@ -292,7 +292,7 @@ describe('import, export and search', () => {
     assert.equal(dry.acceptable, false);
     const told = dry.problems.map(({ line, code }) => [line, code]);
     assert.deepEqual(told, [
-      [3, 'bad_request'],
+      [3, 'unprocessable'],
       [9, 'unprocessable'],
       [11, 'unprocessable'],
       [13, 'unknown_minion'],
@@ -310,7 +310,7 @@ describe('import, export and search', () => {
       [37, 'unprocessable'],
       [39, 'unprocessable'],
     ]);
-    assert.match(dry.problems[0]?.detail ?? '', /line 8, column 3: a key that is an integer/u);
+    assert.match(dry.problems[0]?.detail ?? '', /a number key.*write `outline` in place of `value`/u);
     for (const bad of file.slice(1)) {
       const body = `${file[0]}${bad}`;
       const answer = await send('POST', '/import', body);

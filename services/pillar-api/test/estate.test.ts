@@ -459,18 +459,19 @@ describe('the estate over HTTP', () => {
 
   test('an explanation that is too large for a message says what to ask instead, and that works', async () => {
     const merger = await world.bus.as('pillar-merger');
-    const where = { pid: 'p', tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
+    const where = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
+    const made = plain(await create({ tgt_type: 'root', name: 'large', value: 1 }));
     const keys = ['open', 'secret'].map((name) => ({
       name,
       is_secret: name === 'secret',
       value: null,
-      winner: where,
+      winner: { pid: String(made.pid), ...where },
       overrode: [],
     }));
     const tooLarge = route(mergerExplain, async ({ omit_values, pillarenv, ...asked }) => {
       if (omit_values !== true)
         throw new ColonnadeError('too_large', 'the answer is too large for one message');
-      return { clock: 1, ...asked, pillarenv, scopes: [], keys };
+      return { clock: Number(made.clock), ...asked, pillarenv, scopes: ['base'], keys };
     });
     await merger.serve({ name: 'pillar-merger', version: '0.1.0', description: 'test' }, [tooLarge]);
     const answer = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1');
