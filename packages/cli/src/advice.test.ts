@@ -11,6 +11,7 @@ const ofApi = (command: string, code: ErrorCode, message = '') =>
 
 test('advice fits its error, or is left out', () => {
   assert.equal(ofApi('generation run', 'conflict'), undefined);
+  assert.match(ofApi('minion delete', 'conflict', 'the minion has pillars') ?? '', /pillar list --minion/u);
   assert.equal(ofApi('pillar set', 'misconfigured'), undefined);
   assert.equal(ofApi('pillar get', 'not_found', 'there is no such version'), undefined);
   assert.match(ofApi('pillar get', 'not_found', 'no such collection') ?? '', /collection list$/u);

@@ -54,6 +54,8 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
           '"colonnade pillar set" changes its value; "colonnade pillar seal" makes it a secret',
         'pillar reveal': '"colonnade pillar get" shows its value',
       }[command];
+    if (command === 'minion delete' && /has pillars/u.test(message))
+      return `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" names them`;
     if (command !== 'collection delete') return undefined;
     if (/has pillars/u.test(message))
       return `delete or move them; "colonnade collection get ${id}" names them`;

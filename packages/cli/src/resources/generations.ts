@@ -51,7 +51,9 @@ export const GENERATIONS = [
       const id = await waitForGeneration(session, WAIT_S);
       const generation = await session.api().call('GET /generations/:id', { params: { id } });
       await show(session, generation, generationFields);
-      if (generation.status === 'failed') throw new ColonnadeError('conflict', `generation ${id} has failed`);
+      if (generation.status !== 'failed') return;
+      const reason = generation.reason ?? generation.failed[0]?.reason;
+      throw new ColonnadeError('conflict', `generation ${id} has failed${reason ? `: ${reason}` : ''}`);
     },
   }),
   apiCommand('generation status', {
