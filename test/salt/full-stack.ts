@@ -22,6 +22,7 @@ import {
   checkGuard,
   checkLogs,
   checkLook,
+  checkMine,
   checkOrchestration,
   checkPart,
   checkShowPillar,
@@ -71,6 +72,7 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
       test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
       test('looking at a pillar registers no minion', () => checkLook(scene, listMinions));
       test('a state renders a secret into a file', () => checkApply(scene));
+      test('the mine finds a minion by grain and by pillar', () => checkMine(scene));
       test('an SSH key, a PEM chain and a file with CRLF go from the command to the minion byte for byte', async () => {
         const texts = await makeExactTexts();
         await using pillars = new AsyncDisposableStack();

@@ -143,9 +143,9 @@ export async function checkOrchestration(
 }
 
 /** Salt's own environment takes no pillar away, and `dev` adds its own. */
-export async function checkEnvironments({ saltCall, dir }: Scene): Promise<void> {
+export async function checkEnvironments({ saltCall, dir, unmask }: Scene): Promise<void> {
   const check = async (argument: string, added?: string) => {
-    const { value, text } = await saltCall('pillar.items', argument);
+    const { value, text } = await saltCall('pillar.items', argument, ...unmask);
     const { motd, db_password, stage } = object(object(value, text).local, text);
     assert.deepEqual(
       [motd, db_password, stage],
@@ -159,6 +159,17 @@ export async function checkEnvironments({ saltCall, dir }: Scene): Promise<void>
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, 'pillarenv_from_saltenv: true\n');
   await check('saltenv=dev', 'of dev').finally(() => rm(file));
+}
+
+/** The manual's configuration leaves Salt its mine, and its targets by grain and pillar. */
+export async function checkMine({ salt, saltCall, saltRun }: Scene): Promise<void> {
+  assert.equal((await salt('mine.send', 'greeting', 'mine_function=test.echo', 'hello')).code, 0);
+  await waitFor('the mine', async () => {
+    const { value } = await saltCall('mine.get', 'kernel:Linux', 'greeting', 'grain');
+    return JSON.stringify(value) === JSON.stringify({ local: { [MINION]: 'hello' } });
+  });
+  const { value, text } = await saltRun('mine.get', 'motd:of the collection', 'greeting', 'pillar');
+  assert.equal(JSON.stringify(value), JSON.stringify({ [MINION]: 'hello' }), text);
 }
 
 /** The secret comes into the file by a run of the minion. */
@@ -224,7 +235,7 @@ export async function checkGuard(scene: Scene): Promise<void> {
 /** A minion that asks for another's scope gets none of it. */
 export async function checkForeignScope(scene: Scene, master: string): Promise<void> {
   const scope = `minion_id:${OTHER_MINION};master:${master}`;
-  const { value, text } = await scene.saltCall('pillar.items', `pillarenv=${scope}`);
+  const { value, text } = await scene.saltCall('pillar.items', `pillarenv=${scope}`, ...scene.unmask);
   const { local } = object(value, text);
   assert.deepEqual(findTraces('the answer', Buffer.from(text), [OTHER_SECRET]), []);
   assert.ok(!('db_root' in object(local, text)), text);

@@ -35,8 +35,6 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
     ret_port: answers,
     auto_accept: true,
     worker_threads: 3,
-    // As the README advises: it would write every pillar to the disk.
-    minion_data_cache: false,
     file_roots: { base: [path.join(dir, 'states'), guard, ...(options.fileRoots ?? [])] },
     pillar_roots: { base: [path.join(dir, 'pillars')] },
     extension_modules: path.join(dir, 'extmods'),
@@ -54,8 +52,6 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
       master_port: answers,
       publish_port: publish,
       mine_enabled: false,
-      // What a minion holds is to be seen here, from 3008 on too.
-      pillar_mask_output: false,
       acceptance_wait_time: 1,
       random_reauth_delay: 1,
       recon_default: 200,

@@ -58,6 +58,8 @@ export type Salt = AsyncDisposable & {
   saltRun(...args: readonly string[]): Promise<SaltResult>;
   /** Restarts the master, with or without the Python package redis; returns when it listens. */
   restartMaster(options: { library: boolean }): Promise<void>;
+  /** What `pillar.items` needs to show values: Salt 3008 masks them by default. */
+  unmask: readonly string[];
   /** The external pillar's file, as Salt finds it. */
   moduleFile: string;
   stop(): Promise<void>;
@@ -104,6 +106,7 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
     dir,
     minion: options.minion,
     moduleFile,
+    unmask: options.version === '3008' ? ['unmask=True'] : [],
     salt: (...args) => salt.saltTo(options.minion, ...args),
     saltTo: (minion, ...args) => command('salt', ['--static', '-t', '60', minion, ...args]),
     saltCall: (...args) => command('salt-call', ['--retcode-passthrough', ...args]),
