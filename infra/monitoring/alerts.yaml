@@ -182,6 +182,13 @@ groups:
         annotations:
           summary: "{{ $labels.about }} does not answer pillar-api."
           runbook: docs/monitoring.md#what-health-checks
+      - alert: MasterIsSilent
+        expr: max by (about) (colonnade_health_problem{check="silent_master"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The master {{ $labels.about }} has stopped asking for pillars."
+          runbook: docs/monitoring.md#what-health-checks
       - alert: DiskFills
         expr: max by (about) (colonnade_health_problem{check="disk"})
         for: 2m

@@ -39,7 +39,7 @@ const { path: dir } = owned.use(skipWithoutMount() ? await tempDir('stack') : aw
 const ca = makeCa(own, 'Own CA');
 const ingest = ca.issue('ingest');
 const sinkEnv = { INGEST_TLS_CERT_FILE: ingest.certFile };
-const apiEnv = { INBOX_EVENTS: '10', OUTBOX_MAX_AGE_MS: '5000' };
+const apiEnv = { INBOX_EVENTS: '10', OUTBOX_MAX_AGE_MS: '5000', MASTER_SILENCE_S: '8' };
 const stack = owned.use(
   await startStack({
     dir,
@@ -139,7 +139,7 @@ test('an event whose hook fails, while it is retried', async () => {
   await rm(hook);
 });
 
-test('certificates, tokens and the backup, before they end', async () => {
+test('certificates, tokens and the backup before they end, and a master that stops asking', async () => {
   const expiring = endingIn(3);
   await writeFile(ingest.certFile, expiring.cert);
   await admin('POST /tokens', { sub: 'ending', roles: ['viewer'], expires_in_s: 14 * 86_400 + 1 });
@@ -168,6 +168,12 @@ test('certificates, tokens and the backup, before they end', async () => {
   await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
   await writeFile(ingest.certFile, ingest.cert);
   await untilGone(/backup|certificate/u);
+
+  await untilNamed('silent_master', /The master salt has asked for no pillar since 20/u);
+  await until('the master to count as asking', async () => {
+    await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
+    assert.doesNotMatch(await lines(), /has asked for no pillar/u);
+  });
 });
 
 test('a service reads the certificate that its NATS server shows', async () => {

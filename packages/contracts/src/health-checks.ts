@@ -14,6 +14,11 @@ type HealthCheck = {
  */
 export const HEALTH_CHECKS = {
   service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ does not answer pillar-api.' },
+  silent_master: {
+    kind: 'service',
+    alert: 'MasterIsSilent',
+    summary: 'The master @ has stopped asking for pillars.',
+  },
   disk: { kind: 'service', alert: 'DiskFills', summary: 'The disk of @ is nearly full.' },
   backup: { kind: 'service', alert: 'BackupIsOld', summary: 'The last backup of the @ is over a week old.' },
   provisioned: { kind: 'stream', alert: 'StreamIsMissing', summary: 'NATS lacks @.' },

@@ -16,6 +16,10 @@ export const zVitals = z.object({
   certificates: z.array(z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int() })),
   /** The tokens with which Salt masters came lately. */
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
+  /** Only pillar-merger sends this: when it started, and when each master last came with a good token. */
+  requests: z
+    .object({ since_ms: int(), last: z.array(z.object({ master: z.string(), at_ms: int() })) })
+    .optional(),
   /** The streams that left its last message unanswered, and when it sent that message. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
   /** Only hook-runner sends this. It counts the events whose hooks failed: those it still retries, and those it gave up. */
@@ -24,4 +28,6 @@ export const zVitals = z.object({
 export type Vitals = z.infer<typeof zVitals>;
 
 /** The part of the vitals that a service hands to the bus. */
-export type OwnVitals = Partial<Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'failed_events'>>;
+export type OwnVitals = Partial<
+  Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'requests' | 'failed_events'>
+>;

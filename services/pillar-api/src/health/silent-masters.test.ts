@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { findSilentMasters } from './silent-masters.ts';
+
+const HOUR_MS = 3_600_000;
+const store = {
+  listMasters: async () => [{ id: 'east' }, { id: 'west' }, { id: 'empty' }],
+  listMinions: async ({ master }: { master: string }) => ({ rows: master === 'empty' ? [] : [{}] }),
+} as unknown as Parameters<typeof findSilentMasters>[0];
+
+const ago = (hours: number) => Date.now() - hours * HOUR_MS;
+const merger = (started: number, asked: Record<string, number> = {}) => ({
+  service: 'pillar-merger',
+  requests: {
+    since_ms: ago(started),
+    last: Object.entries(asked).map(([master, hours]) => ({ master, at_ms: ago(hours) })),
+  },
+});
+const silent = async (vitals: Parameters<typeof findSilentMasters>[1], hours = 24) =>
+  (await findSilentMasters(store, vitals, hours * HOUR_MS)).map(({ about }) => about);
+
+test('a master with minions is silent if no merger has heard of it', async () => {
+  assert.deepEqual(await silent([merger(48, { east: 30 }), merger(48, { east: 1, west: 25 })]), ['west']);
+  assert.deepEqual(await silent([merger(48), { service: 'audit-sink' }]), ['east', 'west']);
+});
+
+test('no master is silent if a merger may have answered it unseen, or the check is off', async () => {
+  assert.deepEqual(await silent([merger(48), merger(1)]), []);
+  assert.deepEqual(await silent([merger(48), { service: 'pillar-merger' }]), []);
+  assert.deepEqual(await silent([]), []);
+  assert.deepEqual(await silent([merger(48)], 0), []);
+});
