@@ -266,6 +266,10 @@ test('the first requests of a new minion race with the worker, and all get its o
     assert.equal(new X509Certificate(answers[0]?.cert ?? '').subjectAltName, 'DNS:new.example');
     assert.equal((await ownPillars('new.example')).length, 1);
 
+    await send('POST', '/masters/east/minions/new.example/move', { id: 'newer.example' });
+    const { cert } = await received<Tls>('newer.example', 'host');
+    assert.equal(new X509Certificate(cert).subjectAltName, 'DNS:newer.example');
+
     // It asks its new master before it is moved, and gets values there.
     await send('PUT', `/pillars/${pid}/outline`, { outline: generate({ type: 'password', per: 'minion' }) });
     const password = await received('new.example', 'host');

@@ -280,6 +280,34 @@ describe('the history of a pillar', () => {
     assert.equal((listed.items as unknown[]).length, 2);
   });
 
+  test('a renamed minion keeps its collections and secrets, and counts as deleted and registered', async () => {
+    await sendPlain(world.admin, 'POST', '/collections', { id: 'renaming', name: 'renaming' });
+    await putMinion('m1', 'old-name', ['renaming']);
+    await putMinion('m1', 'taken', ['renaming']);
+    const target = { tgt_type: 'minion', minion_id: 'old-name', master: 'm1' };
+    const secret = await create('key', 'renamed-secret', { ...target, is_secret: true });
+    const rename = (body: object) =>
+      sendPlain(world.admin, 'POST', '/masters/m1/minions/old-name/move', body, { 'if-match': '*' });
+    assertProblem(await rename({}), 422, 'unprocessable');
+    assertProblem(await rename({ id: 'old-name' }), 409, 'conflict');
+    assertProblem(await rename({ id: 'taken' }), 409, 'already_exists');
+    const renamed = plain(await rename({ id: 'new-name' }));
+    assert.deepEqual([renamed.master, renamed.id, renamed.collections], ['m1', 'new-name', ['renaming']]);
+    assertProblem(await get('/masters/m1/minions/old-name'), 404, 'not_found');
+    assert.equal(await reveal(pidOf(secret)), 'renamed-secret');
+    assert.equal(plain(await get(`/pillars/${pidOf(secret)}`)).pillarenv, 'minion_id:new-name;master:m1');
+    const told = await waitFor('the events', async () => {
+      const events = (await readStream(world.bus, 'EVENTS')).map(({ data }) => JSON.parse(data.toString()));
+      const ofMinion = events.filter(({ subject }) => /minions\/(?:old|new)-name$/u.test(subject));
+      return ofMinion.length >= 3 && ofMinion.map(({ type, data }) => `${type} ${data.id}`);
+    });
+    assert.deepEqual(told, [
+      'colonnade.minion.registered.v1 old-name',
+      'colonnade.minion.deleted.v1 old-name',
+      'colonnade.minion.registered.v1 new-name',
+    ]);
+  });
+
   test('what is purged is gone with its history, by an admin only', async () => {
     const made = await create(fresh(), 'purge-me-0000001');
     const pid = pidOf(made);

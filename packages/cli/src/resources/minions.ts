@@ -142,6 +142,15 @@ export const MINIONS = [
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ master: to }),
   }),
+  apiCommand('minion rename', {
+    summary: 'give a minion another id, with its collections and pillars',
+    details:
+      'For hooks and subscribers, the old id is deleted and the new one is registered. Certificates for the old name are made anew. The command changes nothing in Salt: give the host its new id there too.',
+    args: { ...args, to: { help: 'its new id' } },
+    examples: [['minion rename salt-east shop-1.example shop-9.example', 'after the host got a new name']],
+    calls: 'POST /masters/:master/minions/:id/move',
+    body: ({ args: { to } }) => ({ id: to }),
+  }),
   apiCommand('minion set', {
     summary: 'register a minion, or set its collections',
     details:

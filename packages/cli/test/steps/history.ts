@@ -137,4 +137,9 @@ export const HISTORY_STEPS: readonly Step[] = [
     args: (m) => ['salt', m.own('mover'), 'west'],
     shows: /master +west/,
   },
+  {
+    command: 'minion rename',
+    args: (m) => ['west', m.own('mover'), m.own('renamed')],
+    shows: /id +\w+-renamed/,
+  },
 ];

@@ -47,7 +47,12 @@ const zAllMinionsQuery = z.strictObject({
 export const zMinionPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
 /** `POST /masters/{master}/minions/{id}/move` */
-export const zMinionMove = z.strictObject({ master: zMasterId });
+export const zMinionMove = z
+  .strictObject({ master: zMasterId.optional(), id: zMinionId.optional() })
+  .refine(({ master, id }) => master !== undefined || id !== undefined, {
+    path: ['master'],
+    message: 'give a new master, a new id, or both',
+  });
 
 /** The memberships that a minion had from one clock on. */
 const zMinionState = z.strictObject({
@@ -132,13 +137,16 @@ export const MINION_OPERATIONS = [
   }),
   operation('POST /masters/:master/minions/:id/move', {
     summary:
-      'Moves a minion with its pillars to another master. Needs `pillar:write` too, and `secret:reveal` for secrets',
+      'Moves a minion with its pillars to another master or id. Needs `pillar:write` too, and `secret:reveal` for secrets',
     permission: 'minion:write',
     scope: 'target',
     params: zMinionPath,
     body: zMinionMove,
     answer: zMinionView,
-    fields: { master: 'The new master.' },
+    fields: {
+      master: 'The new master.',
+      id: 'The new id. For hooks and subscribers, the old id is deleted and the new one is registered.',
+    },
     ifMatch: '/masters/:master/minions/:id',
     example: {
       params: { master: 'salt-north', id: 'db-1.example' },

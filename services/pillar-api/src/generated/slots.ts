@@ -16,7 +16,7 @@ import {
   showPath,
   stateOf,
 } from '@colonnade/value/outline';
-import { isOtherCertificate } from '../secrets/outlines/made.ts';
+import { isOtherCertificate, recipeAt } from '../secrets/outlines/made.ts';
 import { readRecipe } from '../secrets/outlines/plan.ts';
 
 /** Where generated values belong, and when they are due. No I/O. */
@@ -52,6 +52,15 @@ export function sourcesIn(pillar: PillarRecord): Source[] {
 /** Whether a pillar is a minion's own generated value. */
 export function isGenerated({ name, value }: Pick<PillarRecord, 'name' | 'value'>): boolean {
   return isGeneratedName(name) && readOutline(value)?.generated === true;
+}
+
+/** Whether a pillar is a minion's own certificate, whose names would be wrong for the minion of another place. */
+export function hasOtherNamesAt(pillar: PillarRecord, place: PillarPlace): boolean {
+  if (!isGenerated(pillar)) return false;
+  const recipe = readRecipe({ path: [], marker: readOutline(pillar.value)?.value as ValueObject });
+  if (recipe.type !== 'certificate') return false;
+  const namesAt = (at: PillarPlace) => String((recipeAt(recipe, at) as typeof recipe).names ?? at.tgtId);
+  return namesAt(pillar) !== namesAt(place);
 }
 
 export function sharedSlot(source: Source): Slot {

@@ -132,7 +132,7 @@ function checkPut(conditions: Conditions, before: MinionRecord | undefined, inca
  * A member gets the collection's pillars, secrets included. So adding or removing a minion needs the right on that
  * collection too.
  */
-async function requireMemberships(
+export async function requireMemberships(
   principal: Principal,
   before: readonly string[],
   after: readonly string[],
