@@ -1,5 +1,5 @@
-import stringWidth from 'string-width';
 import { escapeLine } from './escape.ts';
+import { textWidth } from './text-width.cjs';
 
 export type Column<Row> = {
   title: string;
@@ -48,7 +48,7 @@ export function createTable<Row>(columns: readonly Column<Row>[], style: TableSt
 function widest(rows: readonly (readonly string[])[]): number[] {
   const count = rows[0]?.length ?? 0;
   return Array.from({ length: count }, (_, i) =>
-    rows.reduce((most, row) => Math.max(most, stringWidth(row[i] ?? '')), 0),
+    rows.reduce((most, row) => Math.max(most, textWidth(row[i] ?? '')), 0),
   );
 }
 
@@ -85,21 +85,23 @@ function layOut<Row>(
 function line<Row>(cells: readonly string[], places: readonly SizedColumn<Row>[]): string {
   const padded = places.map(({ column, at, width, most }) => {
     const text = Number.isFinite(most) ? clip(cells[at] ?? '', most) : (cells[at] ?? '');
-    const fill = ' '.repeat(Math.max(0, width - stringWidth(text)));
+    const fill = ' '.repeat(Math.max(0, width - textWidth(text)));
     return column.align === 'right' ? fill + text : text + fill;
   });
   return padded.join(GAP).trimEnd();
 }
 
-const graphemes = new Intl.Segmenter();
+/** Made on first use: it loads Unicode's tables. */
+let graphemes: Intl.Segmenter | undefined;
 
 /** At most so wide, with a mark where something is missing. */
 export function clip(text: string, width: number): string {
-  if (stringWidth(text) <= width) return text;
+  if (textWidth(text) <= width) return text;
+  graphemes ??= new Intl.Segmenter();
   let kept = '';
   let used = 0;
   for (const { segment } of graphemes.segment(text)) {
-    const next = used + stringWidth(segment);
+    const next = used + textWidth(segment);
     if (next > width - 1) break;
     kept += segment;
     used = next;
