@@ -50,10 +50,9 @@ printf first | last pillar create password --root --secret`);
     }
     const failed = statuses.filter((status) => status !== 200);
     t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
-    assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel|proxy)/u);
+    assert.doesNotMatch(await upgrade, /restarted (nats|mongodb|redis|sentinel|proxy)/u);
     await site.untilSaltGets('first');
-    // A request that meets a stopping process, or a change of the leader of AUDIT, is told to try again.
-    assert.match(`${statuses.join(' ')} `, /^((503 )*200 )+$/u);
+    assert.deepEqual(failed, []);
   });
 
   test('a host that leaves the description is stopped and wiped, after a question', async () => {

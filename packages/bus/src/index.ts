@@ -23,6 +23,7 @@ export {
   publicKeysText,
   renderNatsConfig,
   renderProductionNatsConfig,
+  withoutRights,
 } from './nats-config.ts';
 export { createUserNkey, publicKeysOf, readUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';

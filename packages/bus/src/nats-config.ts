@@ -81,6 +81,11 @@ export function publicKeysText(publicKeys: Readonly<Partial<Record<BusUser, stri
   return `# Public keys of the NATS users, written by "colonnade bus creds".\n${lines.join('')}`;
 }
 
+/** A configuration of `renderNatsConfig` without the subjects that its users may use. */
+export function withoutRights(config: string): string {
+  return config.replaceAll(/^ {12}".*"\n/gmu, '');
+}
+
 const NKEYS_FILE = 'nkeys.conf';
 
 function variableOf(user: string): string {

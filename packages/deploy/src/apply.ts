@@ -1,5 +1,6 @@
 import { dropHost } from './hosts/drop.ts';
 import { install, runtimeOf, STARTED, uninstall } from './hosts/install.ts';
+import type { Installed } from './hosts/installed.ts';
 import { prepareHosts, prepareImages, prepareSecrets } from './hosts/prepare.ts';
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
@@ -58,7 +59,7 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
       ),
     ),
   );
-  await startServers(site, release);
+  await startServers(site, release, installed);
   await startServices(site, release);
   return [
     ...notWiped,
@@ -89,8 +90,12 @@ export async function provisionReplicaSet(site: Installation): Promise<void> {
 }
 
 /** The first half of `apply`: servers with their users, still without streams. */
-export async function startServers(site: Installation, release: Release): Promise<void> {
-  await rollOut(site, [...SERVERS, 'proxy'], release, () =>
+export async function startServers(
+  site: Installation,
+  release: Release,
+  installed: readonly Installed[] = [],
+): Promise<void> {
+  await rollOut(site, [...SERVERS, 'proxy'], release, installed, () =>
     retry(site, 'MongoDB', () => initiateReplicaSet(site)),
   );
   if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
@@ -110,6 +115,7 @@ async function rollOut(
   site: Installation,
   parts: readonly Part[],
   release: Release,
+  installed: readonly Installed[] = [],
   onceStarted?: () => Promise<void>,
 ): Promise<void> {
   const all = instancesOf(site, parts);
@@ -129,9 +135,11 @@ async function rollOut(
   await onceStarted?.();
   for (const instance of down) await untilReady(site, instance);
   for (const instance of all.filter((one) => !down.includes(one))) {
-    if (!(await install(site, instance, release))) continue;
+    const found = installed.find(({ part, host }) => part === instance.part && host === instance.host);
+    const done = await install(site, instance, release, found);
+    if (done === undefined) continue;
     await untilReady(site, instance);
-    site.say(`${instance.host}: restarted ${instance.part}`);
+    site.say(`${instance.host}: ${done} ${instance.part}`);
   }
 }
 

@@ -89,7 +89,7 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
   const processes = instancesOf(site).flatMap((instance) => {
     const { part, host } = instance;
     const found = plan.installed.find((one) => one.part === part && one.host === host);
-    const change = changeOf(wantedOf(site, instance, plan.release), found);
+    const change = changeOf(wantedOf(site, instance, plan.release, found), found);
     return change === undefined ? [] : { where: host, what: part, change };
   });
   const created = readdirSync(copy.dir).filter(
@@ -111,13 +111,14 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
 }
 
 function changeOf(
-  { files, wanted }: ReturnType<typeof wantedOf>,
+  { files, wanted, reloads }: ReturnType<typeof wantedOf>,
   found: Installed | undefined,
 ): string | undefined {
   if (found === undefined) return 'install';
   const changed = Object.keys({ ...files, ...found.files }).filter(
     (name) => files[name] !== found.files[name],
   );
+  if (found.started !== wanted && reloads) return 'reload: its rights changed';
   if (found.started !== wanted) return `restart: ${changed.join(', ') || 'its release or unit'} changed`;
   return changed.length > 0 ? `update ${changed.join(', ')}` : undefined;
 }

@@ -13,6 +13,7 @@ import { refusesKernel } from '../src/hosts/prepare.ts';
 import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
 import { scrapeFile } from '../src/operator-files.ts';
 import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, STATE_ROOT } from '../src/parts.ts';
+import { digest, type Files } from '../src/text.ts';
 
 const ONE = 'hosts: [a.example]\nrelease: r.tar.gz\n';
 const THREE = 'hosts: [a.example, b.example, c.example]\nrelease: r.tar.gz\n';
@@ -155,6 +156,29 @@ test('services stop before the NATS of their host, and a single NATS is killed',
   const units = await written(t, ONE);
   assert.match(units(`${host}/etc/systemd/system/colonnade-nats.service`), /^KillSignal=SIGKILL$/mu);
   assert.doesNotMatch(units(`${host}/etc/systemd/system/colonnade-audit-sink.service`), /SIGKILL/u);
+});
+
+test('a NATS whose rights alone have changed reloads, and any other change restarts it', async (t) => {
+  const site = await siteOf(t, THREE);
+  const nats = { part: 'nats', host } as const;
+  const { files, units } = wantedOf(site, nats, { folder: '/' });
+  const reloadsAfter = (changed: Files, startedWith: object = units) => {
+    const found = {
+      files: { ...files, ...changed },
+      started: digest([{ ...files, ...changed }, startedWith]),
+    };
+    return wantedOf(site, nats, { folder: '/' }, found).reloads;
+  };
+  const edited = (old: RegExp, text: string) => ({
+    'nats.conf': files['nats.conf']?.replace(old, text) ?? '',
+  });
+  const fewerRights = edited(/^ +"\$SRV\..*\n/mu, '');
+  assert.notEqual(fewerRights['nats.conf'], files['nats.conf']);
+  assert.equal(reloadsAfter(fewerRights), true);
+  assert.equal(reloadsAfter({ ...fewerRights, 'tls.crt': 'older' }), false);
+  assert.equal(reloadsAfter(fewerRights, { unit: 'older' }), false);
+  assert.equal(reloadsAfter(edited(/nkey: U/u, 'nkey: UA')), false);
+  assert.equal(reloadsAfter(edited(/max_file_store: /u, 'max_file_store: 1')), false);
 });
 
 test('the manifests limit disruptions and connections, and scale the stateless services', async (t) => {

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { withoutRights } from '@colonnade/bus';
 import { filesOf } from '../config/files.ts';
 import { type Installation, type Instance, stateDir } from '../installation.ts';
 import { CONFIG_ROOT, configDir, type Part } from '../parts.ts';
@@ -6,6 +7,7 @@ import { compose } from '../runtimes/compose.ts';
 import type { Runtime } from '../runtimes/runtime.ts';
 import { systemd } from '../runtimes/systemd.ts';
 import { digest, type Files } from '../text.ts';
+import type { Installed } from './installed.ts';
 import type { Release } from './release.ts';
 import { runOn } from './shell.ts';
 
@@ -16,24 +18,44 @@ export const STARTED = `${CONFIG_ROOT}/started`;
 export const runtimeOf = (site: Installation, host: string): Runtime =>
   site.description.image ? compose(site, host) : systemd(site, host);
 
-/** The files of a process, and their digest. A process that was started with another digest must restart. */
-export function wantedOf(site: Installation, instance: Instance, release: Pick<Release, 'folder'>) {
+/**
+ * The files of a process, and their digest. A process that was started with another digest must restart.
+ * @param found what runs there. If only NATS' rights differ, it `reloads`: a restart would elect new leaders
+ */
+export function wantedOf(
+  site: Installation,
+  instance: Instance,
+  release: Pick<Release, 'folder'>,
+  found?: Pick<Installed, 'files' | 'started'>,
+) {
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
   const [files, units] = [filesOf(site, instance), runtime.files(part, release.folder)];
+  const digestWith = (other: Files) => digest([{ ...files, ...other }, runtime.definition?.(part) ?? units]);
   // Redis gets its users while it runs.
-  const wanted = digest([
-    part === 'redis' ? { ...files, 'users.acl': '' } : files,
-    runtime.definition?.(part) ?? units,
-  ]);
-  return { files, units, wanted };
+  const wanted = digestWith(part === 'redis' ? { 'users.acl': '' } : {});
+  const running = found?.files['nats.conf'] ?? '';
+  const reloads =
+    part === 'nats' &&
+    runtime.reload !== undefined &&
+    found?.started === digestWith({ 'nats.conf': running }) &&
+    withoutRights(running) === withoutRights(files['nats.conf'] ?? '');
+  return { files, units, wanted, reloads };
 }
 
-/** Writes the files of a process and starts it. A running one restarts only if they changed. @returns whether they did */
-export async function install(site: Installation, instance: Instance, release: Release): Promise<boolean> {
+/**
+ * Writes the files of a process and starts it. A running one restarts or reloads only if they changed.
+ * @returns what it did, if they did
+ */
+export async function install(
+  site: Installation,
+  instance: Instance,
+  release: Release,
+  found?: Installed,
+): Promise<'restarted' | 'reloaded' | undefined> {
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
-  const { files, units, wanted } = wantedOf(site, instance, release);
+  const { files, units, wanted, reloads } = wantedOf(site, instance, release, found);
   const script = `${Object.entries(units)
     .map(([file, text]) => writeFile(file, text))
     .join('\n')}
@@ -45,10 +67,11 @@ mkdir -p ${stateDir(site, part)}; chmod 700 ${stateDir(site, part)}; chown ${run
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
 if [ "$(cat ${STARTED}/${part} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(part)}; exit; fi
 : >${STARTED}/${part}
-${runtime.restart(part)}
+${reloads ? runtime.reload?.(part) : runtime.restart(part)}
 echo ${wanted} >${STARTED}/${part}
 echo changed`;
-  return (await runPrivately(site, host, script)).endsWith('changed');
+  if (!(await runPrivately(site, host, script)).endsWith('changed')) return undefined;
+  return reloads ? 'reloaded' : 'restarted';
 }
 
 /** Stops a part for good, if it runs. Its data stays. */

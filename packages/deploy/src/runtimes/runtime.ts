@@ -13,6 +13,8 @@ export type Runtime = {
   load(part: Part): string;
   /** Starts the part with the present files, now and at each boot. */
   restart(part: Part): string;
+  /** Sends SIGHUP, so that the running part reads its files again. */
+  reload?(part: Part): string;
   start(part: Part): string;
   stop(part: Part): string;
   /** Stops the part for good. */

@@ -17,6 +17,7 @@ export function systemd(site: Installation, host: string): Runtime {
     owner: (part) => `${user(part)}:${user(part)}`,
     load: (part) => `systemd-sysusers ${user(part)}.conf`,
     restart: (part) => `systemctl enable --quiet ${unitOf(part)}; systemctl restart ${unitOf(part)}`,
+    reload: (part) => `systemctl kill --signal HUP ${unitOf(part)}`,
     start: (part) => `systemctl start ${unitOf(part)}`,
     stop: (part) => `systemctl stop ${unitOf(part)}`,
     remove: (part) => `systemctl disable --quiet --now ${unitOf(part)}`,
