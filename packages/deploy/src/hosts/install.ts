@@ -14,6 +14,9 @@ import { runOn } from './shell.ts';
 /** For each part, the digest of the files that it was last started with. */
 export const STARTED = `${CONFIG_ROOT}/started`;
 
+/** A NATS that cannot read its new configuration keeps the old one, and still looks ready. */
+const TEST_NATS_CONFIG = `nats-server -t -c ${configDir('nats')}/nats.conf >&2`;
+
 /** What starts the parts of a host. */
 export const runtimeOf = (site: Installation, host: string): Runtime =>
   site.description.image ? compose(site, host) : systemd(site, host);
@@ -67,7 +70,7 @@ mkdir -p ${stateDir(site, part)}; chmod 700 ${stateDir(site, part)}; chown ${run
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
 if [ "$(cat ${STARTED}/${part} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(part)}; exit; fi
 : >${STARTED}/${part}
-${reloads ? runtime.reload?.(part) : runtime.restart(part)}
+${reloads ? `${TEST_NATS_CONFIG}; ${runtime.reload?.(part)}` : runtime.restart(part)}
 echo ${wanted} >${STARTED}/${part}
 echo changed`;
   if (!(await runPrivately(site, host, script)).endsWith('changed')) return undefined;
