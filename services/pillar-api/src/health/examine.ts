@@ -21,7 +21,7 @@ import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
 import { judgeRotation } from './judge-rotation.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
-import { findSilentMasters } from './silent-masters.ts';
+import { watchSilentMasters } from './silent-masters.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 import { readTokenEnds } from './token-ends.ts';
 import { estimateUnhandled, type Reached } from './unhandled.ts';
@@ -46,6 +46,7 @@ export function createExaminer(parts: Parts): Examine {
   const askBus = shareSurvey(parts.bus);
   const { store, bus, config } = parts;
   const examineReferences = watchReferences(store, parts.references);
+  const examineMasters = watchSilentMasters(store, 1000 * config.masterSilenceS);
   return async (call) => {
     const findings: Finding[] = [];
     const ask = <T>(who: string, answer: Promise<T>) =>
@@ -60,8 +61,15 @@ export function createExaminer(parts: Parts): Examine {
       examineSubscribers(parts),
       runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
       runs('tls-rotator') ? ask('tls-rotator', examineIngressCertificates(bus, call)) : [],
-      ask('The store', examineStore(store, survey?.vitals ?? [], config)).then(
-        async (found) => found && [...found, ...((await ask('The store', examineReferences())) ?? [])],
+      ask('The store', examineStore(store, survey?.vitals ?? [], config.outboxMaxAgeMs)).then(
+        async (found) => {
+          if (found === undefined) return undefined;
+          const more = await ask(
+            'The store',
+            Promise.all([examineReferences(), examineMasters(survey?.vitals ?? [])]),
+          );
+          return [...found, ...(more?.flat() ?? [])];
+        },
       ),
     ]);
     const ofBus = survey && (await ask('NATS', examineSurvey(bus, survey, subscribers.reached)));
@@ -116,7 +124,7 @@ async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promis
   return [...ends, ...items.map(judgeRotation)];
 }
 
-async function examineStore(store: EstateStore, vitals: readonly Vitals[], config: Parts['config']) {
+async function examineStore(store: EstateStore, vitals: readonly Vitals[], outboxMaxAgeMs: number) {
   const tokens = (await readTokenEnds(store)).map(({ id, atMs }) => judgeEnd('token', id, atMs));
   const inUse = new Map(vitals.flatMap((one) => one.master_tokens).map((token) => [token.id, token]));
   for (const { master, id, ends_at_ms } of inUse.values()) {
@@ -124,11 +132,10 @@ async function examineStore(store: EstateStore, vitals: readonly Vitals[], confi
     if (isValid) tokens.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
   }
   const disk = await store.readDisk?.();
-  const findings = [...tokens, ...(await findSilentMasters(store, vitals, 1000 * config.masterSilenceS))];
-  if (disk) findings.push(judgeDisk('MongoDB', "the primary's dbPath", disk));
+  const findings = disk ? [...tokens, judgeDisk('MongoDB', "the primary's dbPath", disk)] : tokens;
   const [oldest] = await store.readOutbox(1);
   const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
-  if (ageMs <= config.outboxMaxAgeMs) return findings;
+  if (ageMs <= outboxMaxAgeMs) return findings;
   const title = `An event has waited ${Math.round(ageMs / 1000)} s for NATS`;
   const detail = `Hooks, generations and subscribers wait too. The log of pillar-api says why NATS does not take it.`;
   const waiting: Finding = { check: 'outbox', about: 'outbox', problem: { urgency: 'now', title, detail } };

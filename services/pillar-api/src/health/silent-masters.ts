@@ -4,33 +4,41 @@ import { viewTime } from '../estate/view-fields.ts';
 import type { Finding } from './finding.ts';
 
 type Store = Pick<EstateStore, 'listMasters' | 'listMinions'>;
+type Heard = readonly Pick<Vitals, 'service' | 'requests'>[];
 
 /**
- * The masters with minions that have asked no merger for so long. Salt skips a pillar module that it cannot find, and
- * then only this silence shows that minions lack their pillars.
- * @throws ColonnadeError `unavailable`
+ * Finds the masters with minions that have asked no merger for so long. Salt skips a pillar module that it cannot
+ * find, and then only this silence shows that minions lack their pillars.
+ * The result throws ColonnadeError `unavailable`.
  */
-export async function findSilentMasters(
-  store: Store,
-  vitals: readonly Pick<Vitals, 'service' | 'requests'>[],
-  limitMs: number,
-): Promise<Finding[]> {
-  const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
-  // An older merger does not tell whom it has answered.
-  if (limitMs === 0 || mergers.length === 0 || mergers.some(({ requests }) => !requests)) return [];
-  // A merger that restarted has forgotten its requests.
-  const knownSinceMs = Math.max(...mergers.map(({ requests }) => requests?.since_ms ?? 0));
-  const requests = mergers.flatMap((merger) => merger.requests?.last ?? []);
-  const byMaster = Map.groupBy(requests, ({ master }) => master);
-  const findings: Finding[] = [];
-  for (const { id } of await store.listMasters()) {
-    const sinceMs = Math.max(knownSinceMs, ...(byMaster.get(id) ?? []).map(({ at_ms }) => at_ms));
-    if (Date.now() - sinceMs < limitMs) continue;
-    if ((await store.listMinions({ master: id }, { after: undefined, limit: 1 })).rows.length === 0) continue;
-    const title = `The master ${id} has asked for no pillar since ${viewTime(sinceMs)}`;
-    const detail =
-      'If Salt has lost the module, its minions run without their pillars. On the master, "salt-run pillar.show_pillar MINION" must show "bridge: ok". If the master is only quiet, raise MASTER_SILENCE_S.';
-    findings.push({ check: 'silent_master', about: id, problem: { urgency: 'soon', title, detail } });
-  }
-  return findings;
+export function watchSilentMasters(store: Store, limitMs: number): (vitals: Heard) => Promise<Finding[]> {
+  // The store does not know when a master was created. Those of the first look count as old.
+  let appearedMs: ReadonlyMap<string, number> | undefined;
+  return async (vitals) => {
+    const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
+    // An older merger does not tell whom it has answered.
+    if (limitMs === 0 || mergers.length === 0 || mergers.some(({ requests }) => !requests)) return [];
+    const masters = await store.listMasters();
+    const known = appearedMs;
+    appearedMs = new Map(masters.map(({ id }) => [id, known ? (known.get(id) ?? Date.now()) : 0]));
+    // A merger that restarted has forgotten its requests.
+    const startedMs = Math.max(...mergers.map(({ requests }) => requests?.since_ms ?? 0));
+    const requests = mergers.flatMap((merger) => merger.requests?.last ?? []);
+    const byMaster = Map.groupBy(requests, ({ master }) => master);
+    const findings: Finding[] = [];
+    for (const [master, atMs] of appearedMs) {
+      const sinceMs = Math.max(startedMs, atMs, ...(byMaster.get(master) ?? []).map(({ at_ms }) => at_ms));
+      if (Date.now() - sinceMs < limitMs) continue;
+      const { rows } = await store.listMinions({ master }, { after: undefined, limit: 1 });
+      if (rows.length > 0) findings.push(describeSilence(master, sinceMs));
+    }
+    return findings;
+  };
+}
+
+function describeSilence(master: string, sinceMs: number): Finding {
+  const title = `The master ${master} has asked for no pillar since ${viewTime(sinceMs)}`;
+  const detail =
+    'If Salt has lost the module, its minions run without their pillars. On the master, "salt-run pillar.show_pillar MINION" must show "bridge: ok". If the master is only quiet, raise MASTER_SILENCE_S.';
+  return { check: 'silent_master', about: master, problem: { urgency: 'soon', title, detail } };
 }
