@@ -346,6 +346,8 @@ describe('a deletion', () => {
     assert.equal(detail, 'the hook 10-check refused the deletion (exit code 1)');
     assert.match(String(said), /web-1 serves traffic/u);
     assert.equal((await world.admin.send('GET', url)).status, 200);
+    const renamed = await sendPlain(world.admin, 'POST', `${url}/move`, { id: 'web-9' }, { 'if-match': '*' });
+    assert.equal(plain(renamed).detail, detail);
     await hook('exit 33');
     assert.equal((await remove()).status, 204);
     assert.equal((await world.admin.send('GET', url)).status, 404);

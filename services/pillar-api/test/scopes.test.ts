@@ -142,6 +142,11 @@ describe('roles for a part of the estate', () => {
     const put = (collections: string[]) =>
       sendPlain(fleet, 'PUT', `/masters/m1/minions/${OUTSIDE}`, { collections }, { 'if-match': '*' });
     assertProblem(await put(['out']), 403, 'forbidden');
+    const member = '/masters/m1/minions/member';
+    await sendPlain(world.admin, 'PUT', member, { collections: ['out'] }, { 'if-none-match': '*' });
+    const renamed = await sendPlain(fleet, 'POST', `${member}/move`, { id: 'mine' }, { 'if-match': '*' });
+    assertProblem(renamed, 403, 'forbidden');
+    await sendPlain(world.admin, 'DELETE', member, undefined, { 'if-match': '*' });
     assert.equal((await put([])).status, 200);
   });
 

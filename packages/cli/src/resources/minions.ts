@@ -145,9 +145,10 @@ export const MINIONS = [
   apiCommand('minion rename', {
     summary: 'give a minion another id, with its collections and pillars',
     details:
-      'For hooks and subscribers, the old id is deleted and the new one is registered. Certificates for the old name are made anew. The command changes nothing in Salt: give the host its new id there too.',
+      'For hooks and subscribers, the old id is deleted and the new one is registered, unless it has already registered itself. Certificates for the old name are made anew. Give the host its new id in Salt yourself.',
     args: { ...args, to: { help: 'its new id' } },
-    examples: [['minion rename salt-east shop-1.example shop-9.example', 'after the host got a new name']],
+    examples: [['minion rename salt-east shop-1.example shop-9.example --yes', 'without asking']],
+    asks: ({ id, to }) => `rename ${id} to ${to}, and run the hooks of a deletion for ${id}`,
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ id: to }),
   }),

@@ -139,7 +139,8 @@ export const HISTORY_STEPS: readonly Step[] = [
   },
   {
     command: 'minion rename',
-    args: (m) => ['west', m.own('mover'), m.own('renamed')],
+    args: (m) => ['west', m.own('mover'), m.own('renamed'), ...yesIn(m)],
+    types: YES,
     shows: /id +\w+-renamed/,
   },
 ];

@@ -145,7 +145,7 @@ export const MINION_OPERATIONS = [
     answer: zMinionView,
     fields: {
       master: 'The new master.',
-      id: 'The new id. For hooks and subscribers, the old id is deleted and the new one is registered.',
+      id: 'The new id. For hooks and subscribers, the old id is deleted and the new one is registered or updated.',
     },
     ifMatch: '/masters/:master/minions/:id',
     example: {
