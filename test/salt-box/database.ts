@@ -1,0 +1,205 @@
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { entriesOf, isMapping, parseValue, type Value } from '@colonnade/value';
+import { type Db, Double, Int32, Long, ObjectId } from 'mongodb';
+import { ensureVenv, readRequirements } from '../support/python.ts';
+
+/** A small estate in the shapes that Salt.Box stores, and what its minions get. */
+
+/** Salt.Box's `pillars_kek_b64`. */
+export const SALT_BOX_KEY = Buffer.alloc(32, 'a key for tests').toString('base64');
+/** Every secret holds this text, and nothing else does. */
+export const SECRET_MARK = 's3cret';
+
+const hex = (n: number) => `69d4${n.toString(16).padStart(20, '0')}`;
+/** The `_id` of each document that another document names. */
+export const IDS = {
+  ...{ root: hex(1), eu: hex(2), web: hex(3), debian: hex(4) },
+  ...{ web1: hex(11), web2: hex(12), db1: hex(13), otherWeb1: hex(14), stray: hex(15) },
+  ...{ formerWeb1: hex(16), deleted: hex(17) },
+  ...{ deploy: hex(21), running: hex(31), waiting: hex(32), finished: hex(33) },
+};
+/** The author of the collections' pillars. */
+export const AUTHOR = 'ann';
+/** The accepted masters. */
+export const MASTERS = ['m1', 'm2'] as const;
+
+const collectionEnv = (id: string) => `collection:${id};user:${AUTHOR}`;
+const TYPES = '{"z":3.0,"443":9223372036854775807,"22":-1,"a":[null,true,0.1,"é😀"]}';
+// biome-ignore lint/suspicious/noTemplateCurlyInString: it looks like a reference, and must stay text
+const MARKERS = '{"a":{"!ref":"motd"},"b":{"!secret":"x"},"!int 1":"${motd}","c":{"$ref":"x","$id":1}}';
+
+/** The values are JSON texts, since JavaScript has neither `3.0` nor that order of keys. */
+const ROOT = { markers: MARKERS, motd: '"hello"', token: '"root s3cret"', types: TYPES, workers: '1' };
+const EU = { region: '"eu"', workers: '2' };
+const WEB = { tls: '{"bits":2048,"key":"web s3cret","ratio":2.0}', workers: '4' };
+const DEBIAN = { apt: '"deb.example"' };
+const WEB_1 = { motd: '"web-1"', password: '"web-1 s3cret"' };
+const DB_1 = { password: '"db-1 s3cret"' };
+const RUNNING = { deploy_key: '"task s3cret"', motd: '"deploying"', version: '"1.10"' };
+const WAITING = { reboot: 'true' };
+
+function merged(master: string, minionId: string, pillarenv: string, ...scopes: Record<string, string>[]) {
+  const members = Object.entries(Object.assign({}, ...scopes)).sort(([a], [b]) => (a < b ? -1 : 1));
+  const pillar = `{${members.map(([name, json]) => `"${name}":${json}`).join(',')}}`;
+  return { master, minionId, pillarenv, pillar };
+}
+
+/** What Salt.Box answers, by its rules of the merge. `pillar` is JSON as `orderedText` writes it, with sorted names. */
+export const MERGED = [
+  merged('m1', 'web-1', 'base', ROOT, WEB_1),
+  merged('m1', 'web-2', 'base', ROOT),
+  merged('m1', 'db-1', 'base', ROOT, DB_1),
+  merged('m2', 'web-1', 'base', ROOT),
+  merged('m1', 'web-1', `base,${collectionEnv(IDS.web)}`, ROOT, EU, WEB, WEB_1),
+  merged('m1', 'web-2', `${collectionEnv(IDS.web)},base`, EU, WEB, ROOT),
+  merged('m1', 'db-1', `base,${collectionEnv(IDS.eu)}`, ROOT, EU, DB_1),
+  merged('m1', 'web-1', `base,task:${IDS.running}`, ROOT, RUNNING, WEB_1),
+  merged('m1', 'web-2', `base,task:${IDS.running}`, ROOT, RUNNING),
+  merged('m1', 'db-1', `base,task:${IDS.waiting}`, ROOT, WAITING, DB_1),
+];
+
+/** What each minion gets for `auto`, which only Colonnade has: all its collections. */
+export const MERGED_AUTO = [
+  merged('m1', 'web-1', 'auto', ROOT, EU, WEB, DEBIAN, WEB_1),
+  merged('m1', 'web-2', 'auto', ROOT, EU, WEB),
+  merged('m1', 'db-1', 'auto', ROOT, EU, DEBIAN, DB_1),
+  merged('m2', 'web-1', 'auto', ROOT),
+];
+
+const besideThis = (file: string) => fileURLToPath(new URL(file, import.meta.url));
+
+/** The Python that has `cryptography` and FastStream. */
+export async function saltBoxPython(): Promise<string> {
+  return await ensureVenv('salt-box', await readRequirements(besideThis('requirements.txt')));
+}
+
+const day = (n: number) => new Date(Date.UTC(2026, 0, n));
+const dated = (n = 10) => ({ created: day(n), modified: day(n) });
+const identified = (id: string) => ({ _id: new ObjectId(id), ...dated() });
+const user = (sub: string) => ({ sub, email: `${sub}@example.org`, email_verified: true, name: sub });
+
+/** Fills an empty database. All of it can be adopted, or is left out without asking. */
+export async function fillSaltBox(db: Db): Promise<void> {
+  const documents = { ...fleet(), ...tasks(), pillars: await pillars() };
+  for (const [name, all] of Object.entries(documents)) await db.collection(name).insertMany(all);
+}
+
+function fleet() {
+  const master = (id: string, status: string) => ({ master_id: id, title: id, status, ...dated() });
+  const minion = (id: string, master: string, name: string, grains: object) => {
+    return { ...identified(id), minion_id: name, master, grains, last_activity: day(20) };
+  };
+  const collection = (slug: keyof typeof IDS, title: string, parent: string | null, query: object) => {
+    const place = { parent_id: parent && new ObjectId(parent), owner_id: parent ? 'bob' : 'system' };
+    return { ...identified(IDS[slug]), slug, title, ...place, query };
+  };
+  return {
+    master: [master('m1', 'accepted'), master('m2', 'accepted'), master('m3', 'rejected')],
+    minions: [
+      minion(IDS.web1, 'm1', 'web-1', { site: 'eu', os: 'Debian' }),
+      minion(IDS.web2, 'm1', 'web-2', { site: 'eu', os: 'Rocky' }),
+      minion(IDS.db1, 'm1', 'db-1', { site: 'eu', os: 'Debian' }),
+      minion(IDS.otherWeb1, 'm2', 'web-1', { site: 'us', os: 'Rocky' }),
+      minion(IDS.stray, 'm3', 'stray', { site: 'eu', os: 'Debian' }),
+    ],
+    minion_collections: [
+      collection('web', 'Web servers', IDS.eu, { minion_id: { $regex: '^WEB', $options: 'i' } }),
+      collection('root', 'Root collection', null, {}),
+      collection('eu', 'Europe', IDS.root, { 'grains.site': 'eu' }),
+      collection('debian', 'Debian', IDS.root, { $and: [{ 'grains.os': { $in: ['Debian'] } }] }),
+    ],
+  };
+}
+
+function tasks() {
+  const task = (id: string, template: string | null) => ({
+    ...identified(id),
+    task_template_id: template && new ObjectId(template),
+    target_collection_id: new ObjectId(IDS.root),
+    user: user(AUTHOR),
+    fun: 'state.apply',
+  });
+  const statuses = (id: string, ...types: string[]) =>
+    types.map((type, i) => ({ task_id: new ObjectId(id), type, ...dated(10 + i) })).reverse();
+  const targets = (id: string, ...minions: string[]) =>
+    minions.map((one) => ({ task_id: new ObjectId(id), minion_inner_id: new ObjectId(one), ...dated() }));
+  const pillar = {
+    type: 'object',
+    properties: { version: { $ref: '#/definitions/version' }, deploy_key: { type: 'string' } },
+  };
+  const schema = {
+    $schema: 'http://json-schema.org/draft-04/schema#',
+    properties: { kwargs: { properties: { pillar: { $ref: '#/definitions/pillar' } } } },
+    definitions: { pillar, version: { type: 'string' } },
+  };
+  const template = { name: 'deploy', title: 'Deploy', fun: 'state.apply', secret_pillars: ['deploy_key'] };
+  return {
+    task_templates: [{ ...identified(IDS.deploy), ...template, json_schema: schema, ui_schema: {} }],
+    tasks: [task(IDS.running, IDS.deploy), task(IDS.waiting, null), task(IDS.finished, IDS.deploy)],
+    task_statuses: [
+      ...statuses(IDS.running, 'created', 'running'),
+      ...statuses(IDS.waiting, 'created', 'wait_minions'),
+      ...statuses(IDS.finished, 'created', 'running', 'finished'),
+    ],
+    task_minions: [
+      ...targets(IDS.running, IDS.web1, IDS.web2),
+      ...targets(IDS.waiting, IDS.db1),
+      ...targets(IDS.finished, IDS.web1),
+    ],
+  };
+}
+
+async function pillars() {
+  const scope = (type: string, id: string, pillarenv: string, values: Record<string, string>, at = 10) =>
+    Object.entries(values).map(([name, json]) => ({
+      json,
+      document: {
+        ...{ name, is_secret: json.includes(SECRET_MARK), tgt_type: type, tgt_id: new ObjectId(id) },
+        ...{ pillarenv, created_by: user(AUTHOR), ...dated(at) },
+      },
+    }));
+  const all = [
+    ...scope('root', IDS.root, 'base', ROOT),
+    ...scope('collection', IDS.eu, collectionEnv(IDS.eu), EU),
+    ...scope('collection', IDS.web, collectionEnv(IDS.web), WEB),
+    ...scope('collection', IDS.debian, collectionEnv(IDS.debian), DEBIAN),
+    // web-1 was deleted and has registered again. Its earlier pillars still count, unless a newer one has their name.
+    ...scope('minion', IDS.formerWeb1, 'minion_id:web-1;master:m1', { ...WEB_1, motd: '"former"' }, 1),
+    ...scope('minion', IDS.web1, 'minion_id:web-1;master:m1', { motd: WEB_1.motd }),
+    ...scope('minion', IDS.db1, 'minion_id:db-1;master:m1', DB_1),
+    ...scope('minion', IDS.deleted, 'minion_id:gone;master:m1', { motd: '"gone"' }),
+    ...scope('task', IDS.running, `task:${IDS.running}`, RUNNING),
+    ...scope('task', IDS.waiting, `task:${IDS.waiting}`, WAITING),
+    ...scope('task', IDS.finished, `task:${IDS.finished}`, { version: '"1.9"' }),
+    ...scope('task_tpl', IDS.deploy, `task_tpl:${IDS.deploy};user:${AUTHOR}`, { version: '"1.10"' }),
+  ];
+  const secrets = all.filter(({ document }) => document.is_secret);
+  const sealed = await encrypt(
+    secrets.map(({ json, document: { tgt_type, tgt_id, pillarenv, name } }) => {
+      // Some versions of Salt.Box put `pillars:` in front.
+      const prefix = tgt_id.equals(IDS.db1) ? 'pillars:' : '';
+      return { aad: `${prefix}${tgt_type}:${tgt_id}:${pillarenv}:${name}`, json };
+    }),
+  );
+  return all.map((one) => ({
+    ...one.document,
+    value: sealed[secrets.indexOf(one)] ?? toBson(parseValue(one.json)),
+  }));
+}
+
+async function encrypt(secrets: readonly { aad: string; json: string }[]): Promise<object[]> {
+  const running = promisify(execFile)(await saltBoxPython(), [besideThis('encrypt.py')]);
+  running.child.stdin?.end(JSON.stringify({ key: SALT_BOX_KEY, kid: 'v1', secrets }));
+  return JSON.parse((await running).stdout);
+}
+
+/** As Python's driver writes a value. A Map keeps the order of its keys. */
+function toBson(value: Value): unknown {
+  if (typeof value === 'number') return new Double(value);
+  if (typeof value === 'bigint')
+    return BigInt.asIntN(32, value) === value ? new Int32(Number(value)) : Long.fromBigInt(value);
+  if (Array.isArray(value)) return value.map(toBson);
+  return isMapping(value) ? new Map(entriesOf(value).map(([key, one]) => [key, toBson(one)])) : value;
+}
