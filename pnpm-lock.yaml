@@ -240,6 +240,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/keyring':
+        specifier: workspace:*
+        version: link:../keyring
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../policies

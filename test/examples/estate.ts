@@ -68,6 +68,7 @@ export const FILES: Readonly<Record<string, string>> = {
   '.gitconfig': '[user]\nname = test\nemail = test@example.com',
   'policy.yaml': 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]',
   'tls.key': 'key',
+  'saltbox.key': Buffer.alloc(32).toString('base64'),
   'order.json': '{"type":"object"}',
   'deploy.json': JSON.stringify(SCHEMA),
   'values.yaml': 'version: 1',

@@ -60,9 +60,14 @@ async function startSaltBox(owned: AsyncDisposableStack): Promise<string> {
   await using client = new MongoClient(url);
   const place = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name: 'a' };
   await client
-    .db('saltbox')
+    .db('pillars')
     .collection('pillars')
     .insertOne({ ...place, value: 1, is_secret: false, created_by: 'ann' });
+  const saltBox = client.db('saltbox');
+  const root = await saltBox.collection('minion_collections').insertOne({ slug: 'root', query: {} });
+  await saltBox
+    .collection('pillars')
+    .insertOne({ ...place, tgt_id: root.insertedId, value: 1, is_secret: false, created_by: { sub: 'ann' } });
   return url;
 }
 

@@ -1,4 +1,5 @@
 // Written by `npm run generate`.
+import { adoptCommand } from './host/adopt.ts';
 import { auditImport } from './host/audit-import.ts';
 import { auditFind, auditTail } from './host/audit-log.ts';
 import { AUDIT_POLICY } from './host/audit-policy.ts';
@@ -50,6 +51,7 @@ import { TOKENS } from './resources/tokens.ts';
 import { UNDO } from './resources/undo.ts';
 
 export const FOUND_COMMANDS = [
+  adoptCommand,
   auditImport,
   auditFind,
   auditTail,

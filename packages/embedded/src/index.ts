@@ -7,7 +7,13 @@ export {
 } from './bridge-client.ts';
 export { createConsoleLink } from './console-link.ts';
 export { keepRunning } from './keep-running.ts';
-export { admitMaster, loadSample, type MasterCredentials, registerMaster } from './sample/load.ts';
+export {
+  admitMaster,
+  loadSample,
+  type MasterCredentials,
+  registerMaster,
+  registerOrRenew,
+} from './sample/load.ts';
 export { type InstallationSecrets, loadSecrets } from './secrets.ts';
 export {
   type ServiceOptions,

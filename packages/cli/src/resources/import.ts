@@ -116,7 +116,8 @@ async function planAndImport(
   return EXIT.ok;
 }
 
-async function upload(
+/** Sends the records to pillar-api, and shows the progress. */
+export async function upload(
   session: Session,
   source: ImportSource,
   query: Omit<Query<'POST /import'>, 'format'>,
@@ -144,7 +145,11 @@ async function upload(
     .upload('POST /import', { query: { format: source.format, ...query }, body, headers });
 }
 
-async function showReport(session: Session, report: Report, { describe }: ImportSource): Promise<void> {
+export async function showReport(
+  session: Session,
+  report: Report,
+  { describe }: ImportSource,
+): Promise<void> {
   const { out, json } = session;
   if (json) return await out.json(report);
   const { problems } = report;

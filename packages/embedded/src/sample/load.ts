@@ -95,7 +95,7 @@ export async function registerMaster(
 }
 
 /** A start that was interrupted after the registration has lost the credentials, so the master is registered again. */
-async function registerOrRenew(
+export async function registerOrRenew(
   api: ApiClient,
   id: string,
   envs: readonly string[],

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { canonicalText } from '@colonnade/value';
+import { ObjectId } from 'mongodb';
 import type { PillarRecord } from '../../records/pillars.ts';
 import { kidOf } from '../../rules/key-use.ts';
 import { type Connection, openConnection } from '../connection.ts';
@@ -17,6 +18,8 @@ export type AdoptionPlan = {
   fits: number;
   misfits: {
     count: number;
+    /** How many name their target by an ObjectId, as Salt.Box itself does. `readSaltBox` is for those. */
+    ofSaltBox: number;
     /** How often each reason was found. */
     reasons: Partial<Record<Misfit, number>>;
     /** The first of them; a person finds the others by mending these. */
@@ -62,9 +65,11 @@ export async function makePlan(
   const missing: MissingTargets = { masters: new Set(), minions: new Set(), collections: new Map() };
   const meet = createMeet(connection, place.inPlace, missing);
   const count = createCount(place);
+  let ofSaltBox = 0;
   for await (const chunk of place.read()) {
     const fresh = chunk.filter((document) => !place.isAdopted(document));
     count.adopted(chunk.length - fresh.length);
+    ofSaltBox += fresh.filter((document) => document[place.fields.tgt_id] instanceof ObjectId).length;
     const judged = fresh.map((document) => judge(document, place));
     const records = judged.flatMap((one) => ('record' in one ? [one.record] : []));
     const met = new Map((await meet(records)).map((meeting, i) => [records[i], meeting]));
@@ -76,7 +81,14 @@ export async function makePlan(
   }
   const { confirmed, ...counted } = count.result();
   const wanted = listMissing(missing);
-  const plan = { inPlace: place.inPlace, ...counted, missing: wanted, confirm: count.digest(wanted) };
+  const misfits = { ...counted.misfits, ofSaltBox };
+  const plan = {
+    inPlace: place.inPlace,
+    ...counted,
+    misfits,
+    missing: wanted,
+    confirm: count.digest(wanted),
+  };
   return { plan, confirmed };
 }
 

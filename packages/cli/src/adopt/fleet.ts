@@ -1,0 +1,101 @@
+import { LIMITS } from '@colonnade/contracts';
+import type { SaltBox, SaltBoxCollection, SaltBoxMinion } from '@colonnade/estate-store/salt-box';
+import type { Ledger } from './ledger.ts';
+
+/** An adopted collection. `branch` has the ids from the root down to it. `members` has the ids of minions. */
+type Node = { title: string; branch: readonly string[]; members: ReadonlySet<string> };
+/** By id. A parent comes before its children, and an older sibling before a younger one. */
+export type Tree = ReadonlyMap<string, Node>;
+
+export type Member = SaltBoxMinion & { collections: readonly string[] };
+
+/** @param owner undefined: the caller */
+export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefined): Tree {
+  const tree = new Map<string, Node>();
+  const children = Map.groupBy(source.collections, ({ parentId }) => parentId);
+  const unseen = new Set(source.collections);
+  const originOf = ({ id, title }: SaltBoxCollection) => ({ kind: 'collection', id, name: title }) as const;
+  const visit = (collection: SaltBoxCollection, parent: Omit<Node, 'title'>) => {
+    const { id, title, parentId } = collection;
+    unseen.delete(collection);
+    if (parent.branch.length >= LIMITS.collectionDepth) {
+      const why = `a tree may have ${LIMITS.collectionDepth} levels`;
+      return ledger.omit(originOf(collection), 'misfit', why);
+    }
+    const fields = { id, name: title, parent_id: parentId || null, ...(owner && { owner }) };
+    if (!ledger.admit(originOf(collection), fields)) return;
+    const members = parent.members.intersection(matchesOf(ledger, collection));
+    const node = { title, branch: [...parent.branch, id], members };
+    tree.set(id, node);
+    for (const child of children.get(id) ?? []) visit(child, node);
+  };
+  const everyone = new Set(source.minions.map(({ id }) => id));
+  for (const root of children.get('') ?? []) visit(root, { branch: [], members: everyone });
+  for (const one of unseen) ledger.omit(originOf(one), 'misfit', 'its parent is missing or not adopted');
+  return tree;
+}
+
+function matchesOf(ledger: Ledger, { id, title, matches }: SaltBoxCollection): ReadonlySet<string> {
+  if ('minions' in matches) return matches.minions;
+  const what = `the collection "${title}" (${id}) and those below it get no members`;
+  ledger.warnings.add(`${what}: ${matches.skipped}. Add them with "colonnade minion add"`);
+  return new Set();
+}
+
+/** Plans the accepted masters and their minions. @returns the adopted minions, by id */
+export function planMinions(ledger: Ledger, source: SaltBox, tree: Tree): ReadonlyMap<string, Member> {
+  const masters = new Set<string>();
+  for (const { name, status } of source.masters) {
+    const origin = { kind: 'master', id: name, name } as const;
+    if (status !== 'accepted') ledger.omit(origin, 'unused', 'it is not accepted');
+    else if (ledger.admit(origin, { id: name })) masters.add(name);
+  }
+  const adopted = new Map<string, Member>();
+  for (const minion of source.minions) {
+    const { id, master, name } = minion;
+    const origin = { kind: 'minion', id, name: `${master}/${name}` } as const;
+    const collections = findDeepest(tree, id);
+    if (!masters.has(master)) ledger.omit(origin, 'unused', 'its master is not adopted');
+    else if (ledger.admit(origin, { master, id: name, collections }))
+      adopted.set(id, { ...minion, collections });
+  }
+  return adopted;
+}
+
+/** A member of a collection gets the pillars of its parents anyway. */
+function findDeepest(tree: Tree, minionId: string): string[] {
+  const deepest = new Set<string>();
+  for (const [id, { branch, members }] of tree) {
+    if (!members.has(minionId)) continue;
+    deepest.delete(branch.at(-2) ?? '');
+    deepest.add(id);
+  }
+  return [...deepest];
+}
+
+/**
+ * Salt.Box has no order among branches, since a request names the collections. `auto` merges them all, so this warns
+ * wherever the order of the memberships decides.
+ * @param names of the adopted pillars, by collection
+ */
+export function warnOfRivals(
+  ledger: Ledger,
+  tree: Tree,
+  members: Iterable<Member>,
+  names: ReadonlyMap<string, readonly string[]>,
+): void {
+  const lists = new Map(Array.from(members, ({ collections }) => [String(collections), collections]));
+  for (const collections of lists.values()) {
+    const winners = new Map<string, string>();
+    for (const id of new Set(collections.flatMap((one) => tree.get(one)?.branch ?? []))) {
+      const { title, branch } = tree.get(id) as Node;
+      for (const name of names.get(id) ?? []) {
+        const earlier = winners.get(name) ?? id;
+        winners.set(name, id);
+        if (branch.includes(earlier)) continue;
+        const what = `"${tree.get(earlier)?.title}" and "${title}" share members and the pillar ${name}`;
+        ledger.warnings.add(`${what}: with the pillarenv auto, "${title}" wins`);
+      }
+    }
+  }
+}

@@ -1,0 +1,134 @@
+import { createSecretKey, type KeyObject } from 'node:crypto';
+import type { Answer, Api, Query } from '@colonnade/api-client';
+import { ColonnadeError, LIMITS, quantity } from '@colonnade/contracts';
+import { readSaltBox, type SaltBox } from '@colonnade/estate-store/salt-box';
+import { decodeBase64, KEY_BYTES } from '@colonnade/keyring';
+import { EXIT, refusal, usageError } from '../errors.ts';
+import { readPrivate } from '../host/profiles.ts';
+import { readPlace } from '../host/store-place.ts';
+import { upload } from '../resources/import.ts';
+import type { Session } from '../session.ts';
+import { confirm } from '../terminal/prompt.ts';
+import type { Entry } from './ledger.ts';
+import type { AdoptChoices } from './options.ts';
+import { placeOf } from './pillars.ts';
+import { type Circumstances, checkSize, findObstacle, IN_PARTS, type Plan, planSaltBox } from './plan.ts';
+import { showAdoption, sourceOf } from './show.ts';
+
+type Report = Answer<'POST /import'>;
+
+/** `adopt --from`: reads a database of Salt.Box, and imports it through pillar-api. @returns the exit code */
+export async function adoptSaltBox(session: Session, url: string, options: AdoptChoices): Promise<number> {
+  const { 'dry-run': dryRun, 'leave-out': leaveOut, 'key-file': keyFile } = options;
+  const key = keyFile === undefined ? undefined : readKey(keyFile);
+  const source = await readSource(url, options);
+  const circumstances = { key, ...(await readEstate(session.api(), source)) };
+  const { plan, report } = await compare(session, source, circumstances);
+  const obstacle = findObstacle(plan, leaveOut);
+  if (dryRun || obstacle !== undefined || !session.json) await showAdoption(session, plan, report);
+  if (obstacle !== undefined) {
+    if (!session.json) session.out.note(`nothing was adopted: ${obstacle}`);
+    return dryRun ? EXIT.differs : EXIT.refused;
+  }
+  if (dryRun) {
+    if (!session.json) session.out.note(`dry run: nothing was adopted; --confirm ${report.confirm}`);
+    return EXIT.ok;
+  }
+  if (options.confirm === undefined) await confirm('make these changes', options.yes);
+  const done = await send(session, plan.entries, { confirm: options.confirm ?? report.confirm }).catch(
+    (thrown) => {
+      if (session.signal.aborted) session.out.note('interrupted: all or nothing was adopted; see --dry-run');
+      throw thrown;
+    },
+  );
+  if (session.json) await showAdoption(session, plan, done);
+  else session.out.note(`done, clock ${done.clock}`);
+  return EXIT.ok;
+}
+
+function readKey(file: string): KeyObject {
+  const text = readPrivate(file, 'the key file');
+  if (text === undefined) throw refusal(`${file} does not exist`);
+  const bytes = decodeBase64(text.trim());
+  if (bytes?.length === KEY_BYTES) return createSecretKey(bytes);
+  throw refusal(`${file} must hold only Salt.Box's pillars_kek_b64: ${KEY_BYTES} bytes in base64`);
+}
+
+async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> {
+  const place = url.startsWith('mongodb') ? await readPlace('from', url, options) : undefined;
+  if (place?.kind !== 'mongodb') throw usageError('--from must be mongodb://host:port/database');
+  return await readSaltBox(place).catch((thrown) => {
+    if (!(thrown instanceof ColonnadeError)) throw thrown;
+    const advice =
+      thrown.code === 'unavailable'
+        ? '. Check its address and --ca-file. If you cannot reach the members of its replica set by their own names, add ?directConnection=true'
+        : '';
+    // Without the cause, which may repeat the URL.
+    throw new ColonnadeError(thrown.code, `--from: ${thrown.message}${advice}`);
+  });
+}
+
+/** What an earlier run, or anybody since, has left in the estate. */
+async function readEstate(api: Api, { collections }: SaltBox): Promise<Circumstances> {
+  const id = collections.find(({ parentId }) => parentId === '')?.id;
+  const root = id ? await api.tryCall('GET /collections/:id', { params: { id } }) : undefined;
+  const secretTimes = new Map<string, number>();
+  let cursor: string | undefined;
+  do {
+    const page = await api.call('POST /pillars/search', { body: { limit: BigInt(LIMITS.pageRows), cursor } });
+    for (const one of page.items)
+      if (one.is_secret) secretTimes.set(placeOf(one), Date.parse(one.updated_at));
+    cursor = page.next_cursor ?? undefined;
+  } while (cursor !== undefined);
+  return { owner: root?.owner, secretTimes };
+}
+
+/** Plans, and lets pillar-api judge the plan. What it refuses becomes a misfit of the next plan. */
+async function compare(
+  session: Session,
+  source: SaltBox,
+  circumstances: Circumstances,
+): Promise<{ plan: Plan; report: Report }> {
+  const plan = planSaltBox(source, circumstances);
+  checkKey(plan, circumstances.key);
+  checkSize(plan.entries);
+  const report = await send(session, plan.entries, { dry_run: 'true' });
+  if (report.acceptable) return { plan, report };
+  const refused = report.problems.map(({ line, code, detail }) => {
+    const { kind, id, name } = plan.entries[Number(line) - 1] as Entry;
+    // Another token could adopt it, so it must not be left out.
+    if (code === 'forbidden') throw new ColonnadeError(code, `${kind} ${name}: ${detail}; adopt as an admin`);
+    return { kind, id, name, why: detail };
+  });
+  // A record that names a refused one is refused too. But a task can do without its template.
+  const causes = refused.filter(({ kind }) => kind === refused[0]?.kind);
+  const next = { ...circumstances, refused: [...(circumstances.refused ?? []), ...causes] };
+  return await compare(session, source, next);
+}
+
+/** If no secret decrypts, the key is at fault, and a list of all secrets would hide that. */
+function checkKey({ decrypted, findings }: Plan, key: KeyObject | undefined): void {
+  const count = findings.filter(({ verdict }) => verdict === 'unreadable').length;
+  if (count === 0 || decrypted > 0) return;
+  const has = `the database has ${quantity(count, 'secret')}`;
+  throw refusal(
+    key === undefined
+      ? `${has}: give Salt.Box's pillars_kek_b64 in --key-file`
+      : `${has}, and none decrypts: --key-file must hold the pillars_kek_b64 of this Salt.Box`,
+  );
+}
+
+async function send(
+  session: Session,
+  entries: readonly Entry[],
+  query: Pick<Query<'POST /import'>, 'dry_run' | 'confirm'>,
+): Promise<Report> {
+  session.signal.throwIfAborted();
+  try {
+    // The plan holds a secret that exists only if Salt.Box has the newer one.
+    return await upload(session, sourceOf(entries), { ...query, replace_secrets: 'true' });
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'too_large') throw thrown;
+    throw new ColonnadeError('too_large', `${thrown.message}. To split a database, ${IN_PARTS}`);
+  }
+}

@@ -1,0 +1,83 @@
+import { readFile } from 'node:fs/promises';
+import { ColonnadeError, decode, quantity } from '@colonnade/contracts';
+import {
+  type AdoptFields,
+  type AdoptionPlan,
+  type AdoptOptions,
+  adopt,
+  planAdoption,
+  SALT_BOX_FIELDS,
+} from '@colonnade/estate-store/adopt';
+import { fromPlain } from '@colonnade/value';
+import { z } from 'zod';
+import { EXIT, refuseFile, usageError } from '../errors.ts';
+import { readPlace } from '../host/store-place.ts';
+import type { Session } from '../session.ts';
+import { confirm } from '../terminal/prompt.ts';
+import type { AdoptChoices } from './options.ts';
+
+/** `adopt --store`: turns documents of one collection into pillars of an estate on the same server. @returns the exit code */
+export async function adoptIntoStore(session: Session, url: string, options: AdoptChoices): Promise<number> {
+  if (options.by === undefined) throw usageError('--store needs --by USER');
+  const place = await readPlace('store', url, options);
+  if (place.kind !== 'mongodb')
+    throw usageError('--store must be mongodb://…: the collection to adopt is there');
+  const source = {
+    ...(options['source-database'] === undefined ? {} : { database: options['source-database'] }),
+    ...(options['source-collection'] === undefined ? {} : { collection: options['source-collection'] }),
+  };
+  const fields = options.fields === undefined ? {} : { fields: await readFields(options.fields) };
+  const settings: AdoptOptions = { ...place, by: options.by, source, ...fields };
+  const plan = await planAdoption(settings);
+  const dryRun = options['dry-run'];
+  if (!session.json || dryRun) await showPlan(session, plan);
+  const isNothing = plan.fits + plan.adopted === 0;
+  const hint = plan.misfits.ofSaltBox > 0 ? pointToReader(plan.misfits.ofSaltBox) : undefined;
+  if (isNothing && !dryRun)
+    throw new ColonnadeError('conflict', `nothing was adopted: ${hint ?? 'no document fits'}`);
+  if (hint !== undefined) session.out.note(hint);
+  if (dryRun) return plan.misfits.count === 0 && !isNothing ? EXIT.ok : EXIT.differs;
+  const word = options.confirm ?? plan.confirm;
+  if (options.confirm === undefined) await confirm(`adopt ${plan.fits} pillars as planned`, options.yes);
+  const report = await adopt({ ...settings, confirm: word, leaveOut: options['leave-out'] });
+  if (session.json) await session.out.json(fromPlain(report));
+  else
+    await session.out.fields([
+      ['adopted', String(report.adopted)],
+      ['left out', String(report.leftOut)],
+    ]);
+  return EXIT.ok;
+}
+
+function pointToReader(count: number): string {
+  const what = `${quantity(count, 'document is', 'documents are')} as Salt.Box stores them, which --store cannot take`;
+  return `${what}; use "colonnade adopt --from URL --key-file FILE"`;
+}
+
+async function showPlan({ out, json }: Session, plan: AdoptionPlan): Promise<void> {
+  if (json) return await out.json(fromPlain(plan));
+  const { missing, misfits } = plan;
+  const list = (names: readonly string[]) => (names.length === 0 ? '-' : names.join(', '));
+  await out.fields([
+    ['in place', plan.inPlace ? 'yes' : 'no, copies'],
+    ['documents', String(plan.documents)],
+    ['adopted already', String(plan.adopted)],
+    ['fit', String(plan.fits)],
+    ['do not fit', String(misfits.count)],
+    ...Object.entries(misfits.reasons).map(([reason, count]) => [`  ${reason}`, String(count)] as const),
+    ...misfits.first.map(({ id, misfits: why }) => [`  ${id}`, why.join(', ')] as const),
+    ['masters to make', list(missing.masters)],
+    ['minions to make', list(missing.minions)],
+    ['collections to make', list(missing.collections.map(({ id, owner }) => `${id} (of ${owner})`))],
+    ['sealed under', list(Object.entries(plan.kids).map(([kid, count]) => `${kid} (${count})`))],
+    ['other root ids', String(plan.otherRoots)],
+    ['confirm', plan.confirm],
+  ]);
+}
+
+/** @throws ColonnadeError `misconfigured` | `bad_request` naming the field */
+async function readFields(file: string): Promise<Partial<AdoptFields>> {
+  const text = await readFile(file).catch(refuseFile(file));
+  const names = Object.keys(SALT_BOX_FIELDS).map((name) => [name, z.string().optional()]);
+  return decode(z.strictObject(Object.fromEntries(names)), text) as Partial<AdoptFields>;
+}

@@ -1,0 +1,30 @@
+import type { Options } from '../command.ts';
+import { YES_OPTION } from '../terminal/prompt.ts';
+
+export const ADOPT_OPTIONS = {
+  from: { value: 'URL', help: 'the database of Salt.Box: mongodb://host:port/database' },
+  'key-file': { value: 'FILE', help: 'with --from: file (0600) with Salt.Box’s pillars_kek_b64' },
+  user: { value: 'NAME', help: 'user of MongoDB' },
+  'password-file': { value: 'FILE', help: 'file (0600) with its password' },
+  'auth-database': { value: 'NAME', help: 'database that knows the user (default: admin)' },
+  'ca-file': { value: 'FILE', help: 'CA of MongoDB; turns on TLS' },
+  'leave-out': {
+    help: 'skip documents that do not fit; with --store, the source must not be the estate’s own collection',
+  },
+  'dry-run': { help: 'show the plan and change nothing' },
+  confirm: { value: 'WORD', help: 'confirm exactly this plan, as --dry-run printed it' },
+  ...YES_OPTION,
+  store: { value: 'URL', help: 'instead of --from: the estate to write to, mongodb://host:port/database' },
+  by: { value: 'USER', help: 'needed with --store: the user to record for documents that name no creator' },
+  'source-database': {
+    value: 'NAME',
+    help: 'with --store: database of the collection to adopt (default: the estate’s own)',
+  },
+  'source-collection': { value: 'NAME', help: 'with --store: the collection to adopt (default: pillars)' },
+  fields: {
+    value: 'FILE',
+    help: 'with --store: JSON object that maps Colonnade’s field names to those of the source',
+  },
+} as const;
+
+export type AdoptChoices = Options<typeof ADOPT_OPTIONS>;

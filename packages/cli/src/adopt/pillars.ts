@@ -1,0 +1,125 @@
+import type { KeyObject } from 'node:crypto';
+import { hasEncMarker, hasNestedEncMarker, MERGE_OPTIONS, minionEnv, parseEnv } from '@colonnade/contracts';
+import type { SaltBox, SaltBoxPillar } from '@colonnade/estate-store/salt-box';
+import { claimsToDefine } from '@colonnade/policies';
+import type { Value } from '@colonnade/value';
+import type { Member, Tree } from './fleet.ts';
+import type { Finding, Ledger } from './ledger.ts';
+import { openPillar } from './secrets.ts';
+
+/** What has been adopted. */
+export type Targets = {
+  tree: Tree;
+  owner: string | undefined;
+  members: ReadonlyMap<string, Member>;
+  templates: ReadonlySet<string>;
+  tasks: ReadonlySet<string>;
+};
+
+/** When the estate last changed each of its secrets, in milliseconds, by `placeOf`. */
+export type SecretTimes = ReadonlyMap<string, number>;
+
+const WRONG_ENV = 'its pillarenv does not fit its tgt_type';
+
+type Omission = Pick<Finding, 'verdict' | 'why'>;
+type Target = { fields: Record<string, string> } | Omission;
+
+export function placeOf({ pillarenv, name }: { pillarenv: string; name: string }): string {
+  return `${pillarenv} ${name}`;
+}
+
+/** The user in the `pillarenv` of most pillars of collections. Of equals, the one who wrote first. */
+export function findMainAuthor({ pillars, collections }: SaltBox): string | undefined {
+  const ids = new Set(collections.map(({ id }) => id));
+  const authors = pillars.flatMap(({ pillarenv }) => {
+    const env = parseEnv(pillarenv);
+    return env.kind === 'collection' && ids.has(env.collectionId) ? (env.userSub ?? []) : [];
+  });
+  const groups = [...Map.groupBy(authors, (author) => author).values()];
+  return groups.sort((a, b) => b.length - a.length)[0]?.[0];
+}
+
+/** @returns how many secrets decrypted, and the names of the pillars of each collection */
+export function planPillars(
+  ledger: Ledger,
+  source: SaltBox,
+  targets: Targets,
+  { key, secretTimes }: { key: KeyObject | undefined; secretTimes: SecretTimes },
+): { decrypted: number; names: ReadonlyMap<string, readonly string[]> } {
+  const findTarget = createTargetFinder(source, targets);
+  const byAge = source.pillars.toSorted((a, b) => a.createdMs - b.createdMs);
+  const newest = new Map(byAge.map((pillar) => [placeOf(pillar), pillar]));
+  const names = new Map([...targets.tree.keys()].map((id) => [id, [] as string[]]));
+  let decrypted = 0;
+
+  const read = (pillar: SaltBoxPillar): { fields: Record<string, Value> } | Omission => {
+    const { name, isSecret, modifiedMs } = pillar;
+    if (newest.get(placeOf(pillar)) !== pillar) return unused('a newer pillar has its name and pillarenv');
+    const target = findTarget(pillar);
+    if ('why' in target) return target;
+    const opened = openPillar(pillar, key);
+    if ('why' in opened) return opened;
+    const { value, wasEncrypted } = opened;
+    if (wasEncrypted) decrypted += 1;
+    const meaning = findMeaning(name, value);
+    if (meaning !== undefined) return misfit(meaning);
+    names.get(target.fields.collection_id ?? '')?.push(name);
+    if (modifiedMs <= (secretTimes.get(placeOf(pillar)) ?? -1))
+      return { verdict: 'kept', why: 'the estate has a newer secret in its place' };
+    // `value` is always data. Markers count only in `outline`.
+    return { fields: { ...target.fields, name, value, is_secret: isSecret || wasEncrypted } };
+  };
+
+  for (const pillar of source.pillars) {
+    const origin = { kind: 'pillar', id: pillar.id, name: placeOf(pillar) } as const;
+    const found = read(pillar);
+    if ('why' in found) ledger.omit(origin, found.verdict, found.why);
+    else ledger.admit(origin, { tgt_type: pillar.tgtType, ...found.fields });
+  }
+  return { decrypted, names };
+}
+
+const unused = (why: string): Omission => ({ verdict: 'unused', why });
+const misfit = (why: string): Omission => ({ verdict: 'misfit', why });
+
+/** What is data in Salt.Box must not become an instruction to Colonnade. */
+function findMeaning(name: string, value: Value): string | undefined {
+  if (hasEncMarker(value) || hasNestedEncMarker(value))
+    return 'its value has a key "$enc", which Colonnade keeps for encrypted values';
+  if (name === MERGE_OPTIONS) return 'Colonnade would read it as options of the merge';
+  return claimsToDefine(name, value) ? 'Colonnade would read it as the definition of a policy' : undefined;
+}
+
+/** Salt.Box merges by `pillarenv` alone. The `tgt_id` of a minion's pillar may be that of an earlier registration. */
+function createTargetFinder(source: SaltBox, targets: Targets): (pillar: SaltBoxPillar) => Target {
+  const envOf = ({ name, master }: { name: string; master: string }) => minionEnv(name, master);
+  const registered = new Set(source.minions.map(envOf));
+  const adopted = new Set(Array.from(targets.members.values(), envOf));
+  const openTasks = new Set(source.tasks.filter(({ hasEnded }) => !hasEnded).map(({ id }) => id));
+  const within = (isAdopted: boolean, what: string, fields: Record<string, string>) =>
+    isAdopted ? { fields } : misfit(`its ${what} is not adopted`);
+
+  return ({ tgtType, pillarenv }) => {
+    if (tgtType === 'root' && pillarenv === 'base') return { fields: {} };
+    const env = parseEnv(pillarenv);
+    if (env.kind !== tgtType) return misfit(WRONG_ENV);
+    switch (env.kind) {
+      case 'minion':
+        if (!registered.has(pillarenv)) return unused('its minion was deleted');
+        return within(adopted.has(pillarenv), 'minion', { master: env.master, minion_id: env.minionId });
+      case 'collection':
+        if (targets.tree.has(env.collectionId) && env.userSub !== (targets.owner ?? ''))
+          return misfit('its author is not the owner of the tree');
+        return within(targets.tree.has(env.collectionId), 'collection', { collection_id: env.collectionId });
+      case 'task':
+        if (!openTasks.has(env.taskId)) return unused('its task has ended');
+        return within(targets.tasks.has(env.taskId), 'task', { tgt_id: env.taskId });
+      case 'task_tpl': {
+        const fields = { tgt_id: env.templateId, user: env.userSub };
+        return within(targets.templates.has(env.templateId), 'template', fields);
+      }
+      default:
+        return misfit(WRONG_ENV);
+    }
+  };
+}

@@ -1,0 +1,53 @@
+import type { Answer } from '@colonnade/api-client';
+import type { ImportSource } from '../host/record-file.ts';
+import { showReport } from '../resources/import.ts';
+import type { Session } from '../session.ts';
+import type { Entry, Finding, Verdict } from './ledger.ts';
+import type { Plan } from './plan.ts';
+
+const LABELS: Readonly<Record<Verdict, string>> = {
+  unused: 'left out',
+  kept: 'not replaced',
+  misfit: 'does not fit',
+  unreadable: 'cannot be read',
+};
+/** Years of ended tasks would hide what needs a decision. */
+const SHOWN_PER_REASON = 20;
+
+/** The records as a file of an import. It exists only in memory. */
+export function sourceOf(entries: readonly Entry[]): ImportSource {
+  async function* lines() {
+    for (const { line } of entries) yield Buffer.from(`${line}\n`);
+  }
+  return { format: 'json', open: async () => lines(), describe: (line) => entries[line - 1]?.id ?? '' };
+}
+
+/** Shows what the import changes, what is left out, and what differs from Salt.Box afterwards. */
+export async function showAdoption(
+  session: Session,
+  { entries, findings, warnings, owner }: Plan,
+  report: Answer<'POST /import'>,
+): Promise<void> {
+  const { out } = session;
+  if (session.json)
+    return await out.json({ import: report, left_out: [...findings], warnings: [...warnings] });
+  if (entries.length > 0) await showReport(session, report, sourceOf(entries));
+  for (const line of describeFindings(findings)) out.note(line);
+  for (const warning of warnings) out.note(`warning: ${warning}`);
+  const has = (wanted: Entry['kind']) => entries.some(({ kind }) => kind === wanted);
+  if (has('collection')) out.note(`the collections belong to ${owner ?? 'you'}`);
+  if (has('minion')) out.note('memberships are fixed from now on: Colonnade does not run the queries again');
+  if (has('task')) out.note('adopted tasks go on until you end them with "colonnade task state"');
+}
+
+function* describeFindings(findings: readonly Finding[]): Generator<string> {
+  for (const [verdict, label] of Object.entries(LABELS)) {
+    const ours = findings.filter((one) => one.verdict === verdict);
+    const most = verdict === 'unused' ? SHOWN_PER_REASON : Number.POSITIVE_INFINITY;
+    for (const [why, all] of Map.groupBy(ours, (one) => one.why)) {
+      for (const { kind, id, name } of all.slice(0, most))
+        yield `${label}: ${kind} ${name}${id === name ? '' : ` (${id})`}: ${why}`;
+      if (all.length > most) yield `${label}: ${all.length - most} more for that reason; --json lists all`;
+    }
+  }
+}

@@ -1,0 +1,56 @@
+import type { SaltBox } from '@colonnade/estate-store/salt-box';
+import type { Member } from './fleet.ts';
+import type { Ledger } from './ledger.ts';
+import { ANY_PILLARS, pillarSchemaOf } from './template-schema.ts';
+
+/** A task that waits may have run before, and a task of Colonnade cannot go back to `created`. */
+const STATES: ReadonlyMap<string, string> = new Map([
+  ['created', 'created'],
+  ['wait_minions', 'running'],
+  ['running', 'running'],
+]);
+
+/** Every task of Colonnade has a template. */
+const STAND_IN = { id: 'salt-box', name: 'Tasks of Salt.Box without a template' };
+
+/** @returns the ids of the adopted templates */
+export function planTemplates(ledger: Ledger, { templates }: SaltBox): ReadonlySet<string> {
+  const adopted = new Set<string>();
+  for (const { id, title: name, schema } of templates) {
+    const origin = { kind: 'template', id, name } as const;
+    if (schema === undefined) ledger.omit(origin, 'misfit', 'its schema has a type that JSON lacks');
+    else if (ledger.admit(origin, { id, name, schema: pillarSchemaOf(schema) })) adopted.add(id);
+  }
+  return adopted;
+}
+
+/** @returns the ids of the adopted tasks */
+export function planTasks(
+  ledger: Ledger,
+  { tasks }: SaltBox,
+  templates: ReadonlySet<string>,
+  members: ReadonlyMap<string, Member>,
+): ReadonlySet<string> {
+  const adopted = new Set<string>();
+  let hasStandIn = false;
+  for (const task of tasks.filter(({ hasEnded }) => !hasEnded)) {
+    const { id, templateId, status } = task;
+    const origin = { kind: 'task', id, name: status } as const;
+    const state = STATES.get(status);
+    const minions = [...new Set(task.minions)]
+      .flatMap((one) => members.get(one) ?? [])
+      .map(({ master, name }) => ({ master, minion_id: name }));
+    if (state === undefined || minions.length === 0) {
+      // If it has pillars, they are misfits.
+      ledger.omit(origin, 'unused', state ? 'it has no adopted minion' : 'its status is unknown');
+      continue;
+    }
+    const tplId = templates.has(templateId) ? templateId : STAND_IN.id;
+    if (tplId === STAND_IN.id && !hasStandIn) {
+      ledger.admit({ kind: 'template', ...STAND_IN }, { ...STAND_IN, schema: ANY_PILLARS });
+      hasStandIn = true;
+    }
+    if (ledger.admit(origin, { id, tpl_id: tplId, state, minions })) adopted.add(id);
+  }
+  return adopted;
+}

@@ -1,0 +1,34 @@
+import type { EstatePlace } from '@colonnade/estate-store';
+import { usageError } from '../errors.ts';
+import { readPrivate } from './profiles.ts';
+
+/**
+ * Where an estate is; a password comes from a file, never from the command line.
+ * @throws ColonnadeError `misconfigured` naming the option
+ */
+export async function readPlace(
+  option: string,
+  url: string,
+  options: Record<'user' | 'password-file' | 'auth-database' | 'ca-file', string | undefined>,
+): Promise<EstatePlace> {
+  const { user, 'password-file': passwordFile, 'auth-database': authDatabase, 'ca-file': caFile } = options;
+  if (/^mongodb.*@/su.test(url))
+    throw usageError(`--${option} holds a user: give the user and the password file in their own options`);
+  const place = await tryParse(option, url);
+  if (place.kind === 'sqlite') return place;
+  const password =
+    passwordFile === undefined ? undefined : readPrivate(passwordFile, 'the password file')?.trimEnd();
+  if (passwordFile !== undefined && password === undefined)
+    throw usageError(`${passwordFile} does not exist`);
+  return { ...place, user, password, authDatabase, ...(caFile === undefined ? {} : { tls: { caFile } }) };
+}
+
+async function tryParse(option: string, url: string): Promise<EstatePlace> {
+  // Loaded late: it brings the drivers of both stores, which no other command needs.
+  const { parsePlace } = await import('@colonnade/estate-store');
+  try {
+    return parsePlace(url);
+  } catch (thrown) {
+    throw usageError(`--${option} ${thrown instanceof Error ? thrown.message : String(thrown)}`);
+  }
+}

@@ -1,0 +1,57 @@
+import { objectOf, type Value } from '@colonnade/value';
+import { BSON } from 'mongodb';
+
+const { BSONType } = BSON;
+type Element = { name: string; type: number; offset: number; length: number };
+
+/**
+ * One field of a raw document. The driver's own reader would put keys such as `"22"` first, and turn a mapping with `$ref`
+ * and `$id` into a reference.
+ * @returns null if the field is absent; undefined if it holds a type that JSON lacks
+ */
+export function readExactField(document: Buffer, field: string): Value | undefined {
+  const found = elementsOf(document, 0).find(({ name }) => name === field);
+  return found === undefined ? null : readElement(document, found);
+}
+
+function elementsOf(bytes: Buffer, start: number): Element[] {
+  return Array.from(BSON.onDemand.parseToElements(bytes, start), ([type, at, size, offset, length]) => {
+    return { name: bytes.toString('utf8', at, at + size), type, offset, length };
+  });
+}
+
+function readElement(bytes: Buffer, { type, offset, length }: Element): Value | undefined {
+  switch (type) {
+    case BSONType.null:
+      return null;
+    case BSONType.bool:
+      return bytes[offset] !== 0;
+    case BSONType.int:
+      return BigInt(bytes.readInt32LE(offset));
+    case BSONType.long:
+      return bytes.readBigInt64LE(offset);
+    case BSONType.double:
+      return [bytes.readDoubleLE(offset)].find(Number.isFinite);
+    case BSONType.string:
+      // Its length stands before it, and a zero after it.
+      return bytes.toString('utf8', offset + 4, offset + length - 1);
+    case BSONType.array:
+      return readMembers(bytes, offset)?.map(([, item]) => item);
+    case BSONType.object: {
+      const members = readMembers(bytes, offset);
+      return members && objectOf(members);
+    }
+    default:
+      return undefined;
+  }
+}
+
+function readMembers(bytes: Buffer, start: number): [string, Value][] | undefined {
+  const members: [string, Value][] = [];
+  for (const element of elementsOf(bytes, start)) {
+    const value = readElement(bytes, element);
+    if (value === undefined) return undefined;
+    members.push([element.name, value]);
+  }
+  return members;
+}

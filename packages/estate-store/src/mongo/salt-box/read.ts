@@ -1,0 +1,136 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import { BSON, type Db, type Document, type FindOptions, MongoServerError, ObjectId } from 'mongodb';
+import { openConnection } from '../connection.ts';
+import { toMongoStoreError } from '../errors.ts';
+import type { MongoOptions } from '../options.ts';
+import type { SaltBox, SaltBoxCollection, SaltBoxPillar, SaltBoxTask, SaltBoxTemplate } from './documents.ts';
+import { readExactField } from './exact-value.ts';
+import { findObstacle } from './query.ts';
+
+/** What one query may take on the server, in milliseconds. */
+const QUERY_MS = 60_000;
+const ENDED: ReadonlySet<string> = new Set(['stopping', 'stopped', 'finished']);
+/** Numbers and patterns keep their BSON types, so that a stored query can be sent back. */
+const UNCHANGED = { promoteValues: false, bsonRegExp: true } as const;
+
+/**
+ * Reads a database of Salt.Box, and writes nothing. The server need not be in a replica set.
+ * @throws ColonnadeError `unavailable` | `misconfigured`, also for a database that is not Salt.Box's
+ */
+export async function readSaltBox(options: MongoOptions): Promise<SaltBox> {
+  await using connection = openConnection({ operationTimeoutMs: QUERY_MS, ...options });
+  const { db } = connection;
+  try {
+    await checkDatabase(db);
+    return {
+      masters: await find(db, 'master', ['master_id', 'status'])
+        .map((one) => ({ name: textOf(one.master_id), status: textOf(one.status) }))
+        .toArray(),
+      minions: await find(db, 'minions', ['master', 'minion_id'])
+        .map((one) => ({ id: textOf(one._id), master: textOf(one.master), name: textOf(one.minion_id) }))
+        .toArray(),
+      collections: await readCollections(db),
+      templates: await findRaw(db, 'task_templates', templateOf),
+      tasks: await readTasks(db),
+      pillars: await findRaw(db, 'pillars', pillarOf),
+    };
+  } catch (thrown) {
+    throw toMongoStoreError(thrown);
+  }
+}
+
+/** MongoDB answers for a database that does not exist as for an empty one. */
+async function checkDatabase(db: Db): Promise<void> {
+  const found = await db.listCollections({}, { nameOnly: true, authorizedCollections: true }).toArray();
+  if (found.some(({ name }) => name === 'minion_collections')) return;
+  const why =
+    found.length === 0
+      ? 'is empty or does not exist'
+      : 'is not one of Salt.Box, since it has no collection "minion_collections"';
+  throw new ColonnadeError('misconfigured', `the database ${db.databaseName} ${why}: check its name`);
+}
+
+function find(db: Db, name: string, fields: readonly string[], filter: Document = {}) {
+  const projection = Object.fromEntries(fields.map((field) => [field, 1]));
+  const options: FindOptions = { ...UNCHANGED, projection, sort: { _id: 1 }, maxTimeMS: QUERY_MS };
+  return db.collection(name).find(filter, options);
+}
+
+function findRaw<T>(db: Db, name: string, read: (document: Document, bytes: Buffer) => T): Promise<T[]> {
+  return db
+    .collection(name)
+    .find<Buffer>({}, { raw: true, sort: { _id: 1 }, maxTimeMS: QUERY_MS })
+    .map((bytes) => read(BSON.deserialize(bytes, UNCHANGED), bytes))
+    .toArray();
+}
+
+function textOf(field: unknown): string {
+  if (field instanceof ObjectId) return field.toHexString();
+  return typeof field === 'string' ? field : '';
+}
+
+function timeOf(field: unknown): number {
+  return field instanceof Date ? field.getTime() : 0;
+}
+
+function templateOf({ _id, title, name }: Document, bytes: Buffer): SaltBoxTemplate {
+  const id = textOf(_id);
+  return { id, title: textOf(title) || textOf(name) || id, schema: readExactField(bytes, 'json_schema') };
+}
+
+function pillarOf(document: Document, bytes: Buffer): SaltBoxPillar {
+  return {
+    id: textOf(document._id),
+    tgtType: textOf(document.tgt_type),
+    tgtId: textOf(document.tgt_id),
+    pillarenv: textOf(document.pillarenv),
+    name: textOf(document.name),
+    isSecret: document.is_secret === true,
+    value: readExactField(bytes, 'value'),
+    createdMs: timeOf(document.created),
+    modifiedMs: timeOf(document.modified),
+  };
+}
+
+async function readCollections(db: Db): Promise<SaltBoxCollection[]> {
+  const documents = await find(db, 'minion_collections', ['title', 'slug', 'parent_id', 'query']).toArray();
+  return await Array.fromAsync(documents, async ({ _id, title, slug, parent_id, query }) => ({
+    id: textOf(_id),
+    title: textOf(title) || textOf(slug),
+    parentId: textOf(parent_id),
+    matches: await match(db, query ?? {}),
+  }));
+}
+
+async function match(db: Db, query: Document): Promise<SaltBoxCollection['matches']> {
+  const skipped = findObstacle(query);
+  if (skipped !== undefined) return { skipped };
+  try {
+    const found = await find(db, 'minions', ['_id'], query).toArray();
+    return { minions: new Set(found.map(({ _id }) => textOf(_id))) };
+  } catch (thrown) {
+    // An outage or a missing right says nothing about the query.
+    if (!(thrown instanceof MongoServerError) || toMongoStoreError(thrown).code !== 'internal') throw thrown;
+    return { skipped: `MongoDB refuses its query (${thrown.codeName})` };
+  }
+}
+
+async function readTasks(db: Db): Promise<SaltBoxTask[]> {
+  const newest = new Map<string, { status: string; atMs: number }>();
+  for await (const { task_id, type, created } of find(db, 'task_statuses', ['task_id', 'type', 'created'])) {
+    const [id, atMs] = [textOf(task_id), timeOf(created)];
+    if (atMs >= (newest.get(id)?.atMs ?? 0)) newest.set(id, { status: textOf(type), atMs });
+  }
+  const documents = await find(db, 'tasks', ['task_template_id']).toArray();
+  const statusOf = (id: unknown) => newest.get(textOf(id))?.status ?? '';
+  const open = { task_id: { $in: documents.map(({ _id }) => _id).filter((id) => !ENDED.has(statusOf(id))) } };
+  const targets = await find(db, 'task_minions', ['task_id', 'minion_inner_id'], open).toArray();
+  const byTask = Map.groupBy(targets, ({ task_id }) => textOf(task_id));
+  return documents.map(({ _id, task_template_id }) => ({
+    id: textOf(_id),
+    templateId: textOf(task_template_id),
+    status: statusOf(_id),
+    hasEnded: ENDED.has(statusOf(_id)),
+    minions: (byTask.get(textOf(_id)) ?? []).map(({ minion_inner_id }) => textOf(minion_inner_id)),
+  }));
+}

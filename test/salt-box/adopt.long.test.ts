@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { after, before, describe, test } from 'node:test';
+import { admitMaster, registerOrRenew } from '@colonnade/embedded';
+import { orderedText, type Value } from '@colonnade/value';
+import { type Db, ObjectId } from 'mongodb';
+import { privateFile } from '../../packages/cli/test/support.ts';
+import { skipWithoutMongo } from '../support/mongo.ts';
+import { AUTHOR, IDS, MASTERS, MERGED, MERGED_AUTO, SALT_BOX_KEY, SECRET_MARK } from './database.ts';
+import { type SaltBoxWorld, startSaltBoxWorld } from './world.ts';
+
+// The runner shares a MongoDB with the files that name mongoForTests(), which the world calls.
+describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
+  let world: SaltBoxWorld;
+  before(async () => {
+    world = await startSaltBoxWorld();
+  });
+  after(() => world[Symbol.asyncDispose]());
+
+  /** @returns all that the command has printed */
+  async function adopt(code: number, ...words: string[]): Promise<string> {
+    const { stdout, stderr, code: found } = await world.cli.pipe(['adopt', ...words]);
+    const said = stdout + stderr;
+    assert.equal(found, code, said);
+    assert.ok(!said.includes(SECRET_MARK) && !said.includes(SALT_BOX_KEY), said);
+    return said;
+  }
+  const json = async (...words: string[]) => JSON.parse((await world.cli.pipe([...words, '--json'])).stdout);
+  const clock = async () => (await world.colonnade.api.stream('GET', '/changes?once=true')).text();
+  const hashOf = async (db: Db) => (await db.command({ dbHash: 1 })).md5;
+  const rootPillar = (name: string, value: unknown, more: object = {}) => ({
+    ...{ name, value, is_secret: false, tgt_type: 'root', tgt_id: new ObjectId(IDS.root), pillarenv: 'base' },
+    ...{ created_by: { sub: AUTHOR }, created: new Date(0), modified: new Date(0), ...more },
+  });
+  async function databaseWith(...pillars: object[]) {
+    const database = world.freshDatabase();
+    await database.db
+      .collection('minion_collections')
+      .insertOne({ slug: 'root', parent_id: null, query: {} });
+    if (pillars.length > 0) await database.db.collection('pillars').insertMany(pillars);
+    return database;
+  }
+
+  test('every minion gets what Salt.Box gave it, and a second run changes nothing', async () => {
+    const { saltBox, key, colonnade } = world;
+    const [empty, source] = [await clock(), await hashOf(saltBox.db)];
+    const plan = await adopt(0, ...saltBox.from, ...key, '--dry-run');
+    assert.match(plan, /pillars: 18 new/u);
+    assert.match(plan, /left out: pillar minion_id:gone;master:m1 motd \(\w{24}\): its minion was deleted/u);
+    assert.match(plan, /memberships are fixed/u);
+    assert.match(await adopt(2, ...saltBox.from, ...key), /add --yes/u);
+    assert.equal(await clock(), empty);
+
+    const done = await world.adopt('--confirm', /--confirm (\w+)/u.exec(plan)?.[1] ?? '', '--reason', 'move');
+    assert.equal(done.code, 0, done.stderr);
+    assert.ok(!(done.stdout + done.stderr).includes(SECRET_MARK));
+    assert.equal(await hashOf(saltBox.db), source);
+
+    const adopted = await clock();
+    assert.match(await adopt(0, ...saltBox.from, ...key, '--yes'), /pillars: 0 new, 0 changed/u);
+    assert.equal(await clock(), adopted);
+
+    for (const master of MASTERS) {
+      const credentials = await registerOrRenew(colonnade.api, master, []);
+      await admitMaster(colonnade.stack.redis, credentials);
+      const bridge = colonnade.bridge(credentials);
+      for (const { minionId, pillarenv, pillar } of [...MERGED, ...MERGED_AUTO].filter(
+        (one) => one.master === master,
+      )) {
+        const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
+        assert.equal(reply.ok ? orderedText(reply.pillar) : reply.error.code, pillar, pillarenv);
+      }
+    }
+    const web = await json('collection', 'get', IDS.web);
+    assert.deepEqual([web.name, web.parent_id, web.owner], ['Web servers', IDS.eu, AUTHOR]);
+    const twin: Value = { tgt_type: 'root', name: 'motd', value: 1n };
+    assert.equal((await colonnade.api.send('POST', '/pillars', twin)).status, 409);
+    assert.equal((await json('pillar', 'get', 'token', '--root')).is_secret, true);
+  });
+
+  test('a later run replaces a secret only if Salt.Box has the newer one', async () => {
+    const { db, from } = await databaseWith(rootPillar('pin', `first ${SECRET_MARK}`, { is_secret: true }));
+    const revealed = async () => (await json('pillar', 'reveal', 'pin', '--root')).value;
+    const change = (value: string, modified: Date) =>
+      db.collection('pillars').updateOne({}, { $set: { value, modified } });
+    await adopt(0, ...from, '--yes');
+    await change(`older ${SECRET_MARK}`, new Date(1));
+    assert.match(await adopt(0, ...from, '--yes'), /not replaced: pillar base pin/u);
+    assert.equal(await revealed(), `first ${SECRET_MARK}`);
+    await change(`newer ${SECRET_MARK}`, new Date('2999-01-01'));
+    await adopt(0, ...from, '--yes');
+    assert.equal(await revealed(), `newer ${SECRET_MARK}`);
+  });
+
+  test('what pillar-api or JSON refuses needs --leave-out; a query that cannot run is reported', async () => {
+    const data = { $outline: '{}', $order: '1', '!!x': 1 };
+    const { db, from } = await databaseWith(
+      ...[rootPillar('fits', data), rootPillar('date', [new Date()]), rootPillar('nan', Number.NaN)],
+      rootPillar('large', 'x'.repeat(300_000)),
+    );
+    const pillar = { properties: { n: { minimum: 1, exclusiveMinimum: true } } };
+    const json_schema = { properties: { kwargs: { properties: { pillar } } } };
+    await db.collection('task_templates').insertOne({ title: 'Old', json_schema });
+    await db.collection('minion_collections').insertMany([
+      { title: 'Code', query: { $where: 'true' } },
+      { title: 'Broken', query: { a: { $nope: 1 } } },
+    ]);
+    const before = await clock();
+    const said = await adopt(8, ...from, '--dry-run');
+    assert.match(said, /does not fit: template Old .*exclusiveMinimum/u);
+    assert.match(said, /does not fit: pillar base large .*more than 262144/u);
+    assert.match(said, /"Code".*no members: its query runs code/u);
+    assert.match(said, /"Broken".*no members: MongoDB refuses its query/u);
+    assert.match(await adopt(7, ...from, '--yes'), /4 documents do not fit.*--leave-out/u);
+    assert.equal(await clock(), before);
+    const done = JSON.parse(await adopt(0, ...from, '--yes', '--leave-out', '--json'));
+    assert.deepEqual([done.import.counts.pillars.created, done.left_out.length], [1, 4]);
+    assert.deepEqual((await json('pillar', 'get', 'fits', '--root')).value, data);
+  });
+
+  test('a wrong key or none adopts nothing, also with --leave-out', async () => {
+    const { from } = world.saltBox;
+    const wrong = await privateFile(world.cli.dir, 'wrong.key', Buffer.alloc(32).toString('base64'));
+    const short = await privateFile(world.cli.dir, 'short.key', SECRET_MARK);
+    assert.match(await adopt(2, ...from, '--key-file', wrong, '-y', '--leave-out'), /5 secrets, and none/u);
+    assert.match(await adopt(2, ...from, '--key-file', short, '-y'), /32 bytes in base64/u);
+    assert.match(await adopt(2, ...from, '-y', '--leave-out'), /5 secrets: give .* --key-file/u);
+  });
+
+  test('a token that may not write everything leaves nothing out', async () => {
+    const { token } = await json('token', 'create', 'eve', '--role', 'editor');
+    const env = { COLONNADE_TOKEN_FILE: await privateFile(world.cli.dir, 'editor', token) };
+    const { db, from } = await databaseWith(rootPillar('of eve', 1));
+    await db.collection('master').insertOne({ master_id: 'm9', status: 'accepted' });
+    const { code, stderr } = await world.cli.pipe(['adopt', ...from, '-y', '--leave-out'], { env });
+    assert.equal(code, 4, stderr);
+    assert.match(stderr, /adopt as an admin/u);
+  });
+
+  test("a database that is empty, another program's, or without pillars is a failure", async () => {
+    const { db, from } = world.freshDatabase();
+    assert.match(await adopt(2, ...from, '-y'), /is empty or does not exist: check its name/u);
+    await db.collection('orders').insertOne({});
+    assert.match(await adopt(2, ...from, '-y'), /is not one of Salt.Box/u);
+    assert.match(await adopt(7, ...(await databaseWith()).from, '-y'), /no pillar that can be adopted/u);
+  });
+
+  test('a server that does not answer is named, and a password in the URL is not', async () => {
+    await using silent = createServer((socket) => socket.resume().on('error', () => {}));
+    await once(silent.listen(0, '127.0.0.1'), 'listening');
+    const place = `127.0.0.1:${(silent.address() as AddressInfo).port}/saltbox`;
+    assert.match(await adopt(6, '--from', `mongodb://${place}`), /--from: the database cannot be reached/u);
+    for (const password of [SECRET_MARK, `1/x?${SECRET_MARK}`])
+      assert.match(await adopt(2, '--from', `mongodb://ann:${password}@${place}`), /holds a user/u);
+  });
+
+  test('--store points to --from, and fails if it adopts nothing', async () => {
+    const target = [...world.freshDatabase().store, '--by', 'ann'];
+    const source = ['--source-database', world.saltBox.db.databaseName];
+    assert.match(await adopt(8, ...world.saltBox.store, '--by', 'ann', '--dry-run'), /21 documents.*--from/u);
+    assert.match(await adopt(5, ...target, ...source, '--leave-out', '-y'), /nothing was adopted.*--from/u);
+    assert.match(await adopt(2, ...target, ...world.key), /--key-file cannot be used with --store/u);
+    assert.match(await adopt(2), /--from URL/u);
+  });
+});

@@ -1,0 +1,40 @@
+import { MongoClient } from 'mongodb';
+import { bundledCli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import { mongoForTests, storeEnv } from '../support/mongo.ts';
+import { stackForTests } from '../support/stack.ts';
+import { fillSaltBox, SALT_BOX_KEY } from './database.ts';
+
+export type SaltBoxWorld = Awaited<ReturnType<typeof startSaltBoxWorld>>;
+
+/** An empty Colonnade, the command, and a MongoDB with the estate of `database.ts`. Nothing is adopted yet. */
+export async function startSaltBoxWorld(options: Parameters<typeof stackForTests>[0] = {}) {
+  await using owned = new AsyncDisposableStack();
+  const mongo = owned.use(await mongoForTests());
+  const { user, password = '' } = mongo;
+  const client = owned.use(new MongoClient(mongo.url, user ? { auth: { username: user, password } } : {}));
+  const colonnade = owned.use(await stackForTests(options));
+  const cli = owned.use(await bundledCli(environmentOf(colonnade)));
+  const account = user
+    ? ['--user', user, '--password-file', await privateFile(cli.dir, 'password', password)]
+    : [];
+  const key = ['--key-file', await privateFile(cli.dir, 'saltbox.key', `${SALT_BOX_KEY}\n`)];
+  /** An empty database, and the words that name it to `adopt`. */
+  const freshDatabase = () => {
+    const db = client.db(mongo.freshDatabase());
+    const url = storeEnv(mongo, db.databaseName).STORE_URL;
+    return { db, from: ['--from', url, ...account], store: ['--store', url, ...account] };
+  };
+  const saltBox = freshDatabase();
+  await fillSaltBox(saltBox.db);
+  const kept = owned.move();
+  return {
+    colonnade,
+    cli,
+    saltBox,
+    key,
+    freshDatabase,
+    /** Runs the bundled command on the filled database, with the right key. */
+    adopt: (...more: string[]) => cli.spawn(['adopt', ...saltBox.from, ...key, ...more]),
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
