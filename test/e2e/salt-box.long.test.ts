@@ -10,7 +10,7 @@ const textOf = (path: string) => readFileSync(fileOf(path), 'utf8');
 const SECRET = 'correct horse battery staple';
 
 describe('docs/salt-box.md', () => {
-  const page = textOf('docs/salt-box.md');
+  const page = textOf('docs/salt-box.md').replaceAll(/^```.*?^```$/gmsu, '');
   /** Texts in code marks that look like this. */
   const named = (form: RegExp) =>
     [...page.matchAll(/`([^`]+)`/gu)].flatMap(([, text = '']) => form.exec(text) ?? []);

@@ -117,6 +117,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
       otherRoots: 1,
       kids: { 'core-kek-v1': 1 },
       misfits: {
+        ofSaltBox: 0,
         count: 3,
         reasons: { value_type: 1, not_sealed: 1, name: 1 },
         first: [

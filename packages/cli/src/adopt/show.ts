@@ -35,6 +35,8 @@ export async function showAdoption(
   for (const line of describeFindings(findings)) out.note(line);
   for (const warning of warnings) out.note(`warning: ${warning}`);
   const has = (wanted: Entry['kind']) => entries.some(({ kind }) => kind === wanted);
+  if (report.counts.masters.created > 0)
+    out.note('new masters get no token or Redis user; to get both, run "colonnade master create" before');
   if (has('collection')) out.note(`the collections belong to ${owner ?? 'you'}`);
   if (has('minion')) out.note('memberships are fixed from now on: Colonnade does not run the queries again');
   if (has('task')) out.note('adopted tasks go on until you end them with "colonnade task state"');
