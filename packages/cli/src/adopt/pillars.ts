@@ -53,7 +53,7 @@ export function planPillars(
   let decrypted = 0;
 
   const read = (pillar: SaltBoxPillar): { fields: Record<string, Value> } | Omission => {
-    const { name, isSecret, modifiedMs } = pillar;
+    const { name, modifiedMs } = pillar;
     if (newest.get(placeOf(pillar)) !== pillar) return unused('a newer pillar has its name and pillarenv');
     const target = findTarget(pillar);
     if ('why' in target) return target;
@@ -64,10 +64,17 @@ export function planPillars(
     const meaning = findMeaning(name, value);
     if (meaning !== undefined) return misfit(meaning);
     names.get(target.fields.collection_id ?? '')?.push(name);
-    if (modifiedMs <= (secretTimes.get(placeOf(pillar)) ?? -1))
+    const isSecret = pillar.isSecret || wasEncrypted;
+    const secretMs = secretTimes.get(placeOf(pillar));
+    if (secretMs !== undefined && modifiedMs <= secretMs)
       return { verdict: 'kept', why: 'the estate has a newer secret in its place' };
+    // With `replace_secrets`, the import would let a plain value replace secret fields.
+    if (secretMs !== undefined && !isSecret)
+      return misfit(
+        'it is plain, and the estate has a secret in its place; to replace that, delete it first',
+      );
     // `value` is always data. Markers count only in `outline`.
-    return { fields: { ...target.fields, name, value, is_secret: isSecret || wasEncrypted } };
+    return { fields: { ...target.fields, name, value, is_secret: isSecret } };
   };
 
   for (const pillar of source.pillars) {

@@ -145,6 +145,19 @@ test('what is marked or encrypted stays a secret; one that does not decrypt stop
   assert.match(findObstacle(plan, true) ?? '', /1 secret does not decrypt/u);
 });
 
+test('only a newer secret replaces a secret of the estate', () => {
+  const pillars = [
+    pillar('base', 'older', { isSecret: true }),
+    pillar('base', 'older plain'),
+    pillar('base', 'newer', { isSecret: true, modifiedMs: 3 }),
+    pillar('base', 'newer plain', { modifiedMs: 3 }),
+  ];
+  const secretTimes = new Map(pillars.map(({ name }) => [`base ${name}`, 2]));
+  const plan = planSaltBox(estate({ pillars }), { secretTimes });
+  assert.deepEqual(verdicts(plan), ['older kept', 'older plain kept', 'newer plain misfit']);
+  assert.equal(String(records(plan, 'pillar').map(({ name }) => name)), 'newer');
+});
+
 test('a secret that decrypts to what JSON lacks is a misfit, and no fault of the key', () => {
   const [aad, dek, nonce] = ['root:f00:base:nan', Buffer.alloc(32, 2), Buffer.alloc(12)];
   const $enc = {
