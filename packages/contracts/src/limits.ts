@@ -178,7 +178,7 @@ export const LIMITS = {
   auditIngestEventBytes: 4 * 1024 * 1024 - 16 * 1024,
   /** Events that one `colonnade audit import` compares. */
   auditImportEvents: 5_000_000,
-  /** One request on the Redis bridge. */
+  /** One request on the Redis bridge, or on Salt.Box's channel. */
   bridgeRequestBytes: 16 * 1024,
   /** One reply on the Redis bridge: the merged pillar of a minion. */
   bridgeReplyBytes: 8 * 1024 * 1024,
@@ -198,6 +198,8 @@ export const LIMITS = {
   bridgeTtlMinMs: 100,
   /** Longest time limit of a master. */
   bridgeTtlMaxMs: 10_000,
+  /** Requests on Salt.Box's channel that one merger works on, queues or watches. It ignores further ones. */
+  saltBoxOpenRequests: 5000,
   /** Bytes of the reason of a change. */
   reasonBytes: 1000,
   /** Characters of an `Idempotency-Key`. */

@@ -20,8 +20,12 @@ export const zVitals = z.object({
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
   /** Only hook-runner sends this. It counts the events whose hooks failed: those it still retries, and those it gave up. */
   failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
+  /** Only a merger sends this. It says why the merger cannot answer on Salt.Box's channel. */
+  salt_box_fault: z.string().optional(),
 });
 export type Vitals = z.infer<typeof zVitals>;
 
 /** The part of the vitals that a service hands to the bus. */
-export type OwnVitals = Partial<Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'failed_events'>>;
+export type OwnVitals = Partial<
+  Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'failed_events' | 'salt_box_fault'>
+>;

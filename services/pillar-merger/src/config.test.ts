@@ -28,3 +28,17 @@ test('the defaults claim within a third of the usual time of a request', () => {
   assert.equal(config.pillarenvPolicy, 'entitled');
   assert.ok(config.claimIdleMs <= 2000 / 3);
 });
+
+test("Salt.Box's channel needs tokens, and a Redis that is not the bridge's", () => {
+  const read = (url: string, more: Record<string, string> = {}) =>
+    readMergerConfig({
+      ...{ STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' },
+      ...{ SALT_BOX_REDIS_URL: url, SALT_BOX_TOKENS_DIR: '/tokens', ...more },
+    });
+  assert.throws(() => read('redis://box', { SALT_BOX_TOKENS_DIR: '' }), /SALT_BOX_TOKENS_DIR: is missing/u);
+  assert.throws(() => read('rediss://LOCALHOST/1'), /is the bridge's Redis/u);
+  assert.throws(() => read('redis://u:p@box'), /holds a user or password/u);
+  assert.throws(() => read('redis://box', { SALT_BOX_REDIS_CA_FILE: '/ca' }), /uses no TLS/u);
+  assert.ok(read('redis://localhost:6380'));
+  assert.ok(read('redis://localhost', { REDIS_SENTINELS: 'a:26379' }));
+});

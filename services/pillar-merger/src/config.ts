@@ -1,4 +1,5 @@
 import { auditPolicySettings } from '@colonnade/audit';
+import { ColonnadeError } from '@colonnade/contracts';
 import { storeSettings, withStoreUrl } from '@colonnade/estate-store/settings';
 import { PILLARENV_POLICIES } from '@colonnade/merge';
 import {
@@ -68,6 +69,19 @@ export const mergerSettings = {
     help: 'The service is not ready while requests wait longer, milliseconds',
     default: '1000',
   }),
+  saltBoxRedisUrl: optionalSetting('SALT_BOX_REDIS_URL', urlOf('redis:', 'rediss:'), {
+    help: "Salt.Box's Redis: `redis://host:port`, or `rediss://…` for TLS. Set it to answer Salt.Box's master module",
+  }),
+  saltBoxRedisUser: optionalSetting('SALT_BOX_REDIS_USER', plainText, { help: "User at Salt.Box's Redis" }),
+  saltBoxRedisPassword: optionalSecretSetting('SALT_BOX_REDIS_PASSWORD', {
+    help: "Password of the user at Salt.Box's Redis",
+  }),
+  saltBoxRedisCaFile: optionalSetting('SALT_BOX_REDIS_CA_FILE', filePath, {
+    help: "CA of Salt.Box's Redis, for `rediss://`",
+  }),
+  saltBoxTokensDir: optionalSetting('SALT_BOX_TOKENS_DIR', filePath, {
+    help: "Folder with a token for each of Salt.Box's masters, in a file of mode 0600 that is named after the master",
+  }),
   ...auditPolicySettings,
   ...busSettings('pillar-merger'),
   ...opsSettings(8083),
@@ -78,5 +92,29 @@ export type MergerConfig = ConfigOf<typeof mergerSettings>;
 
 /** @throws ColonnadeError `misconfigured` naming every fault */
 export function readMergerConfig(env: Readonly<Record<string, string | undefined>>): MergerConfig {
-  return readConfig(mergerSettings, withStoreUrl(env));
+  const config = readConfig(mergerSettings, withStoreUrl(env));
+  // Beside Sentinels, the default of REDIS_URL names no server.
+  const fault = findSaltBoxFault(config, config.redisSentinels ? env.REDIS_URL : config.redisUrl);
+  if (fault !== undefined) throw new ColonnadeError('misconfigured', fault);
+  return config;
+}
+
+function findSaltBoxFault(config: MergerConfig, bridgeUrl: string | undefined): string | undefined {
+  const { saltBoxRedisUrl: url, saltBoxTokensDir, saltBoxRedisCaFile } = config;
+  if (url === undefined) return undefined;
+  if (saltBoxTokensDir === undefined)
+    return "SALT_BOX_TOKENS_DIR: is missing; with SALT_BOX_REDIS_URL, set the folder of the masters' tokens";
+  if (bridgeUrl && serverOf(bridgeUrl) === serverOf(url))
+    return "SALT_BOX_REDIS_URL: is the bridge's Redis, where Salt.Box's user could read every master's token; give the bridge a Redis of its own";
+  const { protocol, username, password } = new URL(url);
+  if (username !== '' || password !== '')
+    return 'SALT_BOX_REDIS_URL: holds a user or password; set SALT_BOX_REDIS_USER and SALT_BOX_REDIS_PASSWORD_FILE instead';
+  if (saltBoxRedisCaFile !== undefined && protocol !== 'rediss:')
+    return 'SALT_BOX_REDIS_URL: uses no TLS, but SALT_BOX_REDIS_CA_FILE is set; begin the URL with rediss://';
+  return undefined;
+}
+
+function serverOf(url: string): string {
+  const { hostname, port } = new URL(url);
+  return `${hostname.toLowerCase().replace(/^(?:localhost|\[::1\])$/u, '127.0.0.1')}:${port || 6379}`;
 }

@@ -6,6 +6,7 @@ import type { Refusals } from './audit-records.ts';
 import type { Bridge } from './bridge/bridge.ts';
 import { claimAbandoned, guardStreams, removeDead } from './bridge/recovery.ts';
 import type { EstateCache, MasterWatch } from './estate-cache.ts';
+import type { SaltBoxListener } from './salt-box/listener.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type Parts = {
@@ -50,5 +51,15 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
       run: refusals.flush,
       logFailure: telemetry.recordFailed,
     },
+  } satisfies JobTable;
+}
+
+/** The jobs of a merger that also answers on Salt.Box's channel. */
+export function saltBoxJobs(listener: SaltBoxListener) {
+  return {
+    // Subscribes to the channel. Also woken when Redis connects.
+    subscribe: { everyMs: 1000, waitsFirst: true, run: listener.beat },
+    // Keeps other mergers from taking over a request that is only slow.
+    renewClaims: { everyMs: listener.renewEveryMs, waitsFirst: true, run: listener.renewClaims },
   } satisfies JobTable;
 }

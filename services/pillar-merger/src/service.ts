@@ -24,13 +24,15 @@ import { startJobs } from '@colonnade/service-kit/jobs';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
 import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
+import type { HandleDeps } from './bridge/handle-entry.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
-import { mergerJobs } from './jobs.ts';
+import { mergerJobs, saltBoxJobs } from './jobs.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
+import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { createTokenVerifier } from './verify-token.ts';
 import { createMergerVitals, type MergerVitals } from './vitals.ts';
@@ -66,18 +68,19 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   });
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
-  const vitals = createMergerVitals(config);
+  const vitals = createMergerVitals(config, (): string | undefined => saltBox?.fault());
+  const answering = createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals });
   const wakeSession = (): void => jobs.beat.wake();
-  const bridge = work.use(
-    openBridge(config, { bus, auditor, reader, estate, refusals, telemetry, vitals, wakeSession }),
-  );
+  const bridge = work.use(openBridge(config, answering, { reader, telemetry, wakeSession }));
+  const saltBox = listenToSaltBox(config, answering, telemetry, work);
   const jobs = work.use(startJobs(mergerJobs({ bridge, estate, masters, refusals, telemetry })));
   // The other jobs go on during the drain, so that no other merger claims the requests that are being answered.
-  work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain()])));
+  work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
   work.use(await serveBus(config, { bus, estate, telemetry, vitals }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
+  if (saltBox !== undefined) health.addCheck('salt-box', saltBox.check);
   const { opsHost: host, opsPort: port } = config;
   const ops = await createOpsServer({ host, port, health, metrics, logger });
   const running = work.move();
@@ -104,9 +107,51 @@ type BridgeParts = {
   wakeSession(): void;
 };
 
-function openBridge(config: MergerConfig, parts: BridgeParts): Bridge {
-  const { reader, refusals, telemetry, wakeSession } = parts;
+/** How a request is merged or refused, on the bridge and on Salt.Box's channel. */
+type Answering = Pick<HandleDeps, 'answer' | 'recordRefusal'>;
+type MergeParts = Omit<BridgeParts, 'reader' | 'wakeSession'>;
+
+function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
   const mergeDeps = createMergeDeps(config, parts);
+  return {
+    answer: (request, call) => answerRewrapped(request, mergeDeps, call),
+    async recordRefusal(refusal) {
+      parts.telemetry.mergeRefused(refusal.code);
+      await parts.refusals.record(refusal);
+    },
+  };
+}
+
+/** Undefined unless the operator has turned it on. `work` owns the listener and its jobs. */
+function listenToSaltBox(
+  config: MergerConfig,
+  answering: Answering,
+  telemetry: Telemetry,
+  work: AsyncDisposableStack,
+) {
+  const { saltBoxRedisUrl: url, saltBoxTokensDir: tokensDir } = config;
+  if (url === undefined || tokensDir === undefined) return undefined;
+  const { saltBoxRedisUser: user, saltBoxRedisPassword: password, saltBoxRedisCaFile: caFile } = config;
+  const listener = work.use(
+    createSaltBoxListener({
+      ...answering,
+      redis: { url, user, password: password?.reveal(), caFile },
+      tokensDir,
+      concurrency: config.concurrency,
+      claimIdleMs: config.claimIdleMs,
+      wake: (): void => jobs.subscribe.wake(),
+      events: telemetry.saltBox,
+    }),
+  );
+  const jobs = work.use(startJobs(saltBoxJobs(listener)));
+  return listener;
+}
+
+function openBridge(
+  config: MergerConfig,
+  answering: Answering,
+  { reader, telemetry, wakeSession }: Pick<BridgeParts, 'reader' | 'telemetry' | 'wakeSession'>,
+): Bridge {
   const { redisUrl: url, redisUser: user, redisCaFile: caFile } = config;
   const sentinels = config.redisSentinels && {
     hosts: config.redisSentinels,
@@ -120,17 +165,13 @@ function openBridge(config: MergerConfig, parts: BridgeParts): Bridge {
     claimIdleMs: config.claimIdleMs,
     backlogMs: config.backlogMs,
     listMasters: async () => (await reader.listMasters()).map(({ id }) => id),
-    answer: (request, call) => answerRewrapped(request, mergeDeps, call),
-    async recordRefusal(refusal) {
-      telemetry.mergeRefused(refusal.code);
-      await refusals.record(refusal);
-    },
+    ...answering,
     wakeSession,
     events: telemetry,
   });
 }
 
-function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }: BridgeParts): MergeDeps {
+function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }: MergeParts): MergeDeps {
   const keys = createKeySet({ fetchKeys: (call) => bus.request(kmsJwks, {}, call) });
   return {
     estate,

@@ -1,8 +1,11 @@
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { StreamFault } from './bridge/functions.ts';
 import type { EntryOutcome } from './bridge/handle-entry.ts';
 import type { Entry } from './bridge/messages.ts';
+import type { Outcome, Request } from './salt-box/handle-message.ts';
+import type { Dropped } from './salt-box/listener.ts';
 
 /** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -19,23 +22,32 @@ const TROUBLE: ReadonlySet<string> = new Set([
 const WARN_EVERY_MS = 1000;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
+  const counters = requestMetrics(metrics);
   return {
-    ...requestTelemetry(logger, metrics),
+    ...requestTelemetry(logger, metrics, counters),
     ...redisTelemetry(logger, metrics),
     ...estateTelemetry(metrics),
+    saltBox: saltBoxTelemetry(logger, metrics, counters),
     jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
   };
 }
 
-function requestTelemetry(logger: Logger, metrics: Metrics) {
+type RequestMetrics = ReturnType<typeof requestMetrics>;
+
+/** The bridge and Salt.Box's channel share these, so that the same alerts cover both. */
+function requestMetrics(metrics: Metrics) {
   const requests = metrics.counter('merger_requests_total', 'Requests of masters, by what they got.', [
     'code',
   ]);
   const seconds = metrics.histogram('merger_request_seconds', 'Time from taking a request to its reply.', [
     'code',
   ]);
-  const backlog = metrics.gauge('merger_backlog_seconds', 'Longest recent wait of a request in Redis.', []);
   const claimed = metrics.counter('merger_claimed_total', 'Requests taken over from another merger.', []);
+  return { requests, seconds, claimed };
+}
+
+function requestTelemetry(logger: Logger, metrics: Metrics, { requests, seconds, claimed }: RequestMetrics) {
+  const backlog = metrics.gauge('merger_backlog_seconds', 'Longest recent wait of a request in Redis.', []);
   const refusals = metrics.counter('merger_refusals_total', 'Refused merges that are to be recorded.', [
     'code',
   ]);
@@ -70,6 +82,47 @@ function requestTelemetry(logger: Logger, metrics: Metrics) {
     recordFailed: (error: unknown) => logger.error({ err: error }, 'refusals could not be recorded'),
     handled({ endpoint, code }: { endpoint: string; code: string }) {
       busRequests.inc({ endpoint, code });
+    },
+  };
+}
+
+const DROPPED: Readonly<Record<Dropped, string>> = {
+  unreadable: 'it is too long, or has no valid master or reply_to',
+  no_token: 'its master has no token',
+  overloaded: 'too many requests are open',
+};
+
+function saltBoxTelemetry(logger: Logger, metrics: Metrics, { requests, seconds, claimed }: RequestMetrics) {
+  const messages = metrics.counter(
+    'merger_salt_box_messages_total',
+    "Messages on Salt.Box's channel: `handled`, left to an `other_merger`, or dropped as `unreadable`, `no_token` or `overloaded`.",
+    ['outcome'],
+  );
+  // Anybody on that Redis can send messages, so each kind of line has a limit. The metrics count all.
+  const limiter = createRateLimiter({ perMinute: 6, burst: 10 });
+  const loggerFor = (kind: string) => (limiter.take(kind).allowed ? logger : undefined);
+  return {
+    subscribed: () => loggerFor('subscribed')?.info({}, 'Salt.Box channel works'),
+    unusable: (reason: string) => loggerFor('unusable')?.warn({ reason }, 'Salt.Box channel does not work'),
+    dropped(why: Dropped, facts: object) {
+      messages.inc({ outcome: why });
+      loggerFor(`dropped ${why}`)?.warn(facts, `Salt.Box request dropped: ${DROPPED[why]}`);
+    },
+    takenOver({ master }: Pick<Request, 'master'>) {
+      claimed.inc();
+      loggerFor('taken over')?.info({ master }, 'Salt.Box request taken over');
+    },
+    ended({ master, startedMs }: Pick<Request, 'master' | 'startedMs'>, { code, error }: Outcome) {
+      messages.inc({ outcome: code === 'other_merger' ? code : 'handled' });
+      if (code === 'other_merger') return;
+      const durationMs = performance.now() - startedMs;
+      requests.inc({ code });
+      seconds.observe({ code }, durationMs / 1000);
+      if (code === 'ok') return;
+      const facts = { code, master, durationMs: Math.round(durationMs), reason: error?.message };
+      if (code === 'internal') loggerFor(code)?.error({ ...facts, err: error }, 'Salt.Box request failed');
+      else if (TROUBLE.has(code)) loggerFor(code)?.warn({ ...facts, err: error }, 'Salt.Box request failed');
+      else loggerFor(code)?.info(facts, 'Salt.Box request refused');
     },
   };
 }

@@ -10,17 +10,28 @@ export type MergerVitals = { noteToken(token: MasterToken): void; read(): Promis
 /** A token that no master has used for this long was replaced. */
 const IN_USE_MS = 86_400_000;
 
-export function createMergerVitals(config: MergerConfig): MergerVitals {
+/** @param saltBoxFault why the merger cannot answer on Salt.Box's channel, if that is so */
+export function createMergerVitals(
+  config: MergerConfig,
+  saltBoxFault: () => string | undefined,
+): MergerVitals {
+  const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
+  const saltBox = saltBoxUrl.startsWith('rediss:') ? listServers("Salt.Box's Redis", saltBoxUrl, 6379) : [];
   const readRedis = createVitalsReader({
-    certificateFiles: [config.redisCaFile],
-    servers: listRedis(config),
+    certificateFiles: [config.redisCaFile, config.saltBoxRedisCaFile],
+    servers: [...listRedis(config), ...saltBox],
   });
   const used = new Map<string, { token: MasterToken; atMs: number }>();
   return {
     noteToken: (token) => void used.set(token.id, { token, atMs: Date.now() }),
     async read() {
       for (const [id, { atMs }] of used) if (Date.now() - atMs > IN_USE_MS) used.delete(id);
-      return { ...(await readRedis()), master_tokens: Array.from(used.values(), ({ token }) => token) };
+      const fault = saltBoxFault();
+      return {
+        ...(await readRedis()),
+        master_tokens: Array.from(used.values(), ({ token }) => token),
+        ...(fault !== undefined && { salt_box_fault: fault }),
+      };
     },
   };
 }

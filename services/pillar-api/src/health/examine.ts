@@ -20,6 +20,7 @@ import { judgeDisk, judgeDisks } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
 import { judgeRotation } from './judge-rotation.ts';
+import { judgeSaltBox } from './judge-salt-box.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 import { readTokenEnds } from './token-ends.ts';
@@ -93,6 +94,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   const start = 'Start it, or look in its log for why it cannot reach NATS.';
   return [
     ...silent.map((service) => unanswering(service, `${service} does not answer`, start)),
+    ...judgeSaltBox(vitals),
     ...judgeProvisioned(streams, consumers),
     ...judgeStoring(streams, vitals),
     ...judgeFill(streams, await estimateUnhandled(bus, ofServices, [...hooks, ...inboxes])),

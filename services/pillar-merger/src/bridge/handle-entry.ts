@@ -45,7 +45,7 @@ export const MAX_DELIVERIES = 2;
 /** Kept back from a request's time, so that an error about lateness is not itself late. */
 const ERROR_MARGIN_MS = 50;
 /** What waits for a neighbour gives up a little earlier, so that its own error comes first. */
-const GUARD_MS = 20;
+export const GUARD_MS = 20;
 const KEEP_SLACK_MS = 250;
 
 /** Answers one entry: always exactly one attempt to store one reply, whatever happens. Never throws. */
@@ -97,7 +97,9 @@ async function reply(
   let error: ColonnadeError | undefined;
   try {
     const text = await attempt().catch(async (thrown) => {
-      error = await onRecord(toColonnadeError(thrown), entry, request, receivedAtMs, deps);
+      const { minion_id: minionId, pillarenv } = request ?? {};
+      const refused = { master: entry.master, minionId, pillarenv, receivedAtMs };
+      error = await onRecord(toColonnadeError(thrown), refused, deps);
       return errorText(entry.id, error);
     });
     const stored = await inSpan('redis reply', { kind: 'client' }, () =>
@@ -136,7 +138,7 @@ function leftOf(entry: Entry, ttlMs: number, nowMs: number): number {
   return Math.min(ttlMs, startOf(entry.id) + ttlMs - nowMs);
 }
 
-function outOfTime(): ColonnadeError {
+export function outOfTime(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the pillar was not ready in time');
 }
 
@@ -144,17 +146,13 @@ function outOfTime(): ColonnadeError {
  * Records a refusal. A denial is answered only after its record; if that fails, the caller gets only that error. Other
  * failures are answered at once, since the audit itself may be what failed.
  */
-async function onRecord(
+export async function onRecord(
   error: ColonnadeError,
-  entry: Entry,
-  request: BridgeRequest | undefined,
-  receivedAtMs: number,
-  deps: HandleDeps,
+  refused: Omit<Refusal, 'code' | 'reason'>,
+  deps: Pick<HandleDeps, 'recordRefusal'>,
 ): Promise<ColonnadeError> {
   const { code, message: reason } = toBridgeError(error);
-  const { master } = entry;
-  const { minion_id: minionId, pillarenv } = request ?? {};
-  const recorded = deps.recordRefusal({ code, reason, master, minionId, pillarenv, receivedAtMs });
+  const recorded = deps.recordRefusal({ code, reason, ...refused });
   try {
     if (isDenial(code)) await recorded;
     else recorded.catch(() => undefined);

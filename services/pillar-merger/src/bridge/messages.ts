@@ -85,6 +85,11 @@ export function successText(entryId: string, { clock, pillar, marked }: MergeAns
     marked === undefined
       ? `{"clock":${clock},"id":"${entryId}","ok":true,"pillar":${pillarText(pillar)},"v":1}`
       : `{"error":${NEEDS_NEWER_MODULE},"id":"${entryId}","marked":{"clock":${clock},"names":${canonicalText([...marked])},"pillar":${pillarText(pillar)}},"ok":false,"v":1}`;
+  return checkReplySize(text);
+}
+
+/** @returns the same text @throws ColonnadeError `too_large` */
+export function checkReplySize(text: string): string {
   // A text of n units has at least n bytes, so most replies need no second count.
   const fits =
     3 * text.length <= LIMITS.bridgeReplyBytes || Buffer.byteLength(text) <= LIMITS.bridgeReplyBytes;
@@ -106,7 +111,7 @@ function textOf(value: Value): string {
 }
 
 /** The text of a pillar: names sorted, for they come from several scopes; each value with its keys in their order. */
-function pillarText(pillar: { readonly [name: string]: Value }): string {
+export function pillarText(pillar: { readonly [name: string]: Value }): string {
   const names = Object.keys(pillar);
   // With surrogates, the order by code points differs from that of sort().
   if (names.some((name) => SURROGATE.test(name))) {
@@ -120,10 +125,14 @@ function pillarText(pillar: { readonly [name: string]: Value }): string {
 const SURROGATE = /[\ud800-\udfff]/;
 
 export function errorText(entryId: string, error: ColonnadeError): string {
+  return encodeText(zBridgeReply, { v: 1, id: entryId, ok: false, error: failureOf(error) });
+}
+
+/** What a master is told of an error: its code, and its message with the id of the trace. */
+export function failureOf(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
   const { code, message: reason } = toBridgeError(error);
   const traceId = currentTraceId();
-  const message = traceId === undefined ? reason : `${reason} (trace ${traceId})`;
-  return encodeText(zBridgeReply, { v: 1, id: entryId, ok: false, error: { code, message } });
+  return { code, message: traceId === undefined ? reason : `${reason} (trace ${traceId})` };
 }
 
 /** Leaves room for the id of a trace within the 512 characters of a reply's message. */

@@ -28,10 +28,14 @@ const COMMAND_TIMEOUT_MS = 2000;
 const RECONNECT: Backoff = { firstMs: 100, maxMs: 2000, jitter: [0.5, 1] };
 
 /**
- * One connection to the bridge's Redis, not yet opened. It reconnects for ever; while there is no connection every
+ * One connection to a Redis, not yet opened. It reconnects for ever; while there is no connection every
  * command fails at once, since an answer that waits in a queue would come too late.
  */
-export function createRedis(address: RedisAddress, use: 'reader' | 'commands', name: string): Redis {
+export function createRedis(
+  address: RedisAddress,
+  use: 'reader' | 'commands' | 'subscriber',
+  name: string,
+): Redis {
   const redis = new Redis({
     ...whereIs(address),
     ...(address.user === undefined ? {} : { username: address.user }),
@@ -43,11 +47,13 @@ export function createRedis(address: RedisAddress, use: 'reader' | 'commands', n
     protocol: 2,
     lazyConnect: true,
     enableOfflineQueue: false,
+    // Its owner subscribes again, and so learns of a refusal.
+    autoResubscribe: false,
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
     enableAutoPipelining: use === 'commands',
     // A command that is given up leaves its socket open. Only a closed one makes the client ask for the Redis that is there now.
-    ...(use === 'commands'
+    ...(use !== 'reader'
       ? { commandTimeout: COMMAND_TIMEOUT_MS, socketTimeout: 2 * COMMAND_TIMEOUT_MS }
       : {}),
     retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),

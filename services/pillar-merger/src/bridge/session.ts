@@ -91,8 +91,8 @@ export function createSession(options: SessionOptions): Session {
   };
 }
 
-/** Whether the bridge may work, told to the log when it changes. */
-function createVerdict(tellGood: () => void) {
+/** Whether a connection may be used, told to the log when it changes. */
+export function createVerdict(tellGood: () => void) {
   let fault: string | undefined = 'not connected yet';
   return {
     fault: () => fault,

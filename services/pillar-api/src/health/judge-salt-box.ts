@@ -1,0 +1,12 @@
+import type { Vitals } from '@colonnade/contracts';
+import { type Finding, unanswering } from './finding.ts';
+
+/** One finding for all mergers that are to answer on Salt.Box's channel, and cannot. */
+export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): Finding[] {
+  const failing = vitals.filter((one) => one.salt_box_fault !== undefined);
+  if (failing[0] === undefined) return [];
+  const hosts = [...new Set(failing.map(({ host }) => host))].sort().join(', ');
+  const title = `pillar-merger on ${hosts} cannot answer Salt.Box's masters`;
+  const advice = "Check Salt.Box's Redis, and the SALT_BOX_REDIS settings of pillar-merger.";
+  return [unanswering("Salt.Box's Redis", title, `${advice} ${failing[0].salt_box_fault}`)];
+}

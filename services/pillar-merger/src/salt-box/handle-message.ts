@@ -1,0 +1,103 @@
+import { type BridgeErrorCode, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
+import { pause, within } from '@colonnade/service-kit';
+import { inSpan } from '@colonnade/service-kit/spans';
+import { GUARD_MS, type HandleDeps, onRecord, outOfTime } from '../bridge/handle-entry.ts';
+import { toBridgeError } from '../bridge/messages.ts';
+import type { Claims } from './claims.ts';
+import { errorText, type Message, successText } from './messages.ts';
+import type { Places } from './places.ts';
+
+/** A message, the token of its master, and when it came, by `performance.now()`. */
+export type Request = Message & { token: string; startedMs: number };
+
+/** How a request ended for this merger. `late`: the master no longer waited. `lost`: Redis failed. */
+export type Outcome = {
+  code: 'ok' | BridgeErrorCode | 'other_merger' | 'late' | 'lost';
+  error?: ColonnadeError | undefined;
+};
+
+export type MessageDeps = Pick<HandleDeps, 'answer' | 'recordRefusal'> & {
+  claims: Claims;
+  places: Places;
+  /** The reply channels of the requests that this merger works on. A job renews their claims. */
+  claimed: Set<string>;
+  /** The pause between two looks at a request that another merger holds, milliseconds. */
+  lookEveryMs: number;
+  onTakenOver(request: Request): void;
+};
+
+/** Salt.Box's master waits three seconds, once. The rest is for the ways there and back. */
+const BUDGET_MS = 2500;
+/** A request that has found no place by then is refused, while the master still listens. */
+const QUEUE_MS = 2000;
+
+/** Answers a request, or watches it until another merger has answered. Never throws. */
+export async function handleMessage(request: Request, deps: MessageDeps): Promise<Outcome> {
+  const ageMs = () => performance.now() - request.startedMs;
+  try {
+    for (let wasHeld = false; ageMs() < BUDGET_MS; wasHeld = true) {
+      // The place comes before the claim, so a busy merger leaves the request to an idle one.
+      const hasPlace = await deps.places.take(QUEUE_MS - ageMs());
+      try {
+        const claim = await deps.claims.claim(request.replyTo);
+        if (claim === 'answered') break;
+        if (claim === 'mine') {
+          if (wasHeld) deps.onTakenOver(request);
+          return await replyInSpan(request, hasPlace, deps);
+        }
+      } finally {
+        if (hasPlace) deps.places.giveBack();
+      }
+      await pause(deps.lookEveryMs, undefined);
+    }
+    return { code: 'other_merger' };
+  } catch (thrown) {
+    return { code: 'lost', error: toColonnadeError(thrown) };
+  }
+}
+
+async function replyInSpan(request: Request, hasPlace: boolean, deps: MessageDeps): Promise<Outcome> {
+  const attributes = { 'colonnade.master': request.master, 'colonnade.minion': askedOf(request)?.minionId };
+  deps.claimed.add(request.replyTo);
+  try {
+    return await inSpan(
+      'merge',
+      { kind: 'server', attributes },
+      () => reply(request, hasPlace, deps),
+      ({ code }) => (code === 'ok' ? undefined : code),
+    );
+  } finally {
+    deps.claimed.delete(request.replyTo);
+  }
+}
+
+async function reply(request: Request, hasPlace: boolean, deps: MessageDeps): Promise<Outcome> {
+  const receivedAtMs = performance.timeOrigin + request.startedMs;
+  let error: ColonnadeError | undefined;
+  const text = await merge(request, hasPlace, receivedAtMs, deps).catch(async (thrown) => {
+    const { minionId, pillarenv } = askedOf(request) ?? {};
+    const refused = { master: request.master, minionId, pillarenv, receivedAtMs };
+    error = await onRecord(toColonnadeError(thrown), refused, deps);
+    return errorText(request, error);
+  });
+  const published = await deps.claims.publish(request.replyTo, text);
+  if (published === 'answered') return { code: 'other_merger' };
+  if (published === 'unheard') return { code: 'late', error };
+  return { code: error === undefined ? 'ok' : toBridgeError(error).code, error };
+}
+
+async function merge(request: Request, hasPlace: boolean, receivedAtMs: number, deps: MessageDeps) {
+  const { asked, token, master, startedMs } = request;
+  if (asked instanceof ColonnadeError) throw asked;
+  if (!hasPlace)
+    throw new ColonnadeError('overloaded', 'the mergers are busy: add one, or raise MERGER_CONCURRENCY');
+  const leftMs = startedMs + BUDGET_MS - performance.now();
+  if (leftMs <= 0) throw new ColonnadeError('expired', 'the deadline of the request has passed');
+  // The request does not say whether the master has accepted the minion's key.
+  const answer = deps.answer({ ...asked, token, master, register: false, receivedAtMs }, startCall(leftMs));
+  return successText(request, await within(answer, leftMs + GUARD_MS, outOfTime));
+}
+
+function askedOf({ asked }: Message) {
+  return asked instanceof ColonnadeError ? undefined : asked;
+}

@@ -1,0 +1,111 @@
+import { randomBytes } from 'node:crypto';
+import { hostname } from 'node:os';
+import { LIMITS, toColonnadeError } from '@colonnade/contracts';
+import { createRedis, type RedisAddress } from '../bridge/redis.ts';
+import { createClaims } from './claims.ts';
+import { handleMessage, type MessageDeps, type Outcome, type Request } from './handle-message.ts';
+import { readMessage } from './messages.ts';
+import { createPlaces } from './places.ts';
+import { openSubscription, type Subscription, type SubscriptionEvents } from './subscription.ts';
+import { readToken } from './tokens.ts';
+
+/** Why a message gets no reply from this merger. */
+export type Dropped = 'unreadable' | 'no_token' | 'overloaded';
+
+type ListenerOptions = Pick<MessageDeps, 'answer' | 'recordRefusal'> & {
+  redis: RedisAddress;
+  tokensDir: string;
+  /** Requests worked on at once. */
+  concurrency: number;
+  claimIdleMs: number;
+  /** Wakes the job that calls `beat`. */
+  wake(): void;
+  events: SubscriptionEvents & {
+    dropped(why: Dropped, facts: { master?: string; reason?: string }): void;
+    takenOver(request: Pick<Request, 'master'>): void;
+    ended(request: Pick<Request, 'master' | 'startedMs'>, outcome: Outcome): void;
+  };
+};
+
+export type SaltBoxListener = Disposable &
+  Pick<Subscription, 'beat' | 'fault'> & {
+    /** Renews the claims of the requests that this merger works on. Never rejects. */
+    renewClaims(): Promise<void>;
+    /** How often `renewClaims` is to be called, milliseconds. */
+    renewEveryMs: number;
+    /** Throws why it does not work. */
+    check(): Promise<void>;
+    /** Stops listening, and waits for the requests that were heard. */
+    drain(): Promise<void>;
+  };
+
+/** A third of the time that Salt.Box's master waits. */
+const MAX_LEASE_MS = 1000;
+
+/** Answers Salt.Box's master module on Salt.Box's Redis. Call `drain` before disposing. */
+export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener {
+  const { redis, events, wake } = options;
+  const name = `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`;
+  const commands = createRedis(redis, 'commands', name);
+  const subscriber = createRedis(redis, 'subscriber', name);
+  const leaseMs = Math.min(options.claimIdleMs, MAX_LEASE_MS);
+  const claims = createClaims(commands, name, leaseMs);
+  const subscription = openSubscription({ commands, subscriber, claims, events, wake });
+  const deps: MessageDeps = {
+    answer: options.answer,
+    recordRefusal: options.recordRefusal,
+    claims,
+    places: createPlaces(options.concurrency),
+    claimed: new Set(),
+    lookEveryMs: Math.ceil(leaseMs / 3),
+    onTakenOver: events.takenOver,
+  };
+  const open = new Map<string, Promise<void>>();
+
+  subscriber.on('messageBuffer', (_channel: Buffer, bytes: Buffer) => {
+    if (open.size >= LIMITS.saltBoxOpenRequests) return events.dropped('overloaded', {});
+    const request = readRequest(bytes, options);
+    if (request === undefined || open.has(request.replyTo)) return;
+    const handled = handleMessage(request, deps).then((outcome) => {
+      open.delete(request.replyTo);
+      if (outcome.code === 'lost') subscription.fail(outcome.error);
+      events.ended(request, outcome);
+    });
+    open.set(request.replyTo, handled);
+  });
+
+  return {
+    beat: subscription.beat,
+    fault: subscription.fault,
+    renewEveryMs: deps.lookEveryMs,
+    async renewClaims() {
+      await Promise.all(Array.from(deps.claimed, claims.claim)).catch(subscription.fail);
+    },
+    async check() {
+      const fault = subscription.fault();
+      if (fault !== undefined) throw new Error(fault);
+      await commands.ping();
+    },
+    async drain() {
+      subscription[Symbol.dispose]();
+      while (open.size > 0) await Promise.all(open.values());
+    },
+    [Symbol.dispose]() {
+      subscription[Symbol.dispose]();
+      commands.disconnect();
+    },
+  };
+}
+
+/** A merger without the master's token stays silent, since another merger may have it. */
+function readRequest(bytes: Buffer, { tokensDir, events }: ListenerOptions): Request | undefined {
+  const startedMs = performance.now();
+  const message = readMessage(bytes);
+  if (message === undefined) return void events.dropped('unreadable', {});
+  const { master } = message;
+  try {
+    return { ...message, token: readToken(tokensDir, master), startedMs };
+  } catch (thrown) {
+    return void events.dropped('no_token', { master, reason: toColonnadeError(thrown).message });
+  }
+}

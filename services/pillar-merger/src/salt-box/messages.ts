@@ -1,0 +1,109 @@
+// What Salt.Box's master module sends and reads: the JSON envelope of FastStream 0.5, whose `data` is JSON in a string.
+import {
+  ColonnadeError,
+  decodeTree,
+  LIMITS,
+  zMasterId,
+  zMinionId,
+  zPillarenvRequest,
+} from '@colonnade/contracts';
+import { BASE_ENV } from '@colonnade/merge';
+import { entriesOf, isMapping, keepJson, orderedText, type Value } from '@colonnade/value';
+import { contentOf, readKey, tagOf } from '@colonnade/value/outline';
+import { z } from 'zod';
+import type { MergeAnswer } from '../answer-merge.ts';
+import { checkReplySize, failureOf, pillarText } from '../bridge/messages.ts';
+
+/** A message that can be answered, if only with an error. */
+export type Message = {
+  /** The channel on which the master waits. It also identifies the request. */
+  replyTo: string;
+  correlationId: string | undefined;
+  master: string;
+  /** What the master asks for, or why that is refused. */
+  asked: Asked | ColonnadeError;
+};
+type Asked = { minionId: string; pillarenv: string };
+
+const zEnvelope = z.object({
+  data: z.string(),
+  headers: z.object({
+    // Only the names that FastStream makes up. With any other, a caller could aim a reply at Salt.Box's channels.
+    reply_to: z.string().regex(/^[0-9A-Za-z]{22}$/u),
+    correlation_id: z.string().max(128).optional().catch(undefined),
+  }),
+});
+/** The id becomes the name of a file. It has no slash, and does not begin with a dot. */
+const zSender = z.object({ master: zMasterId });
+const zAsked = z.object({ minion_id: zMinionId, pillarenv: z.literal('').or(zPillarenvRequest).nullish() });
+
+/** Undefined if the message is too long, or lacks a valid master or reply channel. */
+export function readMessage(bytes: Buffer): Message | undefined {
+  if (bytes.length > LIMITS.bridgeRequestBytes) return undefined;
+  try {
+    const { data, headers } = zEnvelope.parse(JSON.parse(bytes.toString('utf8')));
+    const body: unknown = JSON.parse(data);
+    const { master } = zSender.parse(body);
+    return {
+      replyTo: headers.reply_to,
+      correlationId: headers.correlation_id,
+      master,
+      asked: readAsked(body),
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+function readAsked(body: unknown): Message['asked'] {
+  try {
+    const { minion_id: minionId, pillarenv } = decodeTree(zAsked, body);
+    const envs = (pillarenv ?? '').split(',').map((env) => env.trim());
+    return { minionId, pillarenv: envs.filter((env) => env !== '').join(',') || BASE_ENV };
+  } catch (thrown) {
+    if (thrown instanceof ColonnadeError) return thrown;
+    throw thrown;
+  }
+}
+
+/** @throws ColonnadeError `too_large`, or `bad_request` for number keys and bytes */
+export function successText(message: Message, { pillar, marked = [] }: MergeAnswer): string {
+  const plain = { ...pillar };
+  for (const name of marked) plain[name] = keepJson({}, plainJson(name, pillar[name] ?? null));
+  return envelopeText(message, checkReplySize(pillarText(plain)), null);
+}
+
+/** The master raises an exception for an `error` that is not empty. */
+export function errorText(message: Message, error: ColonnadeError): string {
+  const { code, message: reason } = failureOf(error);
+  return envelopeText(message, '{}', `${code}: ${reason}`);
+}
+
+function envelopeText({ master, correlationId }: Message, pillars: string, error: string | null): string {
+  return JSON.stringify({
+    data: `{"master":${JSON.stringify(master)},"pillars":${pillars},"error":${JSON.stringify(error)}}`,
+    headers: { correlation_id: correlationId, 'content-type': 'application/json' },
+  });
+}
+
+/** The JSON of a resolved outline. Python reads integers of any size, but JSON has no number keys and no bytes. */
+function plainJson(name: string, outline: Value): string {
+  if (Array.isArray(outline)) return `[${outline.map((item) => plainJson(name, item)).join(',')}]`;
+  if (!isMapping(outline)) return orderedText(outline);
+  const tag = tagOf(outline);
+  if (tag === '!int') return String(contentOf(outline));
+  if (tag !== undefined) throw notJson(name, 'bytes');
+  const members = entriesOf(outline).map(([written, value]) => {
+    const key = readKey(written);
+    if (typeof key !== 'string') throw notJson(name, 'a number key');
+    return `${orderedText(key)}:${plainJson(name, value)}`;
+  });
+  return `{${members.join(',')}}`;
+}
+
+function notJson(name: string, what: string): ColonnadeError {
+  return new ColonnadeError(
+    'bad_request',
+    `the pillar ${name} has ${what}, which Salt.Box's module cannot receive: use text, or Colonnade's Salt module`,
+  );
+}
