@@ -110,7 +110,9 @@ function readAnew(file: string): () => Buffer {
  */
 export function fromRedisError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
-  const message = thrown instanceof Error ? thrown.message : 'unknown fault';
+  // A name with several addresses fails with one error for each, and no message of its own.
+  const first: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown;
+  const message = first instanceof Error ? first.message : 'unknown fault';
   return new ColonnadeError('redis_unavailable', `Redis: ${message.slice(0, 200)}`);
 }
 
