@@ -7,16 +7,21 @@ import { orderedText, type Value } from '@colonnade/value';
 import { type Db, ObjectId } from 'mongodb';
 import { privateFile } from '../../packages/cli/test/support.ts';
 import { skipWithoutMongo } from '../support/mongo.ts';
+import { type Channel, startChannel } from './channel.ts';
+import { testChannel } from './channel-suite.ts';
 import { AUTHOR, IDS, MASTERS, MERGED, MERGED_AUTO, SALT_BOX_KEY, SECRET_MARK } from './database.ts';
 import { type SaltBoxWorld, startSaltBoxWorld } from './world.ts';
 
 // The runner shares a MongoDB with the files that name mongoForTests(), which the world calls.
 describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   let world: SaltBoxWorld;
+  let channel: Channel;
+  const owned = new AsyncDisposableStack();
   before(async () => {
-    world = await startSaltBoxWorld();
+    channel = owned.use(await startChannel());
+    world = owned.use(await startSaltBoxWorld({ mergers: 2, env: channel.env }));
   });
-  after(() => world[Symbol.asyncDispose]());
+  after(() => owned.disposeAsync());
 
   /** @returns all that the command has printed */
   async function adopt(code: number, ...words: string[]): Promise<string> {
@@ -78,6 +83,9 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.equal((await colonnade.api.send('POST', '/pillars', twin)).status, 409);
     assert.equal((await json('pillar', 'get', 'token', '--root')).is_secret, true);
   });
+
+  // Here, because the tests below add root pillars.
+  testChannel(() => ({ world: world.colonnade, channel }));
 
   test('a later run replaces a secret only if Salt.Box has the newer one', async () => {
     const { db, from } = await databaseWith(rootPillar('pin', `first ${SECRET_MARK}`, { is_secret: true }));

@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import type { RedisServer } from '@colonnade/embedded/servers';
+import { Redis } from 'ioredis';
+import { makeAuthority } from '../support/certificates.ts';
+import { freePort } from '../support/free-port.ts';
+import { redisForTests } from '../support/servers.ts';
+import { tempDir } from '../support/temp.ts';
+import { saltBoxPython } from './database.ts';
+
+export type Asked = { master: string; minion_id: string; pillarenv?: string };
+/** `pillars` is the JSON of what Python got. */
+export type Answer = { master: string; pillars: string; error: string | null };
+export type Channel = Awaited<ReturnType<typeof startChannel>>;
+
+const PASSWORD = 'of-the-mergers';
+
+/** Salt.Box's Redis, with TLS and the manual's user for the mergers. `env` turns their listener on. */
+export async function startChannel() {
+  await using started = new AsyncDisposableStack();
+  const dir = started.use(await tempDir('salt-box-channel')).path;
+  const tokensDir = path.join(dir, 'tokens');
+  await mkdir(tokensDir);
+  const authority = await makeAuthority(dir, 'salt-box');
+  const { certFile, keyFile } = await authority.issue('redis', ['DNS:localhost']);
+  const port = await freePort();
+  const tls = [
+    `tls-port ${port}`,
+    `tls-cert-file ${certFile}`,
+    `tls-key-file ${keyFile}`,
+    'tls-auth-clients no',
+  ];
+  const redis = started.use(
+    await redisForTests({ aclUsers: [await readUser()], extraConfig: tls.join('\n') }),
+  );
+  const admin = started.adopt(connectAdmin(redis), (client) => client.disconnect());
+  let master = started.use(await startMaster(redis));
+  const owned = started.move();
+  return {
+    redis,
+    admin,
+    tokensDir,
+    ask: (...requests: readonly Asked[]) => master.ask(...requests),
+    /** FastStream's connections do not survive a restart of Redis. */
+    async reconnectMaster() {
+      master = owned.use(await startMaster(redis));
+    },
+    env: {
+      SALT_BOX_REDIS_URL: `rediss://localhost:${port}`,
+      SALT_BOX_REDIS_CA_FILE: authority.certFile,
+      SALT_BOX_REDIS_USER: 'colonnade',
+      SALT_BOX_REDIS_PASSWORD: PASSWORD,
+      SALT_BOX_TOKENS_DIR: tokensDir,
+    },
+    async putToken(name: string, token: string) {
+      await writeFile(path.join(dir, 'new'), `${token}\n`, { mode: 0o600 });
+      await rename(path.join(dir, 'new'), path.join(tokensDir, name));
+    },
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
+
+async function readUser(): Promise<string> {
+  const page = await readFile(path.join(import.meta.dirname, '../../docs/salt-box-master.md'), 'utf8');
+  const [line] = /user colonnade on .*/u.exec(page) ?? assert.fail('the manual has no Redis user');
+  return line.replace('PASSWORD', PASSWORD);
+}
+
+function connectAdmin({ host, port, adminUser: username, adminPassword: password }: RedisServer): Redis {
+  return new Redis({ host, port, username, password, protocol: 2 }).on('error', () => {});
+}
+
+/** FastStream in a process of its own. `ask` sends its requests side by side. */
+async function startMaster({ host, port, adminUser, adminPassword }: RedisServer) {
+  const script = path.join(import.meta.dirname, 'ask.py');
+  const child = spawn(await saltBoxPython(), ['-W', 'ignore::DeprecationWarning', script], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const closed = once(child, 'close');
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  child.stdin.on('error', () => {}).write(`redis://${adminUser}:${adminPassword}@${host}:${port}\n`);
+  const ask = async (...requests: readonly Asked[]): Promise<Answer[]> => {
+    child.stdin.write(`${JSON.stringify(requests)}\n`);
+    const { value } = await lines.next();
+    return JSON.parse(value ?? assert.fail('the FastStream client has ended'));
+  };
+  // Waits until it has started.
+  await ask();
+  return {
+    ask,
+    async [Symbol.asyncDispose]() {
+      child.kill();
+      await closed;
+    },
+  };
+}
+
+/** Hears all that is published from now on. */
+export async function overhear({ redis }: Channel) {
+  const spy = connectAdmin(redis);
+  const counts = new Map<string, number>();
+  const requests: string[] = [];
+  spy.on('pmessage', (_pattern: string, channel: string, text: string) => {
+    if (channel === 'master_get_pillar_data') requests.push(/"reply_to": ?"([^"]*)"/u.exec(text)?.[1] ?? '');
+    else counts.set(channel, (counts.get(channel) ?? 0) + 1);
+  });
+  await spy.psubscribe('*');
+  return {
+    /** The reply channel of each request. */
+    requests,
+    /** How many replies each request has got until now. */
+    async countReplies(): Promise<number[]> {
+      await spy.ping();
+      return requests.map((replyTo) => counts.get(replyTo) ?? 0);
+    },
+    [Symbol.dispose]: () => spy.disconnect(),
+  };
+}
