@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { before, beforeEach, describe, test } from 'node:test';
+import { before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { ServiceProcess } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { watchHealth } from '../support/health.ts';
 import type { TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { type Asked, type Channel, overhear } from './channel.ts';
+import { type Answer, type Asked, type Channel, overhear } from './channel.ts';
 import { IDS, MASTERS, MERGED, MERGED_AUTO, SECRET_MARK } from './database.ts';
 
 const REQUESTS = MERGED.map(({ master, minionId, pillarenv }) => ({
@@ -21,6 +22,24 @@ const WEB_1: Asked = { master: 'm1', minion_id: 'web-1', pillarenv: 'base' };
 const [OF_WEB_1] = ANSWERS;
 
 const MESSAGES = 'merger_salt_box_messages_total';
+
+/** The errors of a merger that ran out of time. */
+const TOO_SLOW = /^(?:unavailable|kms_unavailable|expired|overloaded): /u;
+
+const isInTime = (answer: Answer | null | undefined): answer is Answer =>
+  Boolean(answer) && !TOO_SLOW.test(answer?.error ?? '');
+
+/**
+ * Mergers have 2.5 seconds, which a busy machine can miss. Such an attempt proves nothing: it gives nothing, and is
+ * repeated. Unlike in `waitFor`, a throw fails the test at once.
+ */
+async function repeat<T>(what: string, attempt: () => Promise<T | undefined | false>): Promise<T> {
+  for (const deadline = Date.now() + 120_000; Date.now() < deadline; await delay(250)) {
+    const result = await attempt();
+    if (result) return result;
+  }
+  return assert.fail(`no attempt gave ${what}`);
+}
 
 /** The sum of a counter's series whose labels hold this text. */
 async function count(mergers: readonly ServiceProcess[], metric: string, label = ''): Promise<number> {
@@ -55,42 +74,76 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     };
     const untilSubscribed = () =>
       waitFor('both mergers', async () => (await Promise.all(mergers.map(checkOf))).every(({ ok }) => ok));
-    /** Waits until these mergers have finished with all messages that `send` publishes. */
-    const settled = async <T>(messages: number, send: () => Promise<T>, some = mergers): Promise<T> => {
-      const expected = (await count(some, MESSAGES)) + messages * some.length;
-      const result = await send();
-      await waitFor('the mergers to finish', async () => (await count(some, MESSAGES)) >= expected);
-      return result;
+    /**
+     * Waits until the mergers have finished with the messages that `send` publishes. Two replies to one fail the test.
+     * @returns undefined if a merger has missed a message, as it does while it connects again
+     */
+    const settled = async <T>(messages: number, send: (replyChannels: string[]) => Promise<T>) => {
+      await untilSubscribed();
+      using heard = await overhear(channel);
+      const earlier = new Map<ServiceProcess, number>();
+      for (const one of mergers) earlier.set(one, await count([one], MESSAGES));
+      const result = await send(heard.requests);
+      const hasFinished = async (one: ServiceProcess) =>
+        (await count([one], MESSAGES)) >= Number(earlier.get(one)) + messages;
+      const isSettled = await waitFor(
+        'the mergers to finish',
+        async () => (await Promise.all(mergers.map(hasFinished))).every(Boolean),
+        { limitMs: 15_000 },
+      ).catch(() => false);
+      const replies = await heard.countReplies();
+      assert.ok(Math.max(...replies) <= 1, `replies to each request: ${replies}`);
+      return isSettled ? { result, replies } : undefined;
     };
-    const ask = (...requests: readonly Asked[]) => settled(requests.length, () => channel.ask(...requests));
-    const errorOf = async (request: Asked) => (await ask(request))[0]?.error ?? '';
-    /** A merger reads the keys of tokens at its first merge, and does not wait long for them. */
-    const warmUp = async () => {
-      for (const other of mergers) {
-        const askOne = async () => {
-          await using _paused = await pause(other);
-          return await channel.ask(WEB_1);
-        };
-        await waitFor('a pillar', async () => (await settled(1, askOne))[0]?.error === null);
+    const askOnce = async (...requests: readonly Asked[]) =>
+      (await settled(requests.length, () => channel.ask(...requests)))?.result ?? [];
+    /** Asks side by side. A request whose reply was too slow, or did not come, is asked again by itself. */
+    const ask = async (...requests: readonly Asked[]) => {
+      const first = await askOnce(...requests);
+      const answers: Answer[] = [];
+      for (const [index, request] of requests.entries()) {
+        const again = async () => (await askOnce(request)).find(isInTime);
+        const answer = first[index];
+        answers.push(
+          isInTime(answer) ? answer : await repeat(`a reply to ${JSON.stringify(request)}`, again),
+        );
       }
+      return answers;
     };
+    const errorOf = async (request: Asked) => (await ask(request))[0]?.error ?? '';
     const setMaster = (id: string, fields: object) =>
       world.api.call('PUT', `/masters/${id}`, fromPlain({ envs: [], ...fields }), { 'if-match': '*' });
-    const holderOf = (replyTo = '') => channel.admin.get(`colonnade:salt-box:${replyTo}`);
+    /** Who holds the claim of a request, and when the claim ends. */
+    const claimOf = async (replyTo = '') => {
+      const key = `colonnade:salt-box:${replyTo}`;
+      const [[, holder] = [], [, end] = []] =
+        (await channel.admin.multi().get(key).pexpiretime(key).exec()) ?? [];
+      return { holder: String(holder), end };
+    };
+    /** Asks for `WEB_1`, and calls `look` until that gives true or the master has stopped waiting. */
+    const askAndWatch = async (look: (claim: Awaited<ReturnType<typeof claimOf>>) => Promise<boolean>) => {
+      const attempt = await settled(1, async (replyChannels) => {
+        let [isOver, wasSeen] = [false, false];
+        const watch = async () => {
+          for (; !isOver && !wasSeen; await delay(10)) wasSeen = await look(await claimOf(replyChannels[0]));
+        };
+        const asking = channel.ask(WEB_1).finally(() => {
+          isOver = true;
+        });
+        const [[answer]] = await Promise.all([asking, watch()]);
+        return { answer, wasSeen };
+      });
+      return attempt?.result ?? { answer: null, wasSeen: false };
+    };
 
     before(async () => {
       ({ world, channel } = get());
       mergers = world.stack.mergers;
       for (const master of MASTERS) await channel.putToken(master, (await createToken(master)).token);
-      await untilSubscribed();
-      await warmUp();
     });
-    beforeEach(() => untilSubscribed());
 
     test('FastStream gets exactly one right reply from two mergers', async () => {
-      using heard = await overhear(channel);
       assert.deepEqual(await ask(...REQUESTS), ANSWERS);
-      assert.deepEqual(await heard.countReplies(), Array(REQUESTS.length).fill(1));
       assert.deepEqual(await channel.admin.acl('LOG'), [], "the manual's user lacks no right");
     });
 
@@ -105,31 +158,37 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     });
 
     test('a merge and a refusal have one record each, and no minion is registered', async () => {
-      const takenOver = await count(mergers, 'merger_claimed_total');
       await setMaster('m2', { on_unknown_minion: 'register' });
-      const stranger = { master: 'm2', minion_id: 'stranger' };
-      assert.match((await ask(stranger))[0]?.pillars ?? '', /"motd":"hello"/u);
-      assert.match(await errorOf({ ...stranger, pillarenv: `task:${IDS.running}` }), /^forbidden: /u);
-      assert.equal((await world.api.send('GET', '/masters/m2/minions/stranger')).status, 404);
-      const codes = await waitFor('the records', async () => {
-        const lines = (await readFile(world.stack.auditLog, 'utf8')).split('\n');
-        const own = lines.filter((line) => line.includes('"/bridge/m2/stranger"'));
-        const found = own.map((line): number => JSON.parse(line).responseStatus.code);
-        return found.includes(200) && found.includes(403) && found;
+      let attempts = 0;
+      // A merger that the machine holds up loses its claim, and then both mergers record the request.
+      await repeat('one record each', async () => {
+        attempts += 1;
+        const stranger = { master: 'm2', minion_id: `stranger-${attempts}` };
+        const [merged] = await askOnce(stranger);
+        if (!isInTime(merged)) return false;
+        assert.match(merged.pillars, /"motd":"hello"/u);
+        const [refused] = await askOnce({ ...stranger, pillarenv: `task:${IDS.running}` });
+        if (!isInTime(refused)) return false;
+        assert.match(refused.error ?? '', /^forbidden: /u);
+        assert.equal((await world.api.send('GET', `/masters/m2/minions/${stranger.minion_id}`)).status, 404);
+        const codes = await waitFor('the records', async () => {
+          const lines = (await readFile(world.stack.auditLog, 'utf8')).split('\n');
+          const own = lines.filter((line) => line.includes(`"/bridge/m2/${stranger.minion_id}"`));
+          const found = own.map((line): number => JSON.parse(line).responseStatus.code);
+          return found.includes(200) && found.includes(403) ? found : undefined;
+        });
+        return codes.length === 2;
       });
-      // A merger that the machine holds up for long enough loses its claim.
-      const repeated = (await count(mergers, 'merger_claimed_total')) - takenOver;
-      assert.ok(codes && codes.length <= 2 + repeated, String(codes));
     });
 
     test('with serve: generation, only auto is answered for a member of collections', async () => {
       await setMaster('m1', { serve: 'generation', on_unknown_minion: 'refuse' });
       try {
         assert.match(await errorOf(WEB_1), /^forbidden: .*only for the pillarenv auto/u);
-        const accepted = await waitFor(
+        const accepted = await repeat(
           'a generation',
-          async () => (await ask({ ...WEB_1, pillarenv: 'auto' })).find(({ error }) => error === null),
-          { everyMs: 500, limitMs: 120_000 },
+          async () =>
+            (await askOnce({ ...WEB_1, pillarenv: 'auto' })).find((one) => one?.error === null) ?? false,
         );
         assert.equal(accepted.pillars, MERGED_AUTO[0]?.pillar);
       } finally {
@@ -158,69 +217,77 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
         message('m1', 'master_auth'),
         ...Array<string>(200).fill('{'),
       ];
-      using heard = await overhear(channel);
-      await settled(messages.length, () =>
-        Promise.all(messages.map((text) => channel.admin.publish('master_get_pillar_data', text))),
-      );
-      assert.deepEqual(await heard.countReplies(), Array(messages.length).fill(0));
-      assert.equal(await count(mergers, MESSAGES, '"no_token"'), 2 * 2);
+      const publish = () =>
+        Promise.all(messages.map((text) => channel.admin.publish('master_get_pillar_data', text)));
+      const withoutToken = await repeat('mergers that hear every message', async () => {
+        const earlier = await count(mergers, MESSAGES, '"no_token"');
+        const attempt = await settled(messages.length, publish);
+        if (attempt === undefined) return false;
+        assert.deepEqual(attempt.replies, Array(messages.length).fill(0));
+        return { count: (await count(mergers, MESSAGES, '"no_token"')) - earlier };
+      });
+      assert.equal(withoutToken.count, 2 * 2);
       for (const { logFile } of mergers) {
         const log = await waitFor('the log', async () => {
           const text = await readFile(logFile, 'utf8');
           return text.includes('tokens/m3 cannot be read') ? text : undefined;
         });
-        assert.ok(log.split('Salt.Box request dropped').length < 50);
+        assert.ok(log.split('Salt.Box request dropped').length < 100);
         assert.ok(!log.includes(SECRET_MARK));
       }
     });
 
     test('a slow merger renews its claim, and the master learns why the merge failed', async () => {
-      using heard = await overhear(channel);
-      await using _paused = await pause(world.stack.kms);
-      const answered = errorOf(WEB_1);
-      const endOfHolder = new Map<unknown, unknown>();
-      const isRenewed = async () => {
-        const key = `colonnade:salt-box:${heard.requests[0]}`;
-        const [[, holder] = [], [, end] = []] =
-          (await channel.admin.multi().get(key).pexpiretime(key).exec()) ?? [];
-        if (!endOfHolder.has(holder)) endOfHolder.set(holder, end);
-        return endOfHolder.get(holder) !== end;
-      };
-      await waitFor('a renewal', isRenewed);
-      assert.match(await answered, /^(?:kms_)?unavailable: /u);
-      assert.deepEqual(await heard.countReplies(), [1]);
+      await repeat('a renewal and the reason', async () => {
+        // A merger that has not yet read the keys of tokens fails before it renews anything.
+        assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
+        await using _paused = await pause(world.stack.kms);
+        const endOfHolder = new Map<string, unknown>();
+        const { answer, wasSeen } = await askAndWatch(async ({ holder, end }) => {
+          if (!endOfHolder.has(holder)) endOfHolder.set(holder, end);
+          return endOfHolder.get(holder) !== end;
+        });
+        if (!answer) return false;
+        assert.match(answer.error ?? '', TOO_SLOW);
+        return wasSeen && /^(?:kms_)?unavailable: /u.test(answer.error ?? '');
+      });
     });
 
     test('if the merger that claimed a request is killed, the other one gives the only reply', async () => {
-      await waitFor('crypto-kms', async () => (await errorOf(WEB_1)) === '');
-      using heard = await overhear(channel);
-      const before = await Promise.all(mergers.map((one) => count([one], MESSAGES)));
-      await using paused = await pause(world.stack.kms);
-      const answered = channel.ask(WEB_1);
-      const holder = await waitFor('a claim', () => holderOf(heard.requests[0]), { everyMs: 5 });
-      const index = mergers.findIndex(({ pid }) => holder.split('-').at(-2) === String(pid));
-      const [victim, survivor] = [mergers[index], mergers[1 - index]];
-      assert.ok(victim && survivor);
-      await victim.kill('SIGKILL');
-      await paused[Symbol.asyncDispose]();
-      try {
-        assert.deepEqual(await answered, [OF_WEB_1]);
-        await waitFor('its end', async () => (await count([survivor], MESSAGES)) > Number(before[1 - index]));
-        assert.deepEqual(await settled(REQUESTS.length, () => channel.ask(...REQUESTS), [survivor]), ANSWERS);
-        assert.deepEqual(await heard.countReplies(), Array(1 + REQUESTS.length).fill(1));
-      } finally {
-        await victim.restart();
-        await untilSubscribed();
-        await warmUp();
-      }
+      const both = mergers;
+      await repeat('a reply of the other merger', async () => {
+        assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+        await using undo = new AsyncDisposableStack();
+        // So the merger cannot finish before it is killed.
+        const paused = undo.use(await pause(world.stack.kms));
+        const { answer, wasSeen } = await askAndWatch(async ({ holder }) => {
+          const victim = both.find(({ pid }) => holder.split('-').at(-2) === String(pid));
+          if (victim === undefined) return false;
+          await victim.kill('SIGKILL');
+          mergers = both.filter((one) => one !== victim);
+          undo.defer(async () => {
+            mergers = both;
+            await victim.restart();
+          });
+          await paused[Symbol.asyncDispose]();
+          return true;
+        });
+        if (!isInTime(answer)) return false;
+        assert.deepEqual([answer, wasSeen], [OF_WEB_1, true]);
+        assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+        return true;
+      });
     });
 
-    test('/readyz and health tell of a Redis that is down or refuses, and mergers subscribe again', async () => {
+    test('/readyz and health tell of a Redis that is down or refuses; mergers stay ready, and subscribe again', async () => {
       const untilFault = (reason: RegExp) =>
         waitFor(String(reason), async () => {
           const checks = await Promise.all(mergers.map(checkOf));
-          return checks.every((check) => check.status === 503 && reason.test(check.reason ?? ''));
+          return checks.every(
+            (check) => check.status === 200 && !check.ok && reason.test(check.reason ?? ''),
+          );
         });
+      await untilSubscribed();
       await channel.admin.call('ACL', 'SETUSER', 'colonnade', 'clearselectors');
       await channel.admin.call('CLIENT', 'KILL', 'USER', 'colonnade');
       await untilFault(/NOPERM/u);

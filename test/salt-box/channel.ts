@@ -74,7 +74,7 @@ function connectAdmin({ host, port, adminUser: username, adminPassword: password
   return new Redis({ host, port, username, password, protocol: 2 }).on('error', () => {});
 }
 
-/** FastStream in a process of its own. `ask` sends its requests side by side. */
+/** FastStream in a process of its own. `ask` sends its requests side by side, and gives null for no reply. */
 async function startMaster({ host, port, adminUser, adminPassword }: RedisServer) {
   const script = path.join(import.meta.dirname, 'ask.py');
   const child = spawn(await saltBoxPython(), ['-W', 'ignore::DeprecationWarning', script], {
@@ -83,7 +83,7 @@ async function startMaster({ host, port, adminUser, adminPassword }: RedisServer
   const closed = once(child, 'close');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   child.stdin.on('error', () => {}).write(`redis://${adminUser}:${adminPassword}@${host}:${port}\n`);
-  const ask = async (...requests: readonly Asked[]): Promise<Answer[]> => {
+  const ask = async (...requests: readonly Asked[]): Promise<(Answer | null)[]> => {
     child.stdin.write(`${JSON.stringify(requests)}\n`);
     const { value } = await lines.next();
     return JSON.parse(value ?? assert.fail('the FastStream client has ended'));

@@ -70,7 +70,7 @@ export const MERGED_AUTO = [
 
 const besideThis = (file: string) => fileURLToPath(new URL(file, import.meta.url));
 
-/** The Python that has `cryptography` and FastStream. @public */
+/** The Python that has `cryptography` and FastStream. */
 export async function saltBoxPython(): Promise<string> {
   return await ensureVenv('salt-box', await readRequirements(besideThis('requirements.txt')));
 }

@@ -80,7 +80,8 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
-  if (saltBox !== undefined) health.addCheck('salt-box', saltBox.check);
+  // A start and a rollout wait for readiness. They must not wait for a Redis that the bridge does not need.
+  if (saltBox !== undefined) health.addCheck('salt-box', saltBox.check, { isOptional: true });
   const { opsHost: host, opsPort: port } = config;
   const ops = await createOpsServer({ host, port, health, metrics, logger });
   const running = work.move();
