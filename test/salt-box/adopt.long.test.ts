@@ -7,6 +7,7 @@ import { orderedText, type Value } from '@colonnade/value';
 import { type Db, ObjectId } from 'mongodb';
 import { privateFile } from '../../packages/cli/test/support.ts';
 import { skipWithoutMongo } from '../support/mongo.ts';
+import { waitFor } from '../support/wait-for.ts';
 import { type Channel, startChannel } from './channel.ts';
 import { testChannel } from './channel-suite.ts';
 import { AUTHOR, IDS, MASTERS, MERGED, MERGED_AUTO, SALT_BOX_KEY, SECRET_MARK } from './database.ts';
@@ -73,7 +74,11 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
       for (const { minionId, pillarenv, pillar } of [...MERGED, ...MERGED_AUTO].filter(
         (one) => one.master === master,
       )) {
-        const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
+        // A merger that has just started may be too slow to fetch its keys.
+        const reply = await waitFor('a merge', async () => {
+          const one = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
+          return (one.ok || !one.error.code.endsWith('unavailable')) && one;
+        });
         assert.equal(reply.ok ? orderedText(reply.pillar) : reply.error.code, pillar, pillarenv);
       }
     }
