@@ -182,7 +182,6 @@ describe(`a pillar tree moves from Salt ${version}`, {
     for (const [keep, problem] of [
       ['nothing', /web-2: \S+\/dmz\.sls: listen:80:rate is infinite.*keep=listen/u],
       ['listen', /nonce changes with each rendering/u],
-      ['listen,nonce', /add site to the option inventory_grains/u],
     ] as const) {
       const { code, problems, text } = await run('export', 'cached=True', 'apply=True', `keep=${keep}`);
       assert.match(String(problems), problem, text);
@@ -191,7 +190,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     await writeFile(file, original);
   });
 
-  test('the preview has a collection for each target, points out secrets, and writes nothing', async () => {
+  test('the preview has a collection for each file, points out secrets, and writes nothing', async () => {
     const inventories = { inventory_grains: ['site'], inventory_token_file: fileOf('secrets', 'api') };
     await configureMaster({ colonnade: { ...(await readConfig('master')).colonnade, ...inventories } });
     const write = writeEstate(world.api);
@@ -206,8 +205,15 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.match(await stored('/masters/m1/minions'), /"items":\[\]/u);
     assert.equal(code, 0, text);
     assert.deepEqual(Object.keys(collections), [
-      ...['m1.00-merge', 'm1.01-all', 'm1.01-all.os_family-debian', 'm1.01-all.os_family-redhat'],
-      ...['m1.02-web', 'm1.03-site-dmz', 'm1.04-databases'],
+      ...['m1.00-merge', 'm1.sls.01-users', 'm1.sls.01-users.os_family-debian'],
+      ...[
+        'm1.sls.01-users.os_family-not-debian',
+        'm1.sls.02-openssh',
+        'm1.sls.03-firewalld',
+        'm1.sls.04-nginx',
+      ],
+      ...['m1.sls.05-dmz', 'm1.sls.06-postgres.direct', 'm1.sls.07-postgres.imported'],
+      ...['m1.sls.08-postgres.included', 'm1.sls.09-postgres.late', 'm1.sls.10-postgres.server'],
     ]);
     assert.deepEqual(Object.keys(secrets).sort(), [
       'direct',
@@ -218,7 +224,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
       'users',
     ]);
     assert.ok(warnings.includes('in ext_pillar, put colonnade after: cmd_json'), text);
-    assert.equal(warnings[0], 'a new minion needs its own value for: postgres:cluster_name');
+    assert.doesNotMatch(text, /needs its own value/u);
     assert.match(await stored('/collections'), /"items":\[\]/u);
   });
 
@@ -244,9 +250,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.doesNotMatch(await stored('/explain?master=m1&minion_id=db-1'), SECRETS);
   });
 
-  test('a second export replaces secrets only if it may', async () => {
-    const refused = await run('export', 'cached=True', 'apply=True');
-    assert.match(String(refused.problems), /relay: .*allow replace_secrets/u, refused.text);
+  test('a second export keeps the names of its shared secrets', async () => {
     const { summary, shared, text } = await run(
       'export',
       'cached=True',
@@ -254,7 +258,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
       'replace_secrets=True',
     );
     assert.match(summary, /All 5 minions get the same/u, text);
-    assert.deepEqual(Object.keys(shared).sort(), ['shared/direct', 'shared/users/operator/password']);
+    assert.deepEqual(Object.keys(shared), ['shared/direct']);
   });
 
   test('the comparison finds a value that differs', async () => {

@@ -1,6 +1,5 @@
 """From rendered pillars to collections and rules; no Salt is needed."""
 
-import functools
 import json
 import random
 import re
@@ -8,11 +7,16 @@ import types
 import unittest
 
 from colonnade_salt.lib.export import rules
+from colonnade_salt.lib.export.dimensions import survey_grains
+from colonnade_salt.lib.export.estate import Estate
+from colonnade_salt.lib.export.facts import filled, generalise
+from colonnade_salt.lib.export.layers import find_layers, task_of, top_task
 from colonnade_salt.lib.export.plan import Plan
+from colonnade_salt.lib.export.proof import Prover
 from colonnade_salt.lib.export.secret_fields import Pillar
 from colonnade_salt.lib.export.shared_secrets import share_secrets
 from colonnade_salt.lib.export.stored import Stored, stored_of
-from colonnade_salt.lib.export.values import field_id, find_secrets, merge, text_of
+from colonnade_salt.lib.export.values import field_id, find_secrets, merge_all, text_of
 from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
 
 GRAINS = {
@@ -21,23 +25,42 @@ GRAINS = {
     "webx": {"os": "Debian"},
     "db1": {"os": "Rocky", "roles": "db"},
 }
+SENT = ["os", "roles"]
 
 
-def plan_of(targets, read=(), strategy="deep"):
-    """``targets``: for each target of the top file, each member's value of the name ``x``."""
-    estate = types.SimpleNamespace(minions={}, pillars={}, targets={})
-    for minion, grains in GRAINS.items():
-        values = [members[minion] for members in targets.values() if minion in members]
-        estate.minions[minion] = {"grains": grains}
-        estate.pillars[minion] = {"x": text_of(merge_all(values, strategy))} if values else {}
-    for text, members in targets.items():
-        files = {minion: [{"values": {"x": text_of(value)}, "grains": read}] for minion, value in members.items()}
-        estate.targets["base", text, "compound"] = files
-    return Plan(estate, "m", {}, strategy), estate
+def plan_of(files, strategy="deep", minions=GRAINS):
+    """
+    The plan, the estate, and the number of renderings that the proofs took.
 
+    ``files``: for each target, its members and a function from an id and grains to the value of the name ``x``.
+    """
+    estate, renderings = Estate(), []
+    listed = [(("base", target, "compound"), [("base", f"f{at}")]) for at, target in enumerate(files)]
+    by_file = {file: value for (_, [file]), value in zip(listed, files.values(), strict=True)}
+    for minion, grains in minions.items():
+        values = {file: value(minion, grains) for file, (members, value) in by_file.items() if minion in members}
+        result = {
+            "pillar": {"x": text_of(merge_all(values.values(), strategy))} if values else {},
+            "targets": [(target, [file], file in values) for target, [file] in listed],
+            "files": [(file, {"x": text_of(value)}, []) for file, value in values.items()],
+        }
+        estate.add({"id": minion, "grains": grains}, {**result, "used": [], "encrypted": [], "decrypted": []})
 
-def merge_all(values, strategy):
-    return functools.reduce(lambda below, above: merge(below, above, strategy), values)
+    def prove(task):
+        def render(minion, grains):
+            renderings.append(minion)
+            if not task["file"]:
+                return {text_of(file): text_of([target]) for target, [file] in listed}, set()
+            return {"x": text_of(by_file[task["file"]][1](minion, grains))}, set(SENT)
+
+        return Prover(render, task, survey_grains(list(minions.values()), SENT)).prove()
+
+    layers = find_layers(estate, prove(top_task(estate, SENT)), {}, SENT)
+    for layer in layers:
+        layer.proof = prove(task_of(estate, layer, SENT))
+    plan = Plan(estate, "m", strategy)
+    plan.add_layers(layers)
+    return plan, estate, len(renderings)
 
 
 class Rules(unittest.TestCase):
@@ -66,18 +89,35 @@ class Rules(unittest.TestCase):
 
 
 class Plans(unittest.TestCase):
-    def test_a_target_without_a_rule_lists_its_members(self):
-        [collection] = plan_of({"not web*": {"db1": 1}})[0].collections.values()
-        self.assertTrue(collection.is_fixed)
+    def test_a_target_without_a_rule_names_its_members(self):
+        plan, *_ = plan_of({"not web*": (["db1"], lambda *_: 1)})
+        self.assertEqual((plan.collections["m.sls.f0"].rule, plan.named("db1")), (None, ["m.sls.f0"]))
 
-    def test_the_next_member_never_gets_what_is_personal(self):
-        for value, read in (({"password": "p"}, ["id"]), ({"host": "db1"}, [])):
-            plan, _ = plan_of({"db*": {"db1": value}}, read)
-            self.assertEqual((plan.collections, plan.own["db1"]), ({}, {"x": value}))
+    def test_the_next_member_never_gets_what_is_computed_from_the_id(self):
+        plan, *_ = plan_of({"db*": (["db1"], lambda minion, _: {"slot": len(minion), "db1": "of db1"})})
+        self.assertEqual(plan.collections["m.sls.01-f0"].pillars, {"x": {"slot": None, "db1": "of db1"}})
+        self.assertEqual((plan.own["db1"], list(plan.gaps.values())), ({"x": {"slot": 3}}, [{("slot",)}]))
 
-    def test_a_role_that_a_file_reads_divides_the_target(self):
-        plan, _ = plan_of({"*": {"web1": 1, "web22": 1, "webx": 2, "db1": 2}}, ["os", "roles"])
-        self.assertEqual(list(plan.collections), ["m.01-all.roles-app", "m.01-all.roles-not-app"])
+    def test_a_role_that_a_file_reads_divides_its_collection(self):
+        plan, *_ = plan_of({"*": (GRAINS, lambda _, grains: "app" in grains.get("roles", []))})
+        self.assertEqual(list(plan.collections), ["m.sls.01-f0.roles-app", "m.sls.01-f0.roles-not-app"])
+
+    def test_more_files_than_a_minion_can_have_collections_share_some(self):
+        plan, *_ = plan_of({"*" + " " * at: (GRAINS, lambda *_, at=at: {str(at): at}) for at in range(70)})
+        self.assertLess(len(plan.collections), 64)
+        self.assertEqual(plan.own["db1"], {})
+
+    def test_more_minions_of_the_same_shapes_need_no_more_proofs(self):
+        def renderings(copies):
+            minions = {f"{minion}-{at}": grains for minion, grains in GRAINS.items() for at in range(copies)}
+            return plan_of({"*": (minions, lambda minion, grains: [minion, grains["os"]])}, minions=minions)[2]
+
+        self.assertEqual(renderings(50), renderings(1))
+
+    def test_a_reference_stands_only_where_it_gives_each_value(self):
+        pairs = [(one, text_of({"a": [f"${{{one}}}"], "b": one[0], "c": one.upper()})) for one in ("p.x", "q.y")]
+        shared = {"a": [{"!text": "$${${colonnade:minion}}"}], "b": {"!ref": "colonnade:host"}, "c": None}
+        self.assertEqual(generalise(pairs), (shared, [("c",)]))
 
     def test_every_minion_gets_its_value_whatever_the_files_gave(self):
         dice = random.Random(1)
@@ -87,18 +127,21 @@ class Plans(unittest.TestCase):
                 return dice.choice([1, 1.0, True, None, [1], [2, 2], {"!binary": "AA=="}, {"!int": str(2**63)}])
             return {key: value(depth - 1) for key in dice.sample("abc", dice.randint(0, 3))}
 
-        for _ in range(500):
+        def file(members):
             values = [value(), value(), value()]
-            members = {"*": dice.sample(list(GRAINS), 3), "G@os:Debian": ["web1", "webx"]}
-            targets = {text: {minion: dice.choice(values) for minion in some} for text, some in members.items()}
-            plan, estate = plan_of(targets, ["os"], dice.choice(["whole", "deep", "deep_unique"]))
+            given = {minion: dice.choice(values) for minion in members}
+            return members, lambda minion, _: given.get(minion, values[0])
+
+        for number in range(100):
+            files = {"not none*": file(dice.sample(list(GRAINS), 3)), "G@os:Debian": file(["web1", "webx"])}
+            plan, estate, _ = plan_of(files, dice.choice(["whole", "deep", "deep_unique"]))
             for minion, pillar in estate.pillars.items():
-                scopes = [one.pillars for one in plan.collections.values() if minion in one.members]
-                scopes.append(plan.own[minion])
+                ruled = [one.id for one in plan.collections.values() if one.rule and minion in one.members]
+                scopes = [*(plan.collections[one].pillars for one in ruled + plan.named(minion)), plan.own[minion]]
                 options = merge_all([{"x": "whole"}, *(one.get("colonnade_merge", {}) for one in scopes)], "deep")
                 given = [one["x"] for one in scopes if "x" in one]
-                got = text_of(merge_all(given, options["x"])) if given else None
-                self.assertEqual(got, pillar.get("x"), json.dumps(targets))
+                got = text_of(filled(merge_all(given, options["x"]), minion)) if given else None
+                self.assertEqual(got, pillar.get("x"), number)
 
     def test_what_looks_like_a_secret(self):
         value = {"db": [{"Password": 1234}], "url": "redis://:pw@host", "UsePassword": "no", "keyboard": "de"}
@@ -142,7 +185,7 @@ def marked(value, scope=WEB, decrypted=(), stored=None, joins_lists=False, secre
     record = {"tgt_type": scope[0], f"{scope[0]}_id": scope[1], "master": "m", "name": "x", "value": to_outline(value)}
     pillar = Pillar(record, stored_of({"name": "x", "is_secret": True, **stored}) if stored else Stored())
     estate = types.SimpleNamespace(encrypted=set(), decrypted={field_id(*one) for one in decrypted})
-    pillar.mark(estate, types.SimpleNamespace(secrets=secrets, plain=plain), joins_lists)
+    pillar.mark(estate, types.SimpleNamespace(secrets=secrets, plain=plain, restructure=False), joins_lists)
     return pillar
 
 

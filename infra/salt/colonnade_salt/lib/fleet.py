@@ -58,11 +58,11 @@ def quantity(count, noun):
     return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
-def counted(what, items, total):
-    """Yield one item for each minion, and show the count every few seconds and at the end."""
+def counted(what, items, total, noun="minion"):
+    """Yield the items, and show the count every few seconds and at the end."""
     shown = time.monotonic()
     for done, item in enumerate(items, 1):
         yield item
         if done == total or time.monotonic() - shown > 3:
-            say(f"{what} {done} of {quantity(total, 'minion')}")
+            say(f"{what} {done} of {quantity(total, noun)}")
             shown = time.monotonic()

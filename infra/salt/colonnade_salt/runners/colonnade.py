@@ -45,6 +45,8 @@ def export(
     cached=False,
     workers=None,
     share=True,
+    hosts=None,
+    restructure=False,
 ):
     """
     Move the pillar files of this master into Colonnade. Without ``apply=True`` it only shows what it would import.
@@ -55,6 +57,11 @@ def export(
         Pillar names to leave in their files, to encrypt as a whole, and not to encrypt. Globs, separated by commas.
     skip
         Minions to leave out. Globs, separated by commas.
+    hosts
+        A JSON file with the grains of hosts that have no key, as ``salt-ssh '*' grains.items --static --out=json``
+        prints them.
+    restructure
+        Replace the collections and whole secrets of an earlier export, and delete its pillars that are not needed.
     replace_secrets
         Overwrite the secrets of an earlier export.
     share
@@ -71,12 +78,13 @@ def export(
         salt-run colonnade.export ~/api-token
         salt-run colonnade.export ~/api-token apply=True keep=motd secrets='licence,snmp*'
     """
-    rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers}
+    rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
     marking = {"secrets": secrets, "plain": plain, "share": share}
-    return _run(_move().export_estate, token_file, apply=apply, replace_secrets=replace_secrets, **rendering, **marking)
+    writing = {"apply": apply, "replace_secrets": replace_secrets, "restructure": restructure}
+    return _run(_move().export_estate, token_file, **rendering, **marking, **writing)
 
 
-def compare(keep=None, skip=None, cached=False, workers=None):
+def compare(keep=None, skip=None, cached=False, workers=None, hosts=None):
     """
     Check that each minion gets the same from Colonnade as from the pillar files. The arguments are those of ``export``.
 
@@ -86,7 +94,7 @@ def compare(keep=None, skip=None, cached=False, workers=None):
 
         salt-run colonnade.compare keep=motd
     """
-    return _run(_move().compare_estate, keep=keep, skip=skip, cached=cached, workers=workers)
+    return _run(_move().compare_estate, keep=keep, skip=skip, cached=cached, workers=workers, hosts=hosts)
 
 
 def inventory(tgt="*"):

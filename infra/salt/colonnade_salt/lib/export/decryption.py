@@ -18,6 +18,9 @@ class Rendering:
     """One SLS, without the files that it includes."""
 
     sls: str
+    compiler: object
+    # The compiler remembered the result, so nothing was seen this time.
+    is_repeated: bool = False
     # Its own text, and those that its Jinja has imported. Ciphertext may stand in each.
     texts: list = dataclasses.field(default_factory=list)
     # What its renderers decrypted: pairs of the nearest key and a plaintext.

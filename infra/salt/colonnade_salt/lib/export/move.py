@@ -13,12 +13,18 @@ from ..options import given_options, read_options, read_secret, required_options
 from ..outline import to_outline, write_path
 from ..pillar import environments
 from ..redis_client import import_redis
+from .dimensions import survey_grains
+from .doubts import find_doubts
+from .earlier import Earlier
+from .estate import Estate
+from .layers import find_layers, task_of, top_task
 from .plan import Plan
-from .render import find_minions, render_estate
+from .render import find_minions, read_hosts, render_master, render_minions, run_proofs
 from .rules import grains_in
 from .secret_fields import Pillar
 from .shared_secrets import share_secrets
-from .stored import Stored, read_stored, scope_of
+from .stored import scope_of
+from .targets import keep_targets
 from .values import keys_of, matches_any, text_of
 
 IMPORT_LIMIT_S = 1800
@@ -34,11 +40,13 @@ class Choices:
     skip: list
     cached: bool
     workers: int
+    hosts: str = None
     secrets: list = None
     plain: list = None
     apply: bool = False
     replace_secrets: bool = False
     share: bool = True
+    restructure: bool = False
 
     def __post_init__(self):
         for field in dataclasses.fields(self):
@@ -62,21 +70,28 @@ def export_estate(opts, token_file, **arguments):
     bridge = _bridge(opts)
     call_api(options, token, "GET", f"/masters/{options['master']}")
     estate = _render(opts, choices)
-    if problems := _listed(estate.errors) or _find_unsteady(opts, estate, choices):
+    if not estate.errors and not any(estate.pillars.values()):
+        advice = "check pillar_roots, top.sls and keep="
+        return _failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
+    layers, top_proof = ([], None) if estate.errors else _prove(opts, estate, choices, sent_grains(options))
+    if problems := _listed(estate.errors) or _find_unsteady(layers):
         return _failed("Nothing was imported.", problems)
-    plan = Plan(estate, options["master"], opts.get("nodegroups") or {}, _strategy_of(opts))
-    grains = {grain for one in plan.collections.values() for grain in grains_in(one.rule)}
+    earlier = Earlier(options, token, estate.pillars, choices.restructure)
+    plan, records, pillars, doubts = _plan(opts, options, estate, layers, earlier, choices)
+    if doubts is None:
+        whole = {pillar.name for pillar in pillars.values() if pillar.is_whole}
+        doubts = find_doubts(layers, top_proof, plan, sent_grains(options), whole | estate.encrypted)
+    grains = _grains_of(plan)
     shared_id = f"{options['master']}.00-shared"
-    stored = read_stored(options, token, {shared_id, *plan.collections}, plan.own)
-    records = list(_records(estate, plan, options, bool(grains)))
-    pillars = _mark_secrets(records, stored, estate, plan, choices)
-    shared = share_secrets(pillars.values(), stored, ("collection", shared_id)) if choices.share else []
+    shared = share_secrets(pillars.values(), earlier.pillars, ("collection", shared_id)) if choices.share else []
     records = [pillars[line].record() if line in pillars else record for line, record in enumerate(records, 1)]
-    records.extend(_shared_records(shared, shared_id, plan, options))
+    records.extend([*_shared_records(shared, shared_id, plan, options), *earlier.retiring_records(plan)])
     send = _importer(options, token, records, choices.replace_secrets)
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(dry_run="true")
-    warnings = [*_warnings(estate, plan, pillars.values(), options), *_other_sources(opts)]
+    found = {**doubts, **_risks(plan, pillars.values(), options), **earlier.changes(plan, pillars.values())}
+    warnings = [f"{text}: {', '.join(sorted(names))}" for text, names in found.items() if names]
+    warnings.extend(_other_sources(opts))
     report = {**_report(plan, preview), **_report_secrets(pillars.values(), shared), "warnings": warnings}
     # Our own problems of a record say more than pillar-api's.
     by_line = {one["line"]: [one["detail"]] for one in preview["problems"]}
@@ -91,6 +106,7 @@ def export_estate(opts, token_file, **arguments):
         return {**report, "summary": "This is a preview. To import, run it again with apply=True."}
     say("importing")
     send(confirm=preview["confirm"])
+    earlier.finish(plan, pillars.values())
     compared = _compare(opts, estate, bridge, choices.keep)
     return {**report, **compared, "summary": f"Imported. {compared['summary']}"}
 
@@ -105,20 +121,60 @@ def compare_estate(opts, **arguments):
 
 
 def _render(opts, choices):
-    minions = find_minions(opts, choices.skip, choices.cached)
+    hosts = {} if choices.hosts is None else read_hosts(choices.hosts, choices.skip)
+    minions = {**hosts, **find_minions(opts, choices.skip, choices.cached)}
     if not minions:
         raise misconfigured("no minion is accepted, or skip names them all: see salt-key --list accepted")
-    return render_estate(opts, minions, choices.keep, choices.workers)
+    estate = Estate()
+    render_minions(estate, opts, minions, choices.keep, choices.workers)
+    if not estate.errors and not matches_any(opts["id"], choices.skip):
+        render_master(estate, opts, choices.keep)
+    return estate
 
 
-def _find_unsteady(opts, estate, choices):
-    """A random number or the time would be frozen. A second rendering of one member of each target shows them."""
-    some = {min(members): estate.minions[min(members)] for members in estate.targets.values() if members}
-    say("looking for values that change with each rendering")
-    again = render_estate(opts, some, choices.keep, choices.workers, watch=False)
-    names = {name for minion, pillar in again.pillars.items() for name, _ in _differing(estate.pillars[minion], pillar)}
-    advice = "{0} changes with each rendering: leave it in its file with keep={0}"
-    return _listed(again.errors) + [advice.format(name) for name in sorted(names)]
+def _prove(opts, estate, choices, sent):
+    """The layers with their proofs, and the proof of the top file."""
+    how = survey_grains(list(estate.grains.values()), sent), choices.keep, choices.workers
+    say("rendering the files for made-up minions")
+    [top_proof] = run_proofs(estate, opts, [top_task(estate, sent)], *how)
+    layers = find_layers(estate, top_proof, opts.get("nodegroups") or {}, sent)
+    proofs = run_proofs(estate, opts, [task_of(estate, layer, sent) for layer in layers], *how)
+    for layer, proof in zip(layers, proofs, strict=True):
+        layer.proof = proof
+    return layers, top_proof
+
+
+def _find_unsteady(layers):
+    """A random number or the time would be frozen. Each proof has rendered the first member once more."""
+    pairs = ((next(iter(one.members.values())), one.proof["values"]) for one in layers if one.members)
+    names = {name for first, again in pairs if again is not None for name, _ in _differing(first, again)}
+    return [f"{name} changes with each rendering: leave it in its file with keep={name}" for name in sorted(names)]
+
+
+def _plan(opts, options, estate, layers, earlier, choices):
+    """The plan, its records, its pillars by the lines of their records, and the doubts if it keeps targets."""
+    # No reference can stand in a secret, and only a plan shows what is secret.
+    unreferred = {()} if earlier.of_targets else set()
+    while True:
+        plan, doubts = Plan(estate, options["master"], _strategy_of(opts), unreferred), None
+        if earlier.of_targets:
+            doubts = keep_targets(plan, estate, layers, earlier)
+        else:
+            plan.add_layers(layers)
+        records = list(_records(estate, plan, options, earlier))
+        pillars = {}
+        for line, record in enumerate(records, 1):
+            if record["kind"] == "pillar":
+                pillars[line] = pillar = Pillar(record, earlier.stored(plan, scope_of(record), record["name"]))
+                pillar.mark(estate, choices, plan.strategies.get(pillar.name) == "deep_unique")
+        clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
+        if clashes <= unreferred:
+            return plan, records, pillars, doubts
+        unreferred |= clashes
+
+
+def _grains_of(plan):
+    return {grain for one in plan.collections.values() if one.rule for grain in grains_in(one.rule)}
 
 
 def _strategy_of(opts):
@@ -127,30 +183,20 @@ def _strategy_of(opts):
     return "deep_unique" if opts.get("pillar_merge_lists") else "deep"
 
 
-def _records(estate, plan, options, with_inventories):
+def _records(estate, plan, options, earlier):
     def pillars(values, **target):
         return ({"kind": "pillar", **target, "name": name, "value": value} for name, value in values.items())
 
-    master = options["master"]
+    master, with_inventories = options["master"], bool(_grains_of(plan))
     for one in plan.collections.values():
         yield {"kind": "collection", "id": one.id, "name": one.name, "rule": one.rule}
         yield from pillars(one.pillars, tgt_type="collection", collection_id=one.id)
     for minion, own in plan.own.items():
-        yield {"kind": "minion", "master": master, "id": minion}
+        yield {"kind": "minion", "master": master, "id": minion, "collections": earlier.named(plan, minion)}
         if with_inventories:
             facts = facts_of(estate.minions[minion]["grains"], options)
             yield {"kind": "inventory", "master": master, "minion_id": minion, "facts": facts}
         yield from pillars(own, tgt_type="minion", master=master, minion_id=minion)
-
-
-def _mark_secrets(records, stored, estate, plan, choices):
-    """The pillars with their secrets, by the lines of their records."""
-    pillars = {}
-    for line, record in enumerate(records, 1):
-        if record["kind"] == "pillar":
-            pillars[line] = pillar = Pillar(record, stored.get((scope_of(record), record["name"])) or Stored())
-            pillar.mark(estate, choices, plan.strategies.get(pillar.name) == "deep_unique")
-    return pillars
 
 
 def _shared_records(shared, collection_id, plan, options):
@@ -205,23 +251,15 @@ def _report_secrets(pillars, shared):
     }
 
 
-def _warnings(estate, plan, pillars, options):
-    by_grains = {one.id for one in plan.collections.values() if grains_in(one.rule)}
+def _risks(plan, pillars, options):
+    by_grains = {one.id for one in plan.collections.values() if one.rule and grains_in(one.rule)}
     with_secrets = {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
-    found = {
-        "no minion matches these targets, so they are not exported": [
-            text for (_, text, _), members in estate.targets.items() if not members
-        ],
-        "no membership rule fits their targets, so new minions do not join these collections": [
-            one.id for one in plan.collections.values() if one.is_fixed
-        ],
-        "a new minion needs its own value for": [write_path(path) for path in plan.gaps],
+    return {
         "as in Salt, a minion that forges its grains gets the secrets of": by_grains & with_secrets,
         "without the option inventory_token_file, no new minion joins": (
             [] if "inventory_token_file" in options else by_grains
         ),
     }
-    return (f"{text}: {', '.join(sorted(names))}" for text, names in found.items() if names)
 
 
 def _other_sources(opts):

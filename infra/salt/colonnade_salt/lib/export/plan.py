@@ -1,128 +1,269 @@
 """
 From what Salt rendered to collections and pillars.
 
-Each target of the top file becomes a collection. Colonnade applies them in the order of their ids, which is the order
-of the top file, and merges as Salt does. Whatever a minion then still lacks becomes its own pillar.
+Each SLS of the top file becomes a collection, with one more for each variant that its proof shows. Colonnade applies
+those with a rule in the order of their ids, which is the order of the top file, and then those that name the minion.
 """
 
-import contextlib
 import dataclasses
 import functools
+import hashlib
+import itertools
 import json
-import re
 
 from ..outline import is_marker, write_key
 from . import rules
-from .sharing import find_shares
-from .values import difference, merge, text_of
+from .facts import filled, generalise
+from .sharing import find_shares, with_base
+from .values import difference, host_of, is_mapping, keys_to_order, leaves, merge, merge_all, slug, text_of
 
 MERGE_OPTIONS = "colonnade_merge"
+# Colonnade allows 64 collections for a minion, and 128 bytes for an id. The rest is left for what comes later.
+MAX_COLLECTIONS, MAX_ID = 48, 120
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(eq=False)
 class Collection:
     id: str
     name: str
     members: frozenset
-    rule: dict
-    # The rule lists today's members, so a new minion does not join by itself.
-    is_fixed: bool = False
+    # Without a rule, its members are named.
+    rule: dict = None
     pillars: dict = dataclasses.field(default_factory=dict)
 
 
 class Plan:
     """
-    ``collections`` by id, ``own`` pillars by minion, and the ``gaps``: paths that a new minion would lack.
+    ``collections`` by id, and ``own`` pillars by minion. Values are outlines.
 
-    Values are outlines. ``strategies`` says how Colonnade merges a name, unless it replaces it whole.
+    ``gaps``: by file and name, the paths that a new minion would lack. ``unused``: by file, the names with a variant
+    that nobody could join. ``strategies`` says how Colonnade merges a name, unless it replaces it whole.
+    ``unreferred``: paths below which no reference to a fact may stand.
     """
 
-    def __init__(self, estate, master, nodegroups, strategy):
-        self.collections, self.own, self.gaps = {}, {minion: {} for minion in estate.pillars}, set()
-        self._nodegroups, self._strategy = nodegroups, strategy
-        self._grains = {minion: estate.minions[minion]["grains"] for minion in estate.pillars}
-        self.of_master = {"field": "master", "op": "eq", "value": master}
-        self._ids = {}
-        digits = max(2, len(str(len(estate.targets))))
-        for number, (target, members) in enumerate(estate.targets.items(), 1):
-            self._add_target(f"{master}.{number:0{digits}}-{_slug(target[1]) or 'all'}", target, members)
-        self.collections = dict(sorted(self.collections.items()))
-        kinds = {"whole": (), "deep": dict, "deep_unique": (dict, list)}[strategy]
-        shared = (pillar for one in self.collections.values() for pillar in one.pillars.items())
-        merged = {name: strategy for name, value in shared if isinstance(value, kinds) and not is_marker(value)}
-        self.strategies = merged
-        for minion, pillar in estate.pillars.items():
-            self._complete(minion, pillar, merged)
-        if merged:
-            options = Collection(f"{master}.00-merge", "Merge options", frozenset(self.own), self.of_master)
-            options.pillars[MERGE_OPTIONS] = {write_key(name): how for name, how in merged.items()}
-            self.collections = {options.id: options, **self.collections}
+    def __init__(self, estate, master, strategy, unreferred=frozenset()):
+        self.collections, self.own = {}, {minion: {} for minion in estate.pillars}
+        self.gaps, self.unused, self.strategies, self.of_file = {}, {}, {}, {}
+        self.master, self.strategy, self.of_master = master, strategy, rules.for_master(master)
+        self._estate, self._unreferred = estate, unreferred
+        self._joined = {minion: [] for minion in estate.pillars}
 
-    def _add_target(self, target_id, target, members):
-        _, text, matcher = target
-        if list(members) == [text]:
+    def add_layers(self, layers):
+        """Make the collections of the files, and complete each minion's pillar."""
+        ruled = [layer.file for layer in layers if layer.rule and not layer.is_own]
+        for layer in layers:
+            number = f"{ruled.index(layer.file) + 1:0{max(2, len(str(len(ruled))))}}-" if layer.file in ruled else ""
+            self._add_layer(layer, f"{self.master}.sls.{number}{slug(layer.label, '.', 48)}")
+        self._fold_if_crowded()
+        self.sort_memberships()
+        self._add_orders(self.complete(may_order=True))
+        self._share_copies()
+        self.add_merge_options()
+
+    def add(self, wanted_id, name, members, rule=None):
+        """A new collection, which its members join last."""
+        new_id = wanted_id = wanted_id[:MAX_ID]
+        numbers = itertools.count(2)
+        while new_id in self.collections:
+            new_id = f"{wanted_id}-{next(numbers)}"
+        self.collections[new_id] = one = Collection(new_id, " ".join(name.split())[:60], frozenset(members), rule)
+        for minion in members:
+            self._joined[minion].append(one)
+        return one
+
+    def sort_memberships(self):
+        """Put each minion's collections in the order in which Colonnade applies them."""
+        for minion, joined in self._joined.items():
+            named = [one for file in self._estate.order[minion] for one in self.of_file.get(file, ()) if not one.rule]
+            joined[:] = sorted((one for one in joined if one.rule), key=lambda one: one.id) + named
+
+    def named(self, minion):
+        """The ids of the collections that name the minion, in their order."""
+        return [one.id for one in self._joined[minion] if not one.rule]
+
+    def generalise(self, name, pairs):
+        """What the pairs of an id and a value of this name have in common, and their gaps."""
+
+        def may_refer(path):
+            whole = (write_key(name), *path)
+            return not any(whole[: len(one)] == one[: len(whole)] for one in self._unreferred)
+
+        return generalise(pairs, self.strategy == "deep_unique", may_refer)
+
+    def shares_of(self, layer, name):
+        """See ``find_shares``."""
+        members = [(minion, self._estate.grains[minion], values.get(name)) for minion, values in layer.members.items()]
+        return find_shares(layer.proof, name, members, functools.partial(self.generalise, name))
+
+    def _add_layer(self, layer, layer_id):
+        if not is_proved(layer):
             return
-        rule = None
-        with contextlib.suppress(rules.NoRule, re.error):
-            rule = rules.rule_of(matcher, text, self._nodegroups, self._grains.values())
-        given, read = {}, {}
-        for minion, files in members.items():
-            for file in files:
-                for name, value in file["values"].items():
-                    given.setdefault(name, {}).setdefault(minion, []).append(value)
-                    read.setdefault(name, set()).update(file["grains"])
-        for name, values in given.items():
-            texts = {minion: self._merge_texts(values.get(minion, [None])) for minion in members}
-            for share in find_shares(texts, read[name], self._grains):
-                self.gaps.update((write_key(name), *path) for path in share.gaps)
-                if () not in share.gaps:
-                    self._collection(target_id, text, rule, share).pillars[name] = share.value
-
-    def _merge_texts(self, texts):
-        return texts[0] if len(texts) == 1 else text_of(_merge_all(map(json.loads, texts), self._strategy))
-
-    def _collection(self, target_id, text, rule, share):
-        key = target_id, repr(share.conditions)
-        if key not in self._ids:
-            labels = [label for label, _ in share.conditions]
-            new_id = ".".join([target_id, *map(_slug, labels)])
-            self._ids[key] = new_id = f"{new_id}-{len(self._ids)}" if new_id in self.collections else new_id
-            members = frozenset(share.members)
-            rule = rule and rules.joined("all", [rule, *(condition for _, condition in share.conditions)])
-            is_fixed = not (rule and self._selects(rule, members))
-            rule = self._for_master(rules.one_of("minion_id", share.members) if is_fixed else rule)
-            name = " ".join(", ".join([text, *labels]).split())[:60]
-            self.collections[new_id] = Collection(new_id, name, members, rule, is_fixed)
-        return self.collections[self._ids[key]]
-
-    def _for_master(self, rule):
-        return rules.joined("all", [self.of_master, rule])
-
-    def _selects(self, rule, members):
-        """A rule counts only if it gives exactly the minions that Salt matched."""
-        selected = {minion for minion, grains in self._grains.items() if rules.holds(rule, minion, grains)}
-        return selected == members and rules.fits(self._for_master(rule))
-
-    def _complete(self, minion, pillar, merged):
-        own = self.own[minion]
-        scopes = [one.pillars for one in self.collections.values() if minion in one.members]
-        for name, text in pillar.items():
-            strategy = merged.get(name, "whole")
-            values = [scope[name] for scope in scopes if name in scope]
-            given = _merge_all(values, strategy)
-            if values and text_of(given) == text:
+        variants = {}
+        for name in names_of(layer):
+            shares, gaps, is_total = self.shares_of(layer, name)
+            if layer.rule and not all(rules.fits(self._rule_of(layer, one.conditions)) for one in shares):
+                shares, gaps = [], {()}
+            if gaps:
+                self.gaps[layer.file, name] = gaps
+            for share in with_base(shares, self.strategy) if is_total else shares:
+                variants.setdefault(repr(share.conditions), (share.conditions, {}))[1][name] = share.value
+        for conditions, pillars in sorted(variants.values(), key=lambda one: [label for label, _ in one[0]]):
+            labels = [label for label, _ in conditions]
+            rule = self._rule_of(layer, conditions)
+            members = self._estate.selected(rule, layer.members)
+            if not (layer.rule or members):
+                self.unused.setdefault(layer.file, set()).update(pillars)
                 continue
-            own[name] = difference(given, json.loads(text))
-            if text_of(merge(given, own[name], strategy)) != text:
-                # A merge can neither remove nor move a key.
-                own[name] = json.loads(text)
-                if strategy != "whole":
-                    own.setdefault(MERGE_OPTIONS, {})[write_key(name)] = "whole"
+            new_id, name = ".".join([layer_id, *map(slug, labels)]), ", ".join([layer.label, *labels])
+            # A rule cannot ask for a membership by name, so the variants of a named collection name their members too.
+            one = self.add(new_id, name, members, layer.rule and rule)
+            one.pillars = pillars
+            self.of_file.setdefault(layer.file, []).append(one)
+
+    def _fold_if_crowded(self):
+        """A minion can be in only so many collections. Then files with the same rule share one, if no value minds."""
+        earlier = []
+        for one in sorted((one for one in self.collections.values() if one.rule), key=lambda one: one.id):
+            names = one.pillars.keys()
+            into = next((other for other in earlier[::-1] if other.rule == one.rule or names & other.pillars), None)
+            if into is None or into.rule != one.rule or self._has_room(one.members):
+                earlier.append(one)
+                continue
+            for name, value in one.pillars.items():
+                into.pillars[name] = merge(into.pillars.get(name), value, self.strategy)
+            del self.collections[one.id]
+            for minion in one.members:
+                self._joined[minion].remove(one)
+            for found in self.of_file.values():
+                found[:] = [into if other is one else other for other in found]
+
+    def _rule_of(self, layer, conditions):
+        return rules.for_master(self.master, *filter(None, [layer.rule]), *(rule for _, rule in conditions))
+
+    def complete(self, may_order=False):
+        """Give each minion what its collections do not. Returns the minions by name and keys to put in order."""
+        for one in self.collections.values():
+            for name, value in one.pillars.items():
+                self._merge_deep(name, value)
+        orders = {}
+        for minion, pillar in self._estate.pillars.items():
+            for name, text in pillar.items():
+                if keys := self._complete(minion, name, text, may_order):
+                    orders.setdefault((name, text_of(keys)), []).append(minion)
+        return orders
+
+    def _merge_deep(self, name, value):
+        kinds = {"whole": (), "deep": dict, "deep_unique": (dict, list)}[self.strategy]
+        if isinstance(value, kinds) and not is_marker(value):
+            self.strategies[name] = self.strategy
+
+    def _complete(self, minion, name, text, may_order):
+        strategy, own = self.strategies.get(name, "whole"), self.own[minion]
+        values = [one.pillars[name] for one in self._joined[minion] if name in one.pillars]
+        given = filled(merge_all(values, strategy), minion)
+        if values and text_of(given) == text:
+            return None
+        wanted = json.loads(text)
+        rest = difference(given, wanted, strategy)
+        added = [] if rest == {} and is_mapping(given) and strategy != "whole" else [rest]
+        result = filled(merge_all(values + added, strategy), minion)
+        # A merge cannot move a key, but an earlier collection can hold its place.
+        keys = keys_to_order(result, wanted) if may_order and self._has_room([minion]) else None
+        if keys:
+            result = filled(merge_all([keys, *values, *added], strategy), minion)
+        if text_of(result) == text:
+            own.update({name: rest} if added else {})
+            return keys
+        own[name] = wanted
+        if strategy != "whole":
+            own.setdefault(MERGE_OPTIONS, {})[write_key(name)] = "whole"
+        return None
+
+    def _has_room(self, minions):
+        return all(len(self._joined[minion]) < MAX_COLLECTIONS for minion in minions)
+
+    def _add_orders(self, orders):
+        """Only a collection with a rule can come before those of the files."""
+        groups = {}
+        for (name, keys), minions in orders.items():
+            for at in range(0, len(minions), rules.MOST_LISTED):
+                groups.setdefault(tuple(minions[at : at + rules.MOST_LISTED]), {})[name] = json.loads(keys)
+        for minions, pillars in groups.items():
+            rule = rules.for_master(self.master, rules.one_of("minion_id", list(minions)))
+            new_id = f"{self.master}.order.{slug(min(pillars))}.{_label_of(minions)}"
+            self.add(new_id, f"Order of keys in {', '.join(pillars)}", minions, rule).pillars = pillars
+
+    def _share_copies(self):
+        """What is left to several minions alike goes into a collection that names them: equal values, then parts."""
+        made = {}
+        for likeness in (text_of, _keys_of):
+            groups = {}
+            for minion, own in self.own.items():
+                for name, value in own.items():
+                    is_whole = write_key(name) in own.get(MERGE_OPTIONS, ())
+                    if name != MERGE_OPTIONS and (likeness is text_of or not is_whole):
+                        groups.setdefault((name, is_whole, likeness(value)), []).append(minion)
+            for (name, is_whole, _), minions in groups.items():
+                if len(minions) > 1 and self._has_room(minions):
+                    self._share(name, is_whole, tuple(minions), made)
+
+    def _share(self, name, is_whole, minions, made):
+        value, gaps = self.generalise(name, [(minion, text_of(self.own[minion][name])) for minion in minions])
+        if gaps and (self.strategy == "whole" or not any(leaves(value, ()))):
+            return
+        if minions not in made:
+            new_id = f"{self.master}.same.{slug(name)}.{_label_of(minions)}"
+            made[minions] = self.add(new_id, f"Same for {', '.join(map(host_of, minions))}", minions)
+        pillars = made[minions].pillars
+        pillars[name] = value
+        if is_whole:
+            pillars.setdefault(MERGE_OPTIONS, {})[write_key(name)] = "whole"
+        for minion in minions:
+            own = self.own[minion]
+            rest = own.pop(name)
+            if gaps:
+                self._merge_deep(name, value)
+                own[name] = difference(filled(value, minion), rest)
+            if is_whole:
+                del own[MERGE_OPTIONS][write_key(name)]
+            if own.get(MERGE_OPTIONS) == {}:
+                del own[MERGE_OPTIONS]
+
+    def add_merge_options(self):
+        """The last step."""
+        if self.strategies:
+            options = self.add(f"{self.master}.00-merge", "Merge options", self.own, self.of_master)
+            options.pillars[MERGE_OPTIONS] = {write_key(name): how for name, how in self.strategies.items()}
+        self.collections = dict(sorted(self.collections.items()))
+
+    def conflicts(self, first, second):
+        """The names whose values depend on the order of these two files."""
+        pairs = ((one, other) for one in self.of_file.get(first, ()) for other in self.of_file.get(second, ()))
+        return {
+            name
+            for one, other in pairs
+            for name in one.pillars.keys() & other.pillars.keys()
+            if text_of(merge(one.pillars[name], other.pillars[name], self.strategy))
+            != text_of(merge(other.pillars[name], one.pillars[name], self.strategy))
+        }
 
 
-def _merge_all(values, strategy):
-    return functools.reduce(lambda below, above: merge(below, above, strategy), values, None)
+def is_proved(layer):
+    """Whether the file can be a collection: somebody can join it, and it renders for another id."""
+    return bool((layer.rule or layer.members) and layer.proof and layer.proof.get("ids"))
 
 
-def _slug(text):
-    return re.sub(r"[^a-z0-9_]+", "-", re.sub(r"\b[A-Z]@|\\[a-z]", "", text).lower()).strip("-")[:28]
+def names_of(layer):
+    """The names that the file gives to any minion, real or made up."""
+    proof = layer.proof or {}
+    sources = [proof.get("values") or (), proof.get("names", ()), *layer.members.values()]
+    return list(dict.fromkeys(name for names in sources for name in names))
+
+
+def _label_of(minions):
+    """Other members make another id, so a later export gives nobody what an earlier one left in the collection."""
+    return f"{slug(host_of(minions[0]))}-{hashlib.sha256(text_of(sorted(minions)).encode()).hexdigest()[:6]}"
+
+
+def _keys_of(value):
+    return tuple((key, _keys_of(item)) for key, item in value.items()) if is_mapping(value) else isinstance(value, list)

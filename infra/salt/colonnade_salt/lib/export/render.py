@@ -1,42 +1,29 @@
-"""Renders the pillars of all accepted minions, in several processes."""
+"""Finds the minions, and has several processes render their pillars and the proofs."""
 
+import collections
 import concurrent.futures
-import dataclasses
+import contextlib
 import json
 import math
 import pathlib
+import queue
 import signal
 import subprocess
 import sys
+import threading
 
+import salt.loader
 import salt.utils.minions
 
-from ..fleet import accepted_minions, ask_minions, counted
+from ..errors import misconfigured
+from ..fleet import accepted_minions, ask_minions, counted, say
 from .values import matches_any
 from .worker import MINION_LIMIT_S
 
-# Salt's loaders leak, so a process ends after so many minions.
+# Salt's loaders leak, so a process ends after so many tasks.
 BATCH = 50
 # A new process, since a fork of salt-run can hang in a lock of one of its threads.
 _WORKER = "import runpy, sys; runpy.run_path(sys.argv[1]); from colonnade_salt.lib.export.worker import main; main()"
-
-
-@dataclasses.dataclass
-class Estate:
-    """What Salt gives today. Values are outlines as JSON texts, so equal means equal in type and order too."""
-
-    # Minion -> its id, grains, saltenv and pillarenv.
-    minions: dict
-    # Minion -> name -> value.
-    pillars: dict = dataclasses.field(default_factory=dict)
-    # (environment, target, matcher) -> member -> the target's files, in the order of the top file.
-    targets: dict = dataclasses.field(default_factory=dict)
-    # Names from files that are encrypted as a whole.
-    encrypted: set = dataclasses.field(default_factory=set)
-    # The `field_id` of each single value that Salt decrypted.
-    decrypted: set = dataclasses.field(default_factory=set)
-    # Reason -> the minions that cannot be exported for it.
-    errors: dict = dataclasses.field(default_factory=dict)
 
 
 def find_minions(opts, skip, cached):
@@ -54,51 +41,102 @@ def find_minions(opts, skip, cached):
     }
 
 
-def render_estate(opts, minions, keep, workers, watch=True):
-    """Render these minions. ``keep``: globs of names to leave out. ``watch``: note which grains each file reads."""
-    estate = Estate(minions)
+def read_hosts(file, skip):
+    """The hosts of a file with their grains, as ``salt-ssh`` prints them. Raises ``misconfigured``."""
+    advice = "write it with salt-ssh '*' grains.items --static --out=json"
+    try:
+        hosts = dict(json.loads(pathlib.Path(str(file)).expanduser().read_text()))
+    except (OSError, TypeError, ValueError):
+        raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None
+    hosts = {host: grains for host, grains in hosts.items() if not matches_any(host, skip)}
+    for host, grains in hosts.items():
+        if not isinstance(grains, dict) or {"retcode", "stderr"} <= grains.keys():
+            raise misconfigured(f"the file of hosts= has no grains for {host}: {advice}, or use skip={host}")
+    return {host: _without_key(host, grains) for host, grains in hosts.items()}
+
+
+def _without_key(host, grains):
+    return {"id": host, "grains": {**grains, "id": host}, "saltenv": None, "pillarenv": None}
+
+
+def render_minions(estate, opts, minions, keep, workers):
+    """Add these minions to the estate. ``keep``: globs of names to leave out."""
     known = [minion for minion in minions.values() if minion["grains"]]
     if unknown := [minion["id"] for minion in minions.values() if not minion["grains"]]:
         estate.errors["no answer and no cached grains: start the minion, or leave it out with skip="] = unknown
-    size = max(1, min(BATCH, math.ceil(len(known) / workers)))
-    order = {"config": opts["conf_file"], "keep": keep, "watch": watch}
-    orders = [{**order, "minions": known[at : at + size]} for at in range(0, len(known), size)]
+    results = _run_all({"config": opts["conf_file"], "keep": keep}, known, workers, "rendered", "minion")
+    for minion, result in zip(known, results, strict=True):
+        estate.add(minion, result)
+
+
+def render_master(estate, opts, keep):
+    """Add the master's own id, whose pillar runners and orchestrations get, if a target is only for it."""
+    unmatched = [text for (_, text, _), members in estate.targets.items() if not members]
+    if opts["id"] not in estate.minions and matches_any(opts["id"], unmatched):
+        master = _without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
+        [result] = run_worker({"config": opts["conf_file"], "keep": keep, "tasks": [master]})
+        if "error" in result:
+            # Salt has no pillar for it either, so the minions can move without it.
+            say(f"leaving out {opts['id']}: {result['error']}")
+        else:
+            estate.add(master, result)
+
+
+def run_proofs(estate, opts, tasks, survey, keep, workers):
+    """The proof of each task. The estate learns of the secrets in branches that no minion takes."""
+    order = {"config": opts["conf_file"], "keep": keep, "survey": survey}
+    proofs = _run_all(order, tasks, workers, "proved", "file" if all(task["file"] for task in tasks) else "top file")
+    for task, proof in zip(tasks, proofs, strict=True):
+        estate.note(task["minion"]["id"], proof)
+    return proofs
+
+
+def _run_all(order, tasks, workers, verb, noun):
+    # A process takes as long to start as several tasks take.
+    count = max(math.ceil(len(tasks) / BATCH), min(workers, math.ceil(len(tasks) / 10)))
+    results, arrived = [None] * len(tasks), queue.SimpleQueue()
+
+    def run(first):
+        try:
+            for at, result in enumerate(run_worker({**order, "tasks": tasks[first::count]})):
+                arrived.put((first + at * count, result))
+        except Exception as error:
+            arrived.put((None, error))
+
     pool = concurrent.futures.ThreadPoolExecutor(workers)
     try:
-        results = (result for batch in pool.map(_run_worker, orders) for result in batch)
-        for result, minion in zip(counted("rendered", results, len(known)), known, strict=True):
-            _add(estate, minion["id"], result)
+        pool.map(run, range(count))
+        for at, result in counted(verb, (arrived.get() for _ in tasks), len(tasks), noun):
+            if at is None:
+                raise result
+            results[at] = result
     finally:
         pool.shutdown(cancel_futures=True)
-    return estate
+    return results
 
 
-def _run_worker(order):
-    folder = pathlib.Path(__file__).parents[2]
-    command = [sys.executable, "-c", _WORKER, str(folder / "register.py")]
+def run_worker(order):
+    """Yield the result of each task of the order, from a new process."""
+    command = [sys.executable, "-c", _WORKER, str(pathlib.Path(__file__).parents[2] / "register.py")]
+    left, last_line = len(order["tasks"]), collections.deque(maxlen=1)
+    pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     # Python imports from its working folder, so that must not be the caller's.
-    done = subprocess.run(command, input=json.dumps(order, default=str), capture_output=True, text=True, cwd="/")
-    results = [json.loads(line, object_hook=_shared) for line in done.stdout.split("\n")[:-1]]
-    if done.returncode == -signal.SIGALRM:
+    with subprocess.Popen(command, **pipes, text=True, errors="replace", cwd="/") as process:
+        # Salt's log can quote a secret, so it goes into no file.
+        log = threading.Thread(target=last_line.extend, args=[process.stderr])
+        log.start()
+        with contextlib.suppress(BrokenPipeError), process.stdin:
+            process.stdin.write(json.dumps(order, default=str))
+        for line in (line for line in process.stdout if line.endswith("\n")):
+            left -= 1
+            yield json.loads(line, object_hook=_shared)
+        log.join()
+    why = f"Salt stopped with code {process.returncode}: {''.join(last_line).strip()}"
+    if process.returncode == -signal.SIGALRM:
         why = f"Salt took more than {MINION_LIMIT_S} s for the first of these minions"
-    else:
-        why = f"Salt stopped with code {done.returncode}: {''.join(done.stderr.splitlines()[-1:])}"
-    return results + [{"error": why}] * (len(order["minions"]) - len(results))
+    yield from [{"error": why}] * left
 
 
 def _shared(mapping):
     """Thousands of minions have the same values, and memory holds each once."""
     return {key: sys.intern(value) if isinstance(value, str) else value for key, value in mapping.items()}
-
-
-def _add(estate, minion, result):
-    if "error" in result:
-        estate.errors.setdefault(result["error"], []).append(minion)
-        return
-    estate.pillars[minion] = result["pillar"]
-    estate.encrypted.update(result["encrypted"])
-    estate.decrypted.update(result["decrypted"])
-    for target, files in result["targets"]:
-        members = estate.targets.setdefault(tuple(target), {})
-        if files is not None:
-            members[minion] = files

@@ -9,6 +9,8 @@ from .values import text_of
 GRAINS = "properties.grains."
 # Colonnade's limits of a rule.
 MAX_DEPTH, MAX_CONDITIONS = 4, 64
+# So many ids fit into one rule beside its master.
+MOST_LISTED = (MAX_CONDITIONS - 1) * MAX_CONDITIONS
 _MATCHERS = {"G": "grain", "P": "grain_pcre", "E": "pcre", "L": "list", "N": "nodegroup"}
 
 
@@ -43,6 +45,12 @@ def joined(kind, rules):
     return parts[0] if len(parts) == 1 else {kind: parts}
 
 
+def for_master(master, *rules):
+    """The rule that a minion of this master meets all the rules."""
+    parts = joined("all", [{"field": "master", "op": "eq", "value": master}, *rules])
+    return joined("all", {repr(part): part for part in parts.get("all", [parts])}.values())
+
+
 def one_of(field, values):
     """The rule that the field has one of the values."""
     chunks = [values[at : at + MAX_CONDITIONS] for at in range(0, len(values), MAX_CONDITIONS)]
@@ -61,17 +69,19 @@ def negated(rule):
 
 
 def holds(rule, minion, grains):
-    """Whether Colonnade would make the minion a member."""
+    """Whether Colonnade would make this minion of the rule's master a member."""
     if "field" not in rule:
         return (all if "all" in rule else any)(holds(part, minion, grains) for part in _parts(rule))
     field, op = rule["field"], rule["op"]
+    if field == "master":
+        return True
     items = [minion] if field == "minion_id" else as_list(grain_at(grains, field.split(".")[2:]))
     if op == "glob":
         return any(isinstance(item, str) and fnmatch.fnmatchcase(item, rule["pattern"]) for item in items)
-    if op == "absent" or not items:
-        return op == "absent" and not items
+    if op in ("absent", "exists") or not items:
+        return op == ("exists" if items else "absent")
     wanted = rule["values"] if op == "in" else [rule["value"]]
-    return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op == "in")
+    return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op != "ne")
 
 
 def fits(rule):

@@ -3,6 +3,7 @@
 import shlex
 
 from ..outline import from_outline, write_key, write_path
+from .facts import is_reference
 from .plan import MERGE_OPTIONS
 from .stored import scope_of
 from .values import field_id, find_secrets, is_plain, keys_of, leaves, matches_any, replaced
@@ -19,6 +20,8 @@ class Pillar:
     def __init__(self, record, stored):
         self.name, self.scope, self.stored = record["name"], scope_of(record), stored
         self.is_whole, self.fields, self.references = False, {}, {}
+        # It is a whole secret in the estate. The import keeps that, and a later request makes it an outline.
+        self.is_opening = False
         self.reasons, self.problems = set(), []
         self._record, self._outline, self._root = record, record["value"], (write_key(self.name),)
 
@@ -26,33 +29,48 @@ class Pillar:
         """Find the secrets. ``joins_lists``: Colonnade merges this name with ``deep_unique``."""
         if self.name == MERGE_OPTIONS:
             return
+        may_open = choices.restructure and self.stored.is_whole_secret and is_plain(self._outline)
         if matches_any(self.name, choices.secrets):
             self._mark_whole("you named it")
         elif matches_any(self.name, choices.plain):
+            self.is_opening = may_open
             return
         elif self.name in estate.encrypted:
             self._mark_whole("its file is encrypted as a whole")
-        elif self.stored.is_whole_secret:
+        elif self.stored.is_whole_secret and not may_open:
             self._mark_whole("it is a whole secret in the estate")
         else:
             self._mark_fields(estate.decrypted)
             if joins_lists and any(path != keys_of(path) for path in self.fields):
                 # A merge cannot tell that two secret fields are equal, so it would keep both items.
                 self._mark_whole("pillar_merge_lists joins its lists, which have secrets")
+        self.is_opening = may_open and not (self.is_whole or self.is_one_secret)
         self.problems.extend(self._find_exposed())
+
+    @property
+    def is_one_secret(self):
+        """A pillar that is one secret field has nothing to read beside it."""
+        return self._root in self.fields
+
+    def secret_references(self):
+        """The paths of references to facts that count as secrets."""
+        return {keys_of(path) for path, scalar in self.fields.items() if is_reference(scalar)}
 
     def record(self):
         """The record to import."""
         record = {field: value for field, value in self._record.items() if field != "value"}
-        # A pillar that is one secret field has nothing to read beside it.
-        is_whole = self.is_whole or (self._root in self.fields and not self.references)
+        is_whole = self.is_whole or self.is_opening or (self.is_one_secret and not self.references)
         if is_plain(self._outline) and is_whole and not self.stored.has_outline:
             return {**record, "value": from_outline(self._outline), "is_secret": True}
         if is_plain(self._outline) and not self.fields:
             return {**record, "value": from_outline(self._outline)}
+        return {**record, "outline": self.outline()}
+
+    def outline(self):
+        """The value with its secrets marked."""
         markers = {path: {"!secret": scalar} for path, scalar in self.fields.items()}
         markers.update({path: {"!secret-ref": name} for path, name in self.references.items()})
-        return {**record, "outline": replaced(self._outline, markers, self._root)}
+        return replaced(self._outline, markers, self._root)
 
     def _mark_whole(self, reason):
         self.is_whole, self.reasons = True, {reason}
@@ -84,7 +102,7 @@ class Pillar:
         """A template may have put a secret into a command line. Shorter texts may be equal by chance."""
         texts = {one for one in self.fields.values() if isinstance(one, str) and len(one) >= 12}
         for path, scalar in leaves(self._outline, self._root):
-            if path not in self.fields and isinstance(scalar, str) and any(text in scalar for text in texts):
+            if path not in self.fields and any(text in _text_in(scalar) for text in texts):
                 self.reasons.add(f"{write_path(keys_of(path))} contains a secret")
                 self.fields[path] = scalar
 
@@ -104,3 +122,7 @@ class Pillar:
         words = ["colonnade", "pillar", "seal", self.name, f"--{kind}", scope]
         words += ["--master", self._record["master"]] if kind == "minion" else []
         return shlex.join(words + (["--field", write_path(path[1:])] if path[1:] else []))
+
+
+def _text_in(scalar):
+    return scalar if isinstance(scalar, str) else scalar.get("!text", "") if is_reference(scalar) else ""

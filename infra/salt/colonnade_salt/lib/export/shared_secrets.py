@@ -30,7 +30,7 @@ def share_secrets(pillars, stored, collection):
     """
     places = {}
     for pillar in pillars:
-        for path, scalar in () if pillar.is_whole else pillar.fields.items():
+        for path, scalar in () if pillar.is_whole or pillar.stored.is_whole_secret else pillar.fields.items():
             value = from_outline(scalar)
             if isinstance(value, (str, bytes)) and len(value) >= SHORTEST:
                 places.setdefault(text_of(scalar), []).append((pillar, path))

@@ -1,94 +1,90 @@
-"""What the members of one target share of one name, divided by grains where their files read grains."""
+"""From the proof of one name to the values that collections can hold."""
 
 import dataclasses
 import json
 
-from ..inventory import STANDARD_GRAINS, as_list
-from .rules import GRAINS, grain_at, negated, one_of
-from .values import common
-
-MAX_GRAIN_VALUES = 32
-MAX_DIVISIONS = 3
-# To share nothing is worse than any number of gaps in a shared value.
-_NOTHING_SHARED = 1000
+from .dimensions import OTHER, Dimension
+from .values import difference, is_mapping, merge, text_of
 
 
 @dataclasses.dataclass
 class Share:
-    """A value for some minions. ``gaps``: the paths at which each has its own; the empty path is the whole value."""
+    """A value for the members that meet the conditions. Each condition is a pair of a label and a rule."""
 
-    members: list
-    # Pairs of a label and a rule.
     conditions: list
     value: object
-    gaps: list
 
 
-def find_shares(texts, read, grains):
-    """``texts``: each member's value, or None. ``read``: the grains that the files read. ``grains``: by minion."""
-    parsed = {text: json.loads(text) for text in set(texts.values()) - {None}}
+def find_shares(proof, name, members, generalise):
+    """
+    The shares of a name, the paths that they cannot give, and whether each member gets a share.
 
-    def share(members, conditions):
-        distinct = list(dict.fromkeys(texts[minion] for minion in members))
-        if None in distinct or (len(members) == 1 and _may_be_personal(members[0], distinct[0], read)):
-            return Share(members, conditions, None, [()])
-        return Share(members, conditions, *common([parsed[text] for text in distinct]))
+    ``members``: triples of an id, grains and a value. ``generalise``: from pairs of an id and a value to what they
+    have in common and the paths at which they differ. A value is JSON text, or None if the minion lacks the name.
+    """
+    found = proof["names"].get(name) or {"dimensions": [], "cells": [([], [(None, None)])]}
+    dimensions = [Dimension.of(one) for one in found["dimensions"]]
+    all_choices = choices_of(proof)
+    cells = {tuple(choices): list(pairs) for choices, pairs in found["cells"]}
+    for minion, grains, text in members:
+        chosen = ((one.choice_of(grains), all_choices[one]) for one in dimensions)
+        cells.setdefault(tuple(one if one in some else OTHER for one, some in chosen), []).append((minion, text))
+    gaps, texts = set(), {}
+    for choices, pairs in cells.items():
+        present = [(minion, text) for minion, text in pairs if text is not None]
+        value, paths = generalise(present) if len(present) == len(pairs) else (None, [()] if present else [])
+        gaps.update(paths)
+        texts[choices] = text_of(value) if present and () not in paths else None
+    leaves = _divide(texts, dimensions, all_choices)
+    shares = [Share(conditions, json.loads(text)) for conditions, text in leaves if text is not None]
+    return shares, gaps, len(shares) == len(leaves)
 
-    def divide(shares, condition_of):
-        for one in shares:
-            parts = {}
-            for minion in one.members:
-                condition = condition_of(grains[minion])
-                parts.setdefault(repr(condition), ([], [*one.conditions, condition]))[0].append(minion)
-            yield from (share(*part) for part in parts.values() if any(texts[minion] for minion in part[0]))
 
-    shares = [share(list(texts), [])]
-    if not shares[0].gaps:
+def choices_of(proof):
+    """The choices that were tried, by dimension."""
+    return {Dimension.of(dimension): choices for dimension, choices in proof["choices"]}
+
+
+def _divide(texts, dimensions, all_choices):
+    """Pairs of conditions and a value. A dimension divides only where it makes a difference."""
+    if len(set(texts.values())) == 1:
+        return [([], next(iter(texts.values())))]
+    dimension, *others = dimensions
+    groups = {}
+    for choice in dict.fromkeys(choices[0] for choices in texts):
+        leaves = _divide({rest[1:]: text for rest, text in texts.items() if rest[0] == choice}, others, all_choices)
+        groups.setdefault(repr(leaves), (leaves, []))[1].append(choice)
+    if len(groups) == 1:
+        return leaves
+    return [
+        ([dimension.condition(chosen, all_choices[dimension]), *conditions], text)
+        for leaves, chosen in groups.values()
+        for conditions, text in leaves
+    ]
+
+
+def with_base(shares, strategy):
+    """For shares of which each member gets one: what all have moves into a share without conditions."""
+    values = [share.value for share in shares]
+    if len(shares) < 2 or strategy == "whole" or not all(map(is_mapping, values)):
         return shares
-    divisions = [one for name in sorted(read) for one in _divisions([name], [grains[minion] for minion in texts])]
-    for _ in range(MAX_DIVISIONS):
-        best = min([shares, *(list(divide(shares, division)) for division in divisions)], key=_cost)
-        if best is shares:
+    base = _beginning(values, strategy)
+    rests = [Share(share.conditions, difference(base, share.value)) for share in shares]
+    is_exact = [text_of(merge(base, rest.value, strategy)) for rest in rests] == list(map(text_of, values))
+    return [Share([], base), *(rest for rest in rests if rest.value)] if base and is_exact else shares
+
+
+def _beginning(mappings, strategy):
+    """A merge adds new keys at the end, so only the keys before the first one that some lack can be shared."""
+    base, filled = {}, 0
+    for keys in zip(*mappings, strict=False):
+        items = [mapping[key] for mapping, key in zip(mappings, keys, strict=True)]
+        if len(set(keys)) > 1 or len({(is_mapping(item), isinstance(item, list)) for item in items}) > 1:
             break
-        shares = best
-    return shares
-
-
-def _may_be_personal(minion, text, read):
-    """One minion alone does not show which part of a value is its own. The next member must not get that part."""
-    return not read <= set(STANDARD_GRAINS) or minion.split(".")[0] in text
-
-
-def _cost(shares):
-    gaps = sum(len(one.members) * (_NOTHING_SHARED if () in one.gaps else len(one.gaps)) for one in shares)
-    return gaps, len(shares)
-
-
-def _divisions(path, all_grains):
-    """Yield ways to divide minions by a grain. Each is a function from a minion's grains to a label and a rule."""
-    values = [grain_at(grains, path) for grains in all_grains]
-    items = [item for value in values for item in as_list(value)]
-    field, label = GRAINS + ".".join(path), "-".join(path)
-    if not all(isinstance(item, (str, int, float)) for item in items):
-        keys = {key for value in values if isinstance(value, dict) for key in value if isinstance(key, str)}
-        for key in sorted(keys)[:MAX_GRAIN_VALUES]:
-            yield from _divisions([*path, key], all_grains)
-        return
-    if len(set(items)) > MAX_GRAIN_VALUES or "." in label:
-        return
-
-    def by_value(grains):
-        value = grain_at(grains, path)
-        if value is None:
-            return f"no-{label}", {"field": field, "op": "absent"}
-        return f"{label}-{value}", one_of(field, [value])
-
-    def by_item(item):
-        rule = one_of(field, [item])
-        has, lacks = (f"{label}-{item}", rule), (f"{label}-not-{item}", negated(rule))
-        return lambda grains: has if item in as_list(grain_at(grains, path)) else lacks
-
-    if any(isinstance(value, list) for value in values):
-        yield from map(by_item, dict.fromkeys(items))
-    else:
-        yield by_value
+        is_equal = len(set(map(text_of, items))) == 1
+        if is_equal or is_mapping(items[0]):
+            base[keys[0]] = items[0] if is_equal else _beginning(items, strategy)
+        else:
+            base[keys[0]] = [] if strategy == "deep_unique" and isinstance(items[0], list) else None
+        filled = len(base) if is_equal or base[keys[0]] else filled
+    return dict(list(base.items())[:filled])

@@ -20,6 +20,7 @@ class Stored:
     secret: dict = dataclasses.field(default_factory=dict)
     # Path -> any other scalar or marker.
     plain: dict = dataclasses.field(default_factory=dict)
+    pid: str = None
 
 
 def scope_of(record):
@@ -43,13 +44,24 @@ def read_stored(options, token, collections, minions):
 
 def stored_of(pillar):
     """From a pillar as pillar-api shows it."""
-    stored = Stored(has_outline="outline" in pillar)
+    stored = Stored(has_outline="outline" in pillar, pid=pillar.get("pid"))
     if pillar["is_secret"] and not stored.has_outline:
-        return Stored(is_whole_secret=True)
+        return Stored(is_whole_secret=True, pid=stored.pid)
     outline = pillar["outline"] if stored.has_outline else to_outline(pillar["value"])
     for path, leaf in leaves(outline, (write_key(pillar["name"]),)):
         (stored.secret if is_marker(leaf) and leaf.keys() & _SECRET_TAGS else stored.plain)[path] = leaf
     return stored
+
+
+def list_all(options, token, route):
+    """Yield the items of all pages. Raises ``ApiError``."""
+    query = {"limit": _PAGE_ROWS}
+    while True:
+        page = call_api(options, token, "GET", route, query=query, timeout_s=120)
+        yield from page["items"]
+        if page["next_cursor"] is None:
+            return
+        query["cursor"] = page["next_cursor"]
 
 
 def _search(options, token, search):

@@ -1,6 +1,7 @@
-"""Pillar values as outlines: how Colonnade merges them, what several have in common, and which look like secrets."""
+"""Pillar values as outlines: how Colonnade merges them, how they differ, and which look like secrets."""
 
 import fnmatch
+import functools
 import json
 import re
 
@@ -77,28 +78,42 @@ def merge(below, above, strategy):
     return above
 
 
-def difference(given, wanted):
-    """The part of ``wanted`` that ``given`` lacks or has otherwise."""
-    if not (is_mapping(given) and is_mapping(wanted)):
+def merge_all(values, strategy):
+    """The merge of the values in their order, or None if there are none."""
+    return functools.reduce(lambda below, above: merge(below, above, strategy), values, None)
+
+
+def difference(given, wanted, strategy="deep"):
+    """The part of ``wanted`` that ``given`` lacks or has otherwise. The order of keys does not count."""
+    if strategy == "deep_unique" and isinstance(given, list) and isinstance(wanted, list):
+        return wanted[len(given) :] if text_of(wanted[: len(given)]) == text_of(given) else wanted
+    if strategy == "whole" or not (is_mapping(given) and is_mapping(wanted)):
         return wanted
     changed = [key for key in wanted if key not in given or text_of(given[key]) != text_of(wanted[key])]
-    return {key: difference(given.get(key), wanted[key]) for key in changed}
+    parts = {key: difference(given.get(key), wanted[key], strategy) for key in changed}
+    return {key: part for key, part in parts.items() if part != {} or not is_mapping(given.get(key))}
 
 
-def common(values, path=()):
-    """
-    What all values share, and the paths at which they differ.
+def keys_to_order(given, wanted):
+    """The fewest keys, without values, that put ``given`` into the order of ``wanted`` if they are merged first."""
+    if not (is_mapping(given) and is_mapping(wanted)) or given.keys() != wanted.keys():
+        return None
+    inner, keys = {key: keys_to_order(given[key], wanted[key]) for key in wanted}, list(wanted)
+    for count in range(len(keys) + 1):
+        first, rest = set(keys[:count]), keys[count:]
+        if [key for key in given if key not in first] == rest and not any(inner[key] for key in rest):
+            return {key: inner[key] for key in keys[:count]} or None
+    return None
 
-    A key that all have with different values is null, so that it keeps its position.
-    """
-    if not all(map(is_mapping, values)):
-        return (values[0], []) if len(set(map(repr, values))) == 1 else (None, [path])
-    shared, gaps = {}, []
-    for key in values[0]:
-        if all(key in value for value in values):
-            shared[key], inner = common([value[key] for value in values], (*path, key))
-            gaps += inner
-    return shared, gaps + ([(*path, "*")] if any(len(value) > len(shared) for value in values) else [])
+
+def host_of(minion):
+    """The fact ``colonnade:host``."""
+    return minion.partition(".")[0]
+
+
+def slug(text, kept="", longest=28):
+    """A part of a collection's id."""
+    return re.sub(rf"[^a-z0-9_{kept}]+", "-", text.lower()).strip("-")[:longest]
 
 
 def find_secrets(value, path):
@@ -118,5 +133,5 @@ def _tells_of_secret(key):
 
 
 def _readable(scalar):
-    value = from_outline(scalar)
+    value = from_outline(scalar) if is_marker(scalar) and "!binary" in scalar else scalar
     return value.decode(errors="replace") if isinstance(value, bytes) else str(value)

@@ -1,0 +1,102 @@
+"""The warnings of what the export could not prove for new minions. Each names its reason, and then the keys."""
+
+import itertools
+
+from ..outline import write_key, write_path
+from .dimensions import MADE_UP, OTHER, Dimension, named_values
+from .plan import is_proved, names_of
+from .proof import ID, STRANGERS
+from .sharing import choices_of
+from .values import text_of
+
+_ONLY_KNOWN_IDS = "these files fail for a made-up id, so only the ids of today's minions were tried"
+
+
+def find_doubts(layers, top_proof, plan, sent, whole_secrets):
+    """The keys or other subjects by the text of their warning. No key inside the whole secrets is named."""
+    found = {}
+    for layer in layers:
+        for text, subjects in _of_layer(layer, plan, sent, whole_secrets):
+            found.setdefault(text, set()).update(subjects)
+        for text in _of_grains(top_proof, text_of(layer.file)) if "names" in top_proof else ():
+            found.setdefault(text, set()).update(_keys(names_of(layer)))
+    if set(top_proof.get("ids") or ()).isdisjoint(STRANGERS):
+        found.setdefault(_ONLY_KNOWN_IDS, set()).add("top")
+    for first, second in itertools.combinations([one for one in layers if one.file in plan.of_file], 2):
+        if first.is_templated and first.file in second.included:
+            found[f"{second.label} includes {first.label}, which a new minion may lack"] = _keys(names_of(first))
+        # Salt merges a file again where a later one includes it.
+        is_repeated = any(first.file in one.included for one in layers[layers.index(second) + 1 :])
+        if is_repeated or (second.rule and _may_swap(first, second)):
+            text = f"for a new minion, Salt may merge {first.label} at another place than Colonnade, so check"
+            found.setdefault(text, set()).update(_keys(plan.conflicts(first.file, second.file)))
+    return found
+
+
+def _of_layer(layer, plan, sent, whole_secrets):
+    keys = _keys(names_of(layer))
+    if not layer.members and layer.file not in plan.of_file:
+        if targets := ", ".join(text for _, text, _ in layer.targets):
+            advice = " (for salt-ssh, use hosts=)" if layer.is_own else ""
+            yield f"no minion matches {targets}{advice}, so {layer.label} is not exported", keys or ["all of it"]
+        elif keys:
+            yield "no minion gets these files, so they are not exported", [f"{layer.label} ({', '.join(keys)})"]
+        return
+    if layer.is_own:
+        if layer.is_templated:
+            yield "each minion has a file of its own, so a new minion needs its own value for", keys
+        return
+    if not is_proved(layer):
+        yield f"{layer.label} renders for no other id, so a new minion needs its own value for", keys
+        return
+    if layer.file in plan.of_file and not layer.rule:
+        ids = [f"{one.id} ({', '.join(_keys(one.pillars))})" for one in plan.of_file[layer.file]]
+        yield f"{layer.why}, so you must add new minions to", ids
+    if unused := plan.unused.get(layer.file):
+        text = "these files are exported only for the grains of today's members, so for other grains check"
+        yield text, [f"{layer.label} ({', '.join(sorted(_keys(unused)))})"]
+    if set(layer.proof["ids"]).isdisjoint(STRANGERS):
+        yield _ONLY_KNOWN_IDS, [layer.label]
+    if untried := layer.proof["untried"]:
+        text = f"{layer.label} reads {', '.join(untried)}, and not all their combinations were tried, so check"
+        yield text, keys
+    for name in names_of(layer):
+        paths = [() if name in whole_secrets else path for path in plan.gaps.get((layer.file, name), ())]
+        paths = [tuple("*" if MADE_UP in key else key for key in path) for path in paths]
+        yield _why_own(layer, name, sent), [write_path((write_key(name), *path)) for path in paths]
+        for text in _of_grains(layer.proof, name):
+            yield text, _keys([name])
+
+
+def _why_own(layer, name, sent):
+    causes = layer.proof["causes"].get(name, ())
+    grains = [one for one in causes if one != ID]
+    dimensions = [Dimension.of(one).label for one in layer.proof["names"].get(name, {}).get("dimensions", ())]
+    if not causes and dimensions:
+        unknown = " or ".join(dict.fromkeys(dimensions))
+        return f"with a new value of the grain {unknown}, a new minion needs its own value for"
+    sources = ["the id"] * (ID in causes or not grains)
+    sources += [f"the grain{'s' * (len(grains) > 1)} {', '.join(grains)}"] * bool(grains)
+    unsent = [one for one in grains if one.partition(":")[0] not in sent]
+    advice = f" (inventory_grains lacks {', '.join(unsent)})" if unsent else ""
+    return f"{layer.label} reads {' and '.join(sources)}{advice}, so a new minion needs its own value for"
+
+
+def _of_grains(proof, name):
+    choices = choices_of(proof)
+    for dimension in map(Dimension.of, proof["names"].get(name, {}).get("dimensions", ())):
+        if OTHER in choices[dimension]:
+            values = ", ".join(map(str, named_values(choices[dimension]))) or "absent"
+            yield f"if the grain {dimension.label} of a new minion is not one of {values}, check"
+    for grain in proof["unseen"].get(name, ()):
+        yield f"if a new minion has the grain {grain}, check"
+
+
+def _may_swap(first, second):
+    """Named collections come last. A template, or a second target of a file, can change the order too."""
+    is_unlisted = not (first.targets and second.targets)
+    return not first.rule or is_unlisted or (first.is_templated and second.is_templated) or first.file in second.later
+
+
+def _keys(names):
+    return [write_path((write_key(name),)) for name in names]

@@ -1,0 +1,109 @@
+"""What earlier exports have made, and what becomes of it."""
+
+import re
+
+from ..api import ApiError, call_api
+from ..fleet import counted
+from .plan import MERGE_OPTIONS
+from .stored import Stored, list_all, read_stored
+
+
+class Earlier:
+    """
+    The master's exported ``collections`` by id, and the ``pillars`` of these and of the minions by scope and name.
+
+    ``of_targets``: the collections to keep, from an export that made one for each target. Raises ``ApiError``.
+    """
+
+    def __init__(self, options, token, pillars_of_files, restructure):
+        self._options, self._token, self._restructure = options, token, restructure
+        self._master = master = options["master"]
+        self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS}
+        of_target = re.compile(rf"{re.escape(master)}\.(?!0+-)\d\d+-")
+        prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order"))
+        found = {one["id"]: one for one in list_all(options, token, "/collections")}
+        self.collections = {key: one for key, one in found.items() if key.startswith(prefixes) or of_target.match(key)}
+        ruled = [one for one in self.collections.values() if one.get("rule")]
+        self.of_targets = [] if restructure else [one for one in ruled if of_target.match(one["id"])]
+        minions = list_all(options, token, f"/masters/{master}/minions")
+        self._named = {one["id"]: one["collections"] for one in minions}
+        self.pillars = read_stored(options, token, {f"{master}.00-shared", *self.collections}, pillars_of_files)
+        self._leaving_of = None, {}
+
+    def named(self, plan, minion):
+        """The collections that are to name the minion. Those that somebody added stay, and win."""
+        added = [one for one in self._named.get(minion, ()) if self.of_targets or one not in self.collections]
+        return plan.named(minion) + added
+
+    def stored(self, plan, scope, name):
+        """What a planned pillar must fit. A value that moves to another scope takes its secrecy along."""
+        if found := self.pillars.get((scope, name)):
+            return found
+        before = [stored for _, stored in self._leaving(plan).get(name, ())]
+        secret = {path: marker for stored in before for path, marker in stored.secret.items()}
+        return Stored(not self._restructure and any(stored.is_whole_secret for stored in before), secret=secret)
+
+    def retiring_records(self, plan):
+        """The records that end what the plan replaces, in the moment of the import."""
+        for one in self._retired(plan):
+            place = {field: one[field] for field in ("id", "name", "parent_id")}
+            yield {"kind": "collection", **place, "rule": None}
+        for (kind, scope), _ in self._leaving(plan).get(MERGE_OPTIONS, ()):
+            if kind == "minion" and self._restructure:
+                target = {"tgt_type": kind, "master": self._master, "minion_id": scope}
+                yield {"kind": "pillar", **target, "name": MERGE_OPTIONS, "value": {}}
+
+    def changes(self, plan, pillars):
+        """Subjects by the text of their warning."""
+        was_whole = {name for (_, name), stored in self.pillars.items() if stored.is_whole_secret}
+        opened = {one.name for one in pillars if one.name in was_whole and not one.is_whole and not one.is_one_secret}
+        stale = "are deleted" if self._restructure else "stay in effect, unless restructure=True deletes them"
+        return {
+            "these collections lose their rules and exported members, so you can delete them": [
+                one["id"] for one in self._retired(plan)
+            ],
+            f"pillars with these names are no longer needed in their scopes, and {stale}": {
+                name for name, _ in self._stale(plan)
+            },
+            "these whole secrets become readable but for their secret fields, unless secrets= names them": (
+                opened if self._restructure else ()
+            ),
+        }
+
+    def finish(self, plan, pillars):
+        """After the import, do what an import cannot. Raises ``ApiError``."""
+        if not self._restructure:
+            return
+        opening = [one for one in pillars if one.is_opening]
+        steps = [("PUT", f"/pillars/{one.stored.pid}/outline", {"outline": one.outline()}) for one in opening]
+        steps += [("DELETE", f"/pillars/{stored.pid}", None) for _, stored in self._stale(plan)]
+        for method, route, body in counted("restructured", steps, len(steps), "pillar"):
+            try:
+                call_api(self._options, self._token, method, route, body, headers={"If-Match": "*"}, timeout_s=120)
+            except ApiError as error:
+                advice = "The import is done. Mend the cause, then run the same command again"
+                raise ApiError(f"{error}: {error.problem.get('detail', 'no detail')}. {advice}") from None
+
+    def _retired(self, plan):
+        named = {one for ids in self._named.values() for one in ids}
+        unplanned = (one for one in self.collections.values() if one["id"] not in plan.collections)
+        return [one for one in unplanned if not self.of_targets and (one.get("rule") or one["id"] in named)]
+
+    def _leaving(self, plan):
+        """By name, the scopes and pillars that the files' values leave. Other names are somebody's own."""
+        if self._leaving_of[0] is not plan:
+            planned = {("collection", one.id): one.pillars for one in plan.collections.values()}
+            planned.update({("minion", minion): own for minion, own in plan.own.items()})
+            planned.update({("collection", one["id"]): {} for one in self._retired(plan)})
+            self._leaving_of = plan, {}
+            for (scope, name), stored in self.pillars.items():
+                if name in self._given and name not in planned.get(scope, [name]):
+                    self._leaving_of[1].setdefault(name, []).append((scope, stored))
+        return self._leaving_of[1]
+
+    def _stale(self, plan):
+        """Pairs of a name and a pillar that would still reach a minion."""
+        found = ((name, *place) for name, places in self._leaving(plan).items() for place in places)
+        return [
+            (name, stored) for name, (kind, scope), stored in found if kind == "minion" or scope in plan.collections
+        ]

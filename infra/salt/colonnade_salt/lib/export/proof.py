@@ -1,0 +1,283 @@
+"""
+Renders one file for minions that do not exist, to learn what each of its names depends on.
+
+A point is one choice for each dimension that the file reads. The work depends on the points, not on the minions.
+"""
+
+import itertools
+import json
+import math
+
+from ..inventory import as_list
+from .dimensions import MADE_UP, OTHER, Dimension, altered, dimensions_of, other_values, set_grain
+from .rules import grain_at, holds
+from .values import host_of, text_of
+
+STRANGERS = ("zq7.one.invalid", "xk-made-up-20b.second.example.invalid")
+# Up to so many combinations, all are rendered.
+MAX_POINTS = 400
+MAX_STARTS = 6
+ID = "id"
+_NAME_GRAINS = ("host", "fqdn", "nodename", "localhost")
+
+
+class _Spy(str):
+    """A grain that notes what it is compared with. That leads to the branches that none of today's minions takes."""
+
+    def __new__(cls, text, compared):
+        spy = super().__new__(cls, text)
+        spy.compared = compared
+        return spy
+
+    def __eq__(self, other):
+        if type(other) is str and other != str(self) and len(self.compared) < 32:
+            self.compared.add(text_of(other))
+        return super().__eq__(other)
+
+    def __ne__(self, other):
+        return not self == other
+
+    def __deepcopy__(self, memo):
+        return self
+
+    def __repr__(self):
+        return repr(f"{self}~")
+
+    __hash__ = str.__hash__
+
+
+class Prover:
+    """
+    ``render(id, grains)`` gives the file's values, or None if it fails, and the grains that it read.
+
+    The task has the ``minion`` to start from, the sent grains of other ``members``, the ``rule`` of the file's
+    collection, and ``donors``: real ids, for a file that fails for made-up ones. See ``survey_grains`` for ``survey``.
+    """
+
+    def __init__(self, render, task, survey):
+        self._render, self._task, self._survey = render, task, survey
+        self._id, self._grains = task["minion"]["id"], task["minion"]["grains"]
+        self._names = [name for name in _NAME_GRAINS if self._grains.get(name) in (self._id, host_of(self._id))]
+        self._fields = {name: found for name, found in survey["fields"].items() if name not in (ID, *self._names)}
+        self._read, self._compared, self._choices, self._rendered = set(), {}, {}, {}
+        self._swaps, self._causes, self._unseen, self._ids = {}, {}, {}, None
+
+    def prove(self):
+        """
+        The proof. ``values``: those of the task's minion, or None. ``names``: see ``_cells``.
+
+        ``causes``: for each name, the grains that change it and that no rule can use. ``unseen``: the same for grains
+        that no minion has. ``ids``: the other ids for which the file renders.
+        """
+        values = self._at({})
+        if values is None or self._task["is_own"]:
+            return {"values": values}
+        points, is_complete = self._explore()
+        dimensions = self._find_dimensions(points)
+        grids = {name: self._grid(found) for name, found in dimensions.items()}
+        samples = self._vary([{}, *(point for grid in grids.values() for point in grid)], dimensions)
+        names = {name: self._cells(name, dimensions.get(name, []), grids.get(name, [{}]), samples) for name in samples}
+        return {
+            "values": values,
+            "names": names,
+            "choices": list(self._choices.items()),
+            "untried": [] if is_complete else sorted({one.label for one in self._choices}),
+            "causes": {name: sorted(found) for name, found in self._causes.items()},
+            "unseen": {name: sorted(found) for name, found in self._unseen.items()},
+            "ids": self._ids,
+            "reads_grains": bool(self._read),
+        }
+
+    def _grains_at(self, point, which_other=0):
+        grains = dict(self._grains)
+        for dimension, choice in point.items():
+            dimension.choose(grains, choice, choice == OTHER and other_values(self._choices[dimension])[which_other])
+        return grains
+
+    def _at(self, point):
+        return self._rendering_at(point)[0]
+
+    def _rendering_at(self, point):
+        key = frozenset(pair for pair in point.items() if pair[1] != pair[0].choice_of(self._grains))
+        if key not in self._rendered:
+            self._rendered[key] = _, read = self._render(self._id, self._grains_at(point))
+            self._read |= read
+        return self._rendered[key]
+
+    def _explore(self):
+        """Render points until they show no further grain or value. Returns them, and whether they are all."""
+        spied = set()
+        while True:
+            choices = self._choices
+            is_complete = math.prod(map(len, choices.values())) <= MAX_POINTS
+            points = starts = self._grid(list(choices)) if is_complete else self._starts()
+            if not is_complete:
+                changes = [(dimension, choice) for dimension, some in choices.items() for choice in some]
+                points = [{**start, dimension: choice} for start in starts for dimension, choice in changes]
+            for point in points:
+                self._at(point)
+            for grains in map(self._grains_at, starts):
+                if (key := repr((grains, sorted(self._read)))) not in spied and self._read - {ID, *self._names}:
+                    spied.add(key)
+                    self._render(self._id, self._with_spies(grains))
+            self._choices = self._find_choices()
+            if self._choices == choices:
+                return points, is_complete
+
+    def _starts(self):
+        shapes = [{one: one.choice_of(grains) for one in self._choices} for grains in self._task["members"]]
+        own = {one: one.choice_of(self._grains) for one in self._choices}
+        return list({repr(shape): shape for shape in [own, *shapes]}.values())[:MAX_STARTS]
+
+    def _with_spies(self, grains):
+        for name in self._read - {ID, *self._names}:
+            for field in self._fields.get(name) or [{"path": [name], "is_list": self._is_list(name)}]:
+                value = grain_at(grains, field["path"])
+                compared = self._compared.setdefault(tuple(field["path"]), set())
+                if field["is_list"]:
+                    set_grain(grains, field["path"], [_Spy(MADE_UP, compared), *as_list(value)])
+                elif isinstance(value, str) or value is None:
+                    set_grain(grains, field["path"], _Spy(value or MADE_UP, compared))
+        return grains
+
+    def _find_choices(self):
+        found = {}
+        for field in (field for name in sorted(self._read) for field in self._fields.get(name, ())):
+            found.update(dimensions_of(field, self._compared.get(tuple(field["path"]), ())))
+        found = {one: [choice for choice in some if self._can_join(one, choice, some)] for one, some in found.items()}
+        for name in sorted(self._read - {ID, *self._names, *self._fields}):
+            values = [self._grains.get(name), *self._alternatives(name)]
+            if name in self._survey["samples"] and not any(isinstance(one, (list, dict)) for one in values):
+                found[Dimension((name,), "")] = list(map(text_of, values))
+        return found
+
+    def _is_ruled(self, dimension):
+        """A rule cannot use the other dimensions. They are explored too, since they may open a branch together."""
+        return dimension.path[0] in self._fields
+
+    def _can_join(self, dimension, choice, choices):
+        """A file for Debian needs no collection for Rocky. Only a rule that demands the grain excludes values."""
+        grains = dict(self._grains)
+        dimension.choose(grains, choice, other_values(choices)[0])
+        rule, field = self._task["rule"], ".".join(dimension.path)
+        demands = [one for one in rule.get("all", [rule]) if one.get("field", "").endswith(f".grains.{field}")]
+        is_own = choice == dimension.choice_of(self._grains)
+        return is_own or dimension.item or all(holds(one, self._id, grains) for one in demands)
+
+    def _find_dimensions(self, points):
+        """For each name, the dimensions that changed it while all others stayed."""
+        results = [(point, values) for point in points if (values := self._at(point)) is not None]
+        found = {name: [] for _, values in results for name in values}
+        for dimension in self._choices:
+            lines = {}
+            for point, values in results:
+                lines.setdefault(frozenset({**point, dimension: ""}.items()), []).append(values)
+            for name, some in found.items():
+                if any(len({values.get(name) for values in line}) > 1 for line in lines.values()):
+                    some.append(dimension)
+        for name, some in found.items():
+            self._causes[name] = {one.label for one in some if not self._is_ruled(one)}
+            if math.prod(len(self._choices[one]) for one in some) > MAX_POINTS:
+                self._causes[name].update(one.label for one in some)
+                found[name] = []
+        return found
+
+    def _grid(self, dimensions):
+        combinations = itertools.product(*(self._choices[one] for one in dimensions))
+        return [dict(zip(dimensions, choices, strict=True)) for choices in combinations]
+
+    def _vary(self, points, dimensions):
+        """For each name and outcome, pairs of an id and a value: from minions that differ in what no rule can tell."""
+        examined, seen = [], set()
+        for point in points:
+            if (values := self._at(point)) is None:
+                continue
+            outcomes = {(name, _outcome(values, name, point, some)) for name, some in dimensions.items()}
+            outcomes.add(frozenset(self._rendering_at(point)[1]))
+            if not outcomes <= seen:
+                seen |= outcomes
+                examined.append((point, values, list(self._variants(point))))
+        results = [values for _, _, variants in examined for _, _, values in variants]
+        samples = {name: {} for values in [dimensions, *results] for name in values}
+        for (point, values, variants), name in itertools.product(examined, samples):
+            pairs = samples[name].setdefault(_outcome(values, name, point, dimensions.get(name, [])), {})
+            pairs[self._id, values.get(name)] = True
+            for cause, minion, other in variants:
+                pairs[minion, other.get(name)] = True
+                if cause and other.get(name) != values.get(name):
+                    self._causes.setdefault(name, set()).add(cause)
+        for name in (name for name, some in dimensions.items() if not some):
+            # These have too many combinations, so they keep only what all renderings have in common.
+            for pairs in samples[name].values():
+                rendered = (values for values, _ in self._rendered.values() if values is not None)
+                pairs.update({(self._id, values.get(name)): True for values in rendered})
+        return samples
+
+    def _variants(self, point):
+        """Yield the cause, the id and the values of each minion that would be in the same collections."""
+        grains, (values, read) = self._grains_at(point), self._rendering_at(point)
+        if self._ids is None:
+            works = (minion for minion in STRANGERS if self._as(minion, grains) is not None)
+            self._ids = list(works) or [one for one in self._task["donors"] if self._as(one, grains) is not None]
+        found = [(ID, minion, self._as(minion, grains)) for minion in self._ids]
+        found.extend((cause, self._id, self._as(self._id, other)) for cause, other in self._lookalikes(point, read))
+        personal = sorted(read - {ID, *self._names, *self._fields, *(one.label for one in self._choices)})
+        if swaps := {name: self._swaps[name] for name in personal if self._swaps.get(name) is not None}:
+            found.append((None, self._id, self._as(self._id, {**grains, **swaps})))
+        for name in (name for name in personal if name not in self._swaps):
+            self._swaps[name] = None
+            for value in self._alternatives(name):
+                set_grain(changed := dict(grains), [name], value)
+                if (other := self._as(self._id, changed)) is None:
+                    continue
+                differing = [key for key in {**values, **other} if values.get(key) != other.get(key)]
+                if name not in self._survey["samples"]:
+                    for key in differing:
+                        self._unseen.setdefault(key, set()).add(name)
+                    continue
+                found.append((name, self._id, other))
+                if differing or self._swaps[name] is None:
+                    self._swaps[name] = value
+        return (one for one in found if one[2] is not None)
+
+    def _lookalikes(self, point, read):
+        """Yield causes and grains that make the same choices: with another unknown value, or more items in a list."""
+        if OTHER in point.values():
+            yield None, self._grains_at(point, which_other=1)
+        for field in (field for name in sorted(read) for field in self._fields.get(name, ()) if field["is_list"]):
+            items = as_list(grain_at(grains := self._grains_at(point), field["path"]))
+            for other in ([*reversed(items)], [MADE_UP, *items]):
+                set_grain(grains := dict(grains), field["path"], other)
+                yield ":".join(field["path"]), grains
+
+    def _is_list(self, name):
+        values = [self._grains.get(name), *self._survey["samples"].get(name, ())]
+        return name == "roles" or any(isinstance(value, list) for value in values)
+
+    def _alternatives(self, name):
+        own = self._grains.get(name)
+        compared = [json.loads(text) for text in sorted(self._compared.get((name,), ()))]
+        values = [*self._survey["samples"].get(name, ()), altered(own)]
+        values += [[*as_list(own), one] for one in compared] + [[], compared] if self._is_list(name) else compared
+        return [value for value in {repr(value): value for value in values}.values() if value != own]
+
+    def _as(self, minion, grains):
+        """The values for another id. Grains that repeat the id change with it."""
+        names = {name: minion if grains[name] == self._id else host_of(minion) for name in self._names}
+        if "host" in names:
+            names["host"] = host_of(minion)
+        return self._render(minion, {**grains, **(names if minion != self._id else {})})[0]
+
+    def _cells(self, name, dimensions, grid, samples):
+        """The name's dimensions, and for each point that renders: its choices, and its pairs of an id and a value."""
+        cells, ruled = {}, list(filter(self._is_ruled, dimensions))
+        for point in grid:
+            if (values := self._at(point)) is not None:
+                pairs = samples[name].get(_outcome(values, name, point, dimensions), [(self._id, values.get(name))])
+                cells.setdefault(tuple(point[one] for one in ruled), {}).update(dict.fromkeys(pairs))
+        return {"dimensions": ruled, "cells": [(choices, list(pairs)) for choices, pairs in cells.items()]}
+
+
+def _outcome(values, name, point, dimensions):
+    """Points with the same outcome share their variants."""
+    return values.get(name), tuple(point.get(one) == OTHER for one in dimensions)

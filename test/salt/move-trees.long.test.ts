@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import path from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { generatedCases } from '../support/generated-cases.ts';
+import { ensureVenv, readRequirements } from '../support/python.ts';
+import { copyLibrary } from '../support/salt.ts';
+import { seed } from '../support/seed.ts';
+import { stackForTests } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { reasonToSkip } from './full-stack.ts';
+
+const here = import.meta.dirname;
+/** One master for each test of `trees/test_trees.py` that writes its own tree. */
+const WRITTEN_TREES = 3;
+
+test('exported trees are right for new minions, and fit what the last release exported', {
+  skip: await reasonToSkip(),
+  timeout: 3_600_000,
+}, async () => {
+  await using world = await stackForTests();
+  await using folder = await tempDir('trees');
+  const { api, redis, secrets } = world.stack;
+  const trees = generatedCases(40);
+  const masters = [];
+  for (let number = 0; number < trees + WRITTEN_TREES; number++) {
+    const { redisUser: username, redisPassword: password, token } = await world.addMaster(`m${number}`);
+    masters.push({ master: `m${number}`, port: redis.port, username, password, token, api_url: api.url });
+  }
+  await copyLibrary(folder.path);
+  const release = await installRelease(LAST_RELEASE);
+  const python = await ensureVenv(
+    'salt-3008',
+    await readRequirements(path.join(here, 'requirements-3008.txt')),
+  );
+  const running = promisify(execFile)(python, [path.join(here, 'trees', 'test_trees.py')], {
+    env: {
+      ...process.env,
+      PYTHONPATH: [folder.path, path.join(here, '../../infra/salt')].join(path.delimiter),
+      PYTHONDONTWRITEBYTECODE: '1',
+      PYTHONWARNINGS: 'ignore',
+    },
+  });
+  const settings = { masters, trees, seed, release, folder: folder.path, token_file: secrets.adminTokenFile };
+  running.child.stdin?.end(JSON.stringify(settings));
+  await running.catch(({ stderr }) => assert.fail(stderr));
+});

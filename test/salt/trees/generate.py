@@ -1,0 +1,73 @@
+"""Random pillar trees and minions."""
+
+import json
+
+KINDS, ROLES = ("web", "db", "mail"), ("app", "cache", "queue")
+# Today's minions have only the first two values. Inventories lack the grain rack.
+GRAINS = {
+    "os": ("Debian", "Rocky", "Alma"),
+    "virtual": ("kvm", "physical", "xen"),
+    "area": ("north", "south", "west"),
+    "rack": ("r1", "r2", "r3"),
+}
+NODEGROUPS = {"stores": "db* or G@roles:cache", "edge": ["web1.example", "mail*"]}
+TARGETS = ("web*", "db*", "mail*", "G@os:Debian", "web* and G@area:north", "N@stores", "N@edge", "not web*")
+_TEXTS = (
+    "{{ grains['id'] }}",
+    "www.{{ grains.host }}.org",
+    "{{ opts['id'] | upper }}",
+    "{{ grains.id | length }}",
+    "{{ grains.area }}",
+    "{{ salt['grains.get']('rack') }}",
+    "{{ grains.get('roles', []) | json }}",
+    "{{ salt['grains.filter_by']({'Debian': 'apt', 'Rocky': 'dnf', 'default': 'none'}, grain='os') }}",
+)
+
+
+def minion(dice, number, is_new=False):
+    """An id and its grains."""
+    grains = {name: dice.choice(values[: 3 if is_new else 2]) for name, values in GRAINS.items()}
+    roles = dice.sample(ROLES, dice.randint(0, 2))
+    return f"{dice.choice(KINDS)}{number}.example", {**grains, **({"roles": roles} if roles else {})}
+
+
+def tree(dice, hosts):
+    """The files by name. ``hosts``: the ids that the top file may know."""
+    files = {"common.sls": _sls(dice, 0) + "include: [part]\n", "part.sls": _sls(dice, 1)}
+    top = ["base:", "  '*':", "    - common"]
+    for number, target in enumerate(dice.sample(TARGETS, 3)):
+        files[f"f{number}.sls"] = _sls(dice, number + 2)
+        top.append(f"  '{target}': [f{number}{', f0' if number and dice.random() < 0.2 else ''}]")
+    files.update({f"role/{role}.sls": _sls(dice, number) for number, role in enumerate(ROLES, 5)})
+    by_host = json.dumps({host: dice.sample(ROLES, dice.randint(0, 2)) for host in hosts})
+    roles = dice.choice([f"{by_host}.get(grains.id, [])", "grains.get('roles', [])"])
+    listed = [f"{{% for role in {roles} %}}", "    - role.{{ role }}", "{% endfor %}"]
+    top = [*top, "  '{{ grains.id }}':", "    - part", *listed] if dice.random() < 0.5 else top[:3] + listed + top[3:]
+    return {**files, "top.sls": "\n".join(top) + "\n"}
+
+
+def _sls(dice, number):
+    lines = [f"only{number}: {_value(dice)}", *_maybe(dice, [f"some{number}: {_value(dice)}"])]
+    lines += [f"{dice.choice(['app', 'net', f'map{number}'])}:", f"  first{number}: {number}"]
+    for key in dice.sample("abcd", 2):
+        lines += _maybe(dice, [f"  {key}: {_value(dice)}"])
+    return "\n".join(lines) + "\n"
+
+
+def _value(dice):
+    return dice.choice(_TEXTS) if dice.random() < 0.3 else dice.choice(["1", "two", "[3]", "[4, 5]", "mail"])
+
+
+def _maybe(dice, lines):
+    if dice.random() < 0.4:
+        return lines
+    test = dice.choice([" and ", " or "]).join(_test(dice) for _ in range(dice.choice([1, 1, 2])))
+    return [f"{{% if {test} %}}", *lines, "{% endif %}"]
+
+
+def _test(dice):
+    name = dice.choice([*GRAINS, "roles"])
+    if name == "roles":
+        return f"'{dice.choice(ROLES)}' in grains.get('roles', [])"
+    value = dice.choice(GRAINS[name])
+    return dice.choice([f"grains['{name}'] == '{value}'", f"salt['grains.get']('{name}') != '{value}'"])

@@ -1,0 +1,93 @@
+"""A Salt master without daemons: a tree, accepted minions with cached grains, and a real Colonnade."""
+
+import contextlib
+import io
+import json
+import pathlib
+import subprocess
+import sys
+
+import salt.cache
+import salt.config
+import salt.pillar
+
+from colonnade_salt.lib.api import call_api
+from colonnade_salt.lib.export import move, render, worker
+from colonnade_salt.lib.inventory import facts_of, send_inventory
+
+_EXPORT_OF_RELEASE = """
+import sys, salt.config
+sys.path.insert(0, sys.argv[1])
+from colonnade_salt.lib.export.move import export_estate
+opts = salt.config.master_config(sys.argv[2])
+report = export_estate(opts, sys.argv[3], keep=None, skip=None, cached=True, workers=1, apply=True, secrets=sys.argv[4])
+assert report["summary"].startswith("Imported. All"), report
+"""
+
+# Salt takes longer to start than a small tree takes to render.
+render.run_worker = lambda order: (json.loads(json.dumps(one)) for one in worker.work(json.loads(json.dumps(order))))
+
+
+class Master:
+    def __init__(self, settings, files, minions, **config):
+        self._settings, self._token = settings, pathlib.Path(settings["token_file"]).read_text().strip()
+        inventories = {"inventory_grains": ["area"], "inventory_token_file": settings["token_file"]}
+        self._options = {**settings["masters"].pop(), **inventories}
+        self.id = self._options["master"]
+        self.folder = pathlib.Path(settings["folder"], self.id)
+        self.write(files)
+        roots = {"base": [str(self.folder / "pillars")]}
+        config.update(id="salt_master", interface="127.0.0.1", root_dir=str(self.folder), pillar_roots=roots)
+        (self.folder / "master").write_text(json.dumps({**config, "colonnade": self._options}))
+        self.opts = salt.config.master_config(str(self.folder / "master"))
+        keys = pathlib.Path(self.opts["pki_dir"], "minions")
+        keys.mkdir(parents=True)
+        for minion, grains in minions.items():
+            (keys / minion).write_text("key")
+            salt.cache.factory(self.opts).store("grains", minion, with_names(minion, grains))
+
+    def write(self, files):
+        for name, text in files.items():
+            file = self.folder / "pillars" / name
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(text)
+
+    def export(self, **arguments):
+        """The report, with collections' ids that lack the master."""
+        arguments = {"keep": None, "skip": None, "cached": True, "workers": 1, "apply": True, **arguments}
+        with contextlib.redirect_stderr(io.StringIO()):
+            report = move.export_estate(self.opts, self._settings["token_file"], **arguments)
+        return json.loads(json.dumps(report).replace(f"{self.id}.", ""))
+
+    def export_with_release(self, secrets):
+        library = pathlib.Path(self._settings["release"], "infra", "salt")
+        words = [library, self.folder / "master", self._settings["token_file"], secrets]
+        subprocess.run([sys.executable, "-c", _EXPORT_OF_RELEASE, *words], check=True)
+
+    def call(self, method, route, body=None, **how):
+        return call_api(self._options, self._token, method, route, body, **how)
+
+    def stored(self):
+        """This master's pillars that reach a minion, by scope and name."""
+        minions = self.call("GET", f"/masters/{self.id}/minions")["items"]
+        joined = {one for minion in minions for one in minion["collections"] + minion.get("rule_collections", [])}
+        own = {"scopes": [f"minion_id:{minion['id']};master:{self.id}" for minion in minions]}
+        found = [self.call("POST", "/pillars/search", own)["items"]]
+        for one in joined:
+            scopes = [self.call("GET", f"/collections/{one}")["pillarenv"]]
+            found.append(self.call("POST", "/pillars/search", {"scopes": scopes})["items"])
+        return {(one["tgt_id"].removeprefix(f"{self.id}."), one["name"]): one for some in found for one in some}
+
+    def add(self, minion, grains, collections=()):
+        """Register a new minion, and return its pillar from Colonnade."""
+        named = {"collections": [f"{self.id}.{one}" for one in collections]}
+        self.call("PUT", f"/masters/{self.id}/minions/{minion}", named, headers={"If-None-Match": "*"})
+        send_inventory(self._options, minion, facts_of(grains, self._options))
+        return move._bridge(self.opts)({"id": minion, "pillarenv": None})
+
+    def from_files(self, minion, grains):
+        return salt.pillar.Pillar(dict(self.opts), with_names(minion, grains), minion, None).compile_pillar()
+
+
+def with_names(minion, grains):
+    return {**grains, "id": minion, "host": minion.partition(".")[0]}
