@@ -93,6 +93,10 @@ class Plans(unittest.TestCase):
         plan, *_ = plan_of({"not web*": (["db1"], lambda *_: 1)})
         self.assertEqual((plan.collections["m.sls.f0"].rule, plan.named("db1")), (None, ["m.sls.f0"]))
 
+    def test_a_variant_without_a_rule_names_only_its_own_members(self):
+        plan, *_ = plan_of({"not none*": (GRAINS, lambda _, grains: grains["os"] == "Rocky")})
+        self.assertEqual([plan.named("db1"), plan.named("web1")], [["m.sls.f0.os-rocky"], ["m.sls.f0.os-not-rocky"]])
+
     def test_the_next_member_never_gets_what_is_computed_from_the_id(self):
         plan, *_ = plan_of({"db*": (["db1"], lambda minion, _: {"slot": len(minion), "db1": "of db1"})})
         self.assertEqual(plan.collections["m.sls.01-f0"].pillars, {"x": {"slot": None, "db1": "of db1"}})

@@ -74,7 +74,8 @@ class Plan:
     def sort_memberships(self):
         """Put each minion's collections in the order in which Colonnade applies them."""
         for minion, joined in self._joined.items():
-            named = [one for file in self._estate.order[minion] for one in self.of_file.get(file, ()) if not one.rule]
+            of_files = (one for file in self._estate.order[minion] for one in self.of_file.get(file, ()))
+            named = [one for one in of_files if not one.rule and minion in one.members]
             joined[:] = sorted((one for one in joined if one.rule), key=lambda one: one.id) + named
 
     def named(self, minion):
