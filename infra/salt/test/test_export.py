@@ -65,7 +65,8 @@ def plan_of(files, strategy="deep", minions=GRAINS):
 
 class Rules(unittest.TestCase):
     def members(self, text):
-        rule = rules.rule_of("compound", text, {"some": ["db1", "webx"], "loop": "N@loop"}, GRAINS.values())
+        nodegroups = {"some": ["db1", "webx"], "loop": "N@loop", "globs": ["db1", "web*"]}
+        rule = rules.rule_of("compound", text, nodegroups, GRAINS.values())
         return " ".join(minion for minion, grains in GRAINS.items() if rules.holds(rule, minion, grains))
 
     def test_a_rule_selects_what_the_target_means(self):
@@ -83,7 +84,7 @@ class Rules(unittest.TestCase):
             self.assertEqual(self.members(text), members, text)
 
     def test_no_rule_is_wider_than_its_target(self):
-        for text in (r"E@web\d+$", "E@a|b", "not web*", "S@192.0.2.0/24", "web[!1]", "N@loop", "web* and"):
+        for text in (r"E@web\d+$", "E@a|b", "not web*", "S@192.0.2.0/24", "web[!1]", "N@loop", "N@globs", "web* and"):
             with self.subTest(text), self.assertRaises(rules.NoRule):
                 self.members(text)
 

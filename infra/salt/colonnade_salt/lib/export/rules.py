@@ -32,6 +32,9 @@ def rule_of(matcher, text, nodegroups, all_grains):
         group = nodegroups[text]
         words = group.split() if isinstance(group, str) else list(map(str, group))
         is_list = not {"and", "or", "not"} & set(" ".join(words).split())
+        # Salt reads several words without an operator as a list only if they are plain ids.
+        if is_list and words[1:] and not all(re.fullmatch(r"[\w.-]+", word) for word in words):
+            raise NoRule
         others = {name: one for name, one in nodegroups.items() if name != text}
         return rule_of("compound", (" or " if is_list else " ").join(words), others, all_grains)
     if matcher == "compound":
