@@ -9,6 +9,8 @@ from .values import text_of
 GRAINS = "properties.grains."
 # Colonnade's limits of a rule.
 MAX_DEPTH, MAX_CONDITIONS = 4, 64
+# So many ids fit into one rule beside its master.
+MOST_LISTED = (MAX_CONDITIONS - 1) * MAX_CONDITIONS
 _MATCHERS = {"G": "grain", "P": "grain_pcre", "E": "pcre", "L": "list", "N": "nodegroup"}
 
 
@@ -30,6 +32,9 @@ def rule_of(matcher, text, nodegroups, all_grains):
         group = nodegroups[text]
         words = group.split() if isinstance(group, str) else list(map(str, group))
         is_list = not {"and", "or", "not"} & set(" ".join(words).split())
+        # Salt reads several words without an operator as a list only if they are plain ids.
+        if is_list and words[1:] and not all(re.fullmatch(r"[\w.-]+", word) for word in words):
+            raise NoRule
         others = {name: one for name, one in nodegroups.items() if name != text}
         return rule_of("compound", (" or " if is_list else " ").join(words), others, all_grains)
     if matcher == "compound":
@@ -41,6 +46,12 @@ def joined(kind, rules):
     """``all`` or ``any`` of the rules, as flat as possible."""
     parts = [part for rule in rules for part in rule.get(kind, [rule])]
     return parts[0] if len(parts) == 1 else {kind: parts}
+
+
+def for_master(master, *rules):
+    """The rule that a minion of this master meets all the rules."""
+    parts = joined("all", [{"field": "master", "op": "eq", "value": master}, *rules])
+    return joined("all", {repr(part): part for part in parts.get("all", [parts])}.values())
 
 
 def one_of(field, values):
@@ -61,17 +72,19 @@ def negated(rule):
 
 
 def holds(rule, minion, grains):
-    """Whether Colonnade would make the minion a member."""
+    """Whether Colonnade would make this minion of the rule's master a member."""
     if "field" not in rule:
         return (all if "all" in rule else any)(holds(part, minion, grains) for part in _parts(rule))
     field, op = rule["field"], rule["op"]
+    if field == "master":
+        return True
     items = [minion] if field == "minion_id" else as_list(grain_at(grains, field.split(".")[2:]))
     if op == "glob":
         return any(isinstance(item, str) and fnmatch.fnmatchcase(item, rule["pattern"]) for item in items)
-    if op == "absent" or not items:
-        return op == "absent" and not items
+    if op in ("absent", "exists") or not items:
+        return op == ("exists" if items else "absent")
     wanted = rule["values"] if op == "in" else [rule["value"]]
-    return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op == "in")
+    return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op != "ne")
 
 
 def fits(rule):
