@@ -78,7 +78,7 @@ const encrypted = (plain: string | Buffer) =>
 
 /** What the running minion gets, as Python writes it. */
 async function itemsOfRunning(): Promise<string> {
-  const { code, text } = await salt.salt('--out=pprint', 'pillar.items');
+  const { code, text } = await salt.salt('--out=pprint', 'pillar.items', ...salt.unmask);
   assert.equal(code, 0, text);
   return text.replace(/'colonnade': \{[^}]*\},\s*/u, '');
 }
@@ -321,7 +321,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
       ssh: { '!generate': { type: 'ssh-key' } },
       tls: { '!generate': { type: 'certificate', per: 'minion', ca: 'internal' } },
     });
-    const { value, text } = await salt.salt('pillar.items');
+    const { value, text } = await salt.salt('pillar.items', ...salt.unmask);
     type Made = { ssh: { private: string; public: string }; tls: { key: string; cert: string } };
     const { ssh, tls } = (value as Record<string, { made?: Made }>)[RUNNING]?.made ?? assert.fail(text);
     await writeFile(fileOf('id_ed25519'), ssh.private, { mode: 0o600 });
