@@ -77,7 +77,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
         // A merger that has just started may be too slow to fetch its keys.
         const reply = await waitFor('a merge', async () => {
           const one = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
-          return (one.ok || !one.error.code.endsWith('unavailable')) && one;
+          return one.ok || !one.error.code.endsWith('unavailable') ? one : undefined;
         });
         assert.equal(reply.ok ? orderedText(reply.pillar) : reply.error.code, pillar, pillarenv);
       }

@@ -6,12 +6,12 @@ export type VerifyToken = (token: string, master: string) => Promise<{ tokenId: 
 
 /**
  * A verifier for what crypto-kms signs for masters. Whether it was revoked is for the estate to say.
- * @param onUse gets each good token. It has no end if its master renews it by itself
+ * @param onUse gets each good token that its master cannot renew by itself
  */
 export function createTokenVerifier(
   keys: KeySet,
   nowMs: () => number = Date.now,
-  onUse?: (token: { master: string; id: string; ends_at_ms: number | undefined }) => void,
+  onUse?: (token: { master: string; id: string; ends_at_ms: number }) => void,
 ): VerifyToken {
   const verify = createMasterVerifier({
     findKey: keys.findOfMasters,
@@ -22,7 +22,7 @@ export function createTokenVerifier(
     const { sub, tokenId, expiresAtMs } = await verify(token);
     if (sub !== masterSubject(master))
       throw new ColonnadeError('unauthorized', "the master's token is another master's");
-    onUse?.({ master, id: tokenId, ends_at_ms: expiresAtMs });
+    if (expiresAtMs !== undefined) onUse?.({ master, id: tokenId, ends_at_ms: expiresAtMs });
     return { tokenId };
   };
 }

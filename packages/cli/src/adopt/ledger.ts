@@ -7,7 +7,7 @@ export type Origin = { kind: BulkRecord['kind']; id: string; name: string };
 /**
  * Why a document is not imported.
  * - `unused`: no minion needs it, so nobody is asked.
- * - `kept`: the estate has a newer secret in its place.
+ * - `kept`: the estate's secret in its place was written later.
  * - `misfit`: only `--leave-out` lets the others go on.
  * - `unreadable`: a secret that does not decrypt. Nothing is adopted.
  */

@@ -36,7 +36,17 @@ export async function showAdoption(
   for (const warning of warnings) out.note(`warning: ${warning}`);
   const has = (wanted: Entry['kind']) => entries.some(({ kind }) => kind === wanted);
   if (report.counts.masters.created > 0)
-    out.note('new masters get no token or Redis user; to get both, run "colonnade master create" before');
+    out.note(
+      'new masters get no token or Redis user: "colonnade master token create" gives a token, and only "colonnade master create" before the adoption gives both',
+    );
+  const { minions } = report.counts;
+  if (minions.unchanged + minions.updated > 0) {
+    out.note('a later run deletes nothing: a master or task that is left out now stays active in Colonnade');
+    if (minions.created > 0)
+      out.note(
+        'warning: the new minions include any that you have deleted or renamed in Colonnade, with their secrets',
+      );
+  }
   if (has('collection')) out.note(`the collections belong to ${owner ?? 'you'}`);
   if (has('minion')) out.note('memberships are fixed from now on: Colonnade does not run the queries again');
   if (has('task')) out.note('adopted tasks go on until you end them with "colonnade task state"');
