@@ -145,7 +145,7 @@ export const MINIONS = [
   apiCommand('minion rename', {
     summary: 'give a minion another id, with its collections and pillars',
     details:
-      'For hooks and subscribers, the old id is deleted and the new one is registered, unless it has already registered itself. Certificates for the old name are made anew. Give the host its new id in Salt yourself.',
+      'For hooks and subscribers, the old id is deleted and the new one is registered, unless it has already registered itself. Certificates for the old name are made anew. Tasks and the history stay with the old id: after a break-in, run "exposure" for both ids. Give the host its new id in Salt yourself.',
     args: { ...args, to: { help: 'its new id' } },
     examples: [['minion rename salt-east shop-1.example shop-9.example --yes', 'without asking']],
     asks: ({ id, to }) => `rename ${id} to ${to}, and run the hooks of a deletion for ${id}`,

@@ -108,8 +108,7 @@ async function checkDestination(estate: Estate, { master, id }: MinionKey): Prom
   if (there === undefined) return 'absent';
   if (namedCollections(there).length === 0 && (await pillarsOf(estate, there)).every(isGenerated))
     return there.tick;
-  const how =
-    'that master has a minion of this id with collections or pillars of its own: delete or move those first';
+  const how = `the minion ${master}/${id} exists, with collections or pillars of its own: delete or move those first`;
   throw new ColonnadeError('already_exists', how);
 }
 
