@@ -169,10 +169,10 @@ test('certificates, tokens and the backup before they end, and a master that sto
   await writeFile(ingest.certFile, ingest.cert);
   await untilGone(/backup|certificate/u);
 
-  await untilNamed('silent_master', /The master salt has asked for no pillar since 20/u);
+  await untilNamed('silent_master', /The master salt has got no pillar since 20/u);
   await until('the master to count as asking', async () => {
     await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
-    assert.doesNotMatch(await lines(), /has asked for no pillar/u);
+    assert.doesNotMatch(await lines(), /has got no pillar/u);
   });
 });
 

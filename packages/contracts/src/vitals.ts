@@ -16,8 +16,8 @@ export const zVitals = z.object({
   certificates: z.array(z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int() })),
   /** The tokens with which Salt masters came lately. */
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
-  /** Only pillar-merger sends this: when it started, and when each master last came with a good token. */
-  requests: z
+  /** Only pillar-merger sends this: when it started, and when each master last got a pillar. */
+  served: z
     .object({ since_ms: int(), last: z.array(z.object({ master: z.string(), at_ms: int() })) })
     .optional(),
   /** The streams that left its last message unanswered, and when it sent that message. */
@@ -31,5 +31,5 @@ export type Vitals = z.infer<typeof zVitals>;
 
 /** The part of the vitals that a service hands to the bus. */
 export type OwnVitals = Partial<
-  Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'requests' | 'failed_events' | 'salt_box_fault'>
+  Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'served' | 'failed_events' | 'salt_box_fault'>
 >;

@@ -123,7 +123,7 @@ export const settings = {
   }),
   masterSilenceS: setting('MASTER_SILENCE_S', seconds(), {
     default: '86400',
-    help: '`health` names a master with minions that asks for no pillar for so long, seconds. 0: never',
+    help: '`health` names a master with minions that gets no pillar for so long, seconds. 0: never',
   }),
   historyKeepVersions: optionalSetting('HISTORY_KEEP_VERSIONS', wholeNumber({ min: 1 }), {
     help: 'Versions kept for each pillar, with the present one. Unset: all',

@@ -54,6 +54,8 @@ export type MergeDeps = {
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
   policy: PillarenvPolicy;
   beginRecord: (request: MergeRequest) => MergeRecord;
+  /** Gets the master of each merge that succeeds. */
+  onServed?: (master: string) => void;
 };
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
@@ -89,6 +91,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   }
   const { pillar, marked } = buildPillar(needed, factsOf(request.master, request.minionId), opened);
   const answer = { clock, pillar, ...(marked.length > 0 && { marked }) };
+  deps.onServed?.(request.master);
   if (plan.fromGeneration) return answer;
   return { ...answer, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }

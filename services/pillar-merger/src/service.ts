@@ -184,6 +184,7 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }:
     registerMinion: (request, call) =>
       registerMinion(request, (message, c) => bus.request(estateRegisterMinion, message, c), call),
     policy: config.pillarenvPolicy,
+    onServed: vitals.noteServed,
     beginRecord: (request) => beginMergeRecord(auditor, request),
   };
 }

@@ -3,10 +3,13 @@ import { createVitalsReader, listServers, type TlsServer } from '@colonnade/serv
 import type { MergerConfig } from './config.ts';
 
 type MasterToken = Vitals['master_tokens'][number];
-type TokenUse = Omit<MasterToken, 'ends_at_ms'> & { ends_at_ms: number | undefined };
 
-/** What a merger tells `colonnade health`: the certificates of Redis, when masters asked, and when their tokens end. */
-export type MergerVitals = { noteToken(token: TokenUse): void; read(): Promise<OwnVitals> };
+/** What a merger tells `colonnade health`: the certificates of Redis, when masters last got a pillar, and when their tokens end. */
+export type MergerVitals = {
+  noteToken(token: MasterToken): void;
+  noteServed(master: string): void;
+  read(): Promise<OwnVitals>;
+};
 
 /** A token that no master has used for this long was replaced. */
 const IN_USE_MS = 86_400_000;
@@ -24,13 +27,10 @@ export function createMergerVitals(
   });
   const used = new Map<string, { token: MasterToken; atMs: number }>();
   const startedMs = Date.now();
-  const askedMs = new Map<string, number>();
+  const servedMs = new Map<string, number>();
   return {
-    noteToken({ master, id, ends_at_ms }) {
-      const atMs = Date.now();
-      askedMs.set(master, atMs);
-      if (ends_at_ms !== undefined) used.set(id, { token: { master, id, ends_at_ms }, atMs });
-    },
+    noteToken: (token) => void used.set(token.id, { token, atMs: Date.now() }),
+    noteServed: (master) => void servedMs.set(master, Date.now()),
     async read() {
       for (const [id, { atMs }] of used) if (Date.now() - atMs > IN_USE_MS) used.delete(id);
       const fault = saltBoxFault();
@@ -38,9 +38,9 @@ export function createMergerVitals(
         ...(await readRedis()),
         master_tokens: Array.from(used.values(), ({ token }) => token),
         ...(fault !== undefined && { salt_box_fault: fault }),
-        requests: {
+        served: {
           since_ms: startedMs,
-          last: Array.from(askedMs, ([master, at_ms]) => ({ master, at_ms })),
+          last: Array.from(servedMs, ([master, at_ms]) => ({ master, at_ms })),
         },
       };
     },

@@ -12,7 +12,7 @@ const store = {
 const ago = (hours: number) => Date.now() - hours * HOUR_MS;
 const merger = (started: number, asked: Record<string, number> = {}) => ({
   service: 'pillar-merger',
-  requests: {
+  served: {
     since_ms: ago(started),
     last: Object.entries(asked).map(([master, hours]) => ({ master, at_ms: ago(hours) })),
   },

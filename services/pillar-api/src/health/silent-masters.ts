@@ -4,10 +4,10 @@ import { viewTime } from '../estate/view-fields.ts';
 import type { Finding } from './finding.ts';
 
 type Store = Pick<EstateStore, 'listMasters' | 'listMinions'>;
-type Heard = readonly Pick<Vitals, 'service' | 'requests'>[];
+type Heard = readonly Pick<Vitals, 'service' | 'served'>[];
 
 /**
- * Finds the masters with minions that have asked no merger for so long. Salt skips a pillar module that it cannot
+ * Finds the masters with minions that have got no pillar for so long. Salt skips a pillar module that it cannot
  * find, and then only this silence shows that minions lack their pillars.
  * The result throws ColonnadeError `unavailable`.
  */
@@ -17,13 +17,13 @@ export function watchSilentMasters(store: Store, limitMs: number): (vitals: Hear
   return async (vitals) => {
     const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
     // An older merger does not tell whom it has answered.
-    if (limitMs === 0 || mergers.length === 0 || mergers.some(({ requests }) => !requests)) return [];
+    if (limitMs === 0 || mergers.length === 0 || mergers.some(({ served }) => !served)) return [];
     const masters = await store.listMasters();
     const known = appearedMs;
     appearedMs = new Map(masters.map(({ id }) => [id, known ? (known.get(id) ?? Date.now()) : 0]));
     // A merger that restarted has forgotten its requests.
-    const startedMs = Math.max(...mergers.map(({ requests }) => requests?.since_ms ?? 0));
-    const requests = mergers.flatMap((merger) => merger.requests?.last ?? []);
+    const startedMs = Math.max(...mergers.map(({ served }) => served?.since_ms ?? 0));
+    const requests = mergers.flatMap((merger) => merger.served?.last ?? []);
     const byMaster = Map.groupBy(requests, ({ master }) => master);
     const findings: Finding[] = [];
     for (const [master, atMs] of appearedMs) {
@@ -37,8 +37,8 @@ export function watchSilentMasters(store: Store, limitMs: number): (vitals: Hear
 }
 
 function describeSilence(master: string, sinceMs: number): Finding {
-  const title = `The master ${master} has asked for no pillar since ${viewTime(sinceMs)}`;
+  const title = `The master ${master} has got no pillar since ${viewTime(sinceMs)}`;
   const detail =
-    'If Salt has lost the module, its minions run without their pillars. On the master, "salt-run pillar.show_pillar MINION" must show "bridge: ok". If the master is only quiet, raise MASTER_SILENCE_S.';
+    'It has stopped asking, or is refused. If Salt has lost the module, its minions run without their pillars. Try "salt-run pillar.show_pillar MINION" on the master, and read the log of pillar-merger. If the master is only quiet, raise MASTER_SILENCE_S.';
   return { check: 'silent_master', about: master, problem: { urgency: 'soon', title, detail } };
 }
