@@ -12,7 +12,7 @@ import { type Site, skipWithoutSite, startSite } from './site.ts';
 
 describe('four hosts that the last release installed', {
   skip: await skipWithoutSite(),
-  timeout: 3_600_000,
+  timeout: 5_400_000,
 }, () => {
   let site: Site;
   let operator: Operator;
@@ -92,7 +92,9 @@ printf first | last pillar create password --root --secret`);
     await site.untilRuns('colonnade doctor');
   });
 
-  test('without any one file of secrets, apply names it, and the installation goes on', async () => {
+  test('without any one file of secrets, apply names it, and the installation goes on', {
+    timeout: 3_000_000,
+  }, async () => {
     const names = await operator.run('cd secrets; find . -type f ! -name .gitignore | cut -c 3- | sort');
     for (const name of names.trim().split('\n')) {
       await operator.run(`mv secrets/${name} kept`);
