@@ -14,7 +14,7 @@ import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
 /** One master for each test of `trees/test_trees.py` that writes its own tree. */
-const WRITTEN_TREES = 3;
+const WRITTEN_TREES = 4;
 
 test('exported trees are right for new minions, and fit what the last release exported', {
   skip: await reasonToSkip(),

@@ -208,6 +208,14 @@ class Secrets(unittest.TestCase):
         outline = {"pw": {"!secret": LONG}, "args": {"!secret": f"-p{LONG}"}, "host": "db"}
         self.assertEqual(content(marked({"pw": LONG, "args": f"-p{LONG}", "host": "db"})), {"outline": outline})
 
+    def test_no_reference_stands_for_a_decrypted_value(self):
+        record = {"tgt_type": "collection", "collection_id": "web", "name": "x"}
+        value = {"dsn": {"!text": "${colonnade:host} opened"}, "dsn2": {"!ref": "colonnade:host"}}
+        pillar = Pillar({**record, "value": value}, Stored())
+        estate = types.SimpleNamespace(encrypted=set(), decrypted={field_id(("x", "dsn"), "web1 opened")})
+        pillar.mark(estate, types.SimpleNamespace(secrets=(), plain=(), restructure=False), False)
+        self.assertEqual(pillar.secret_references(), {("x", "dsn")})
+
     def test_a_value_without_markers_keeps_its_keys(self):
         self.assertEqual(content(marked({"!a": 1, "pw": "p"}, plain=["x"])), {"value": {"!a": 1, "pw": "p"}})
 

@@ -18,6 +18,7 @@ _TEXTS = (
     "{{ opts['id'] | upper }}",
     "{{ grains.id | length }}",
     "{{ grains.area }}",
+    "{{ {'north': 'n', 'south': 'n', 'west': 'w'}[grains.area] }}",
     "{{ salt['grains.get']('rack') }}",
     "{{ grains.get('roles', []) | json }}",
     "{{ salt['grains.filter_by']({'Debian': 'apt', 'Rocky': 'dnf', 'default': 'none'}, grain='os') }}",

@@ -8,6 +8,7 @@ import sys
 import unittest
 
 import generate
+from colonnade_salt.lib.export.values import leaves
 from master import Master
 
 SETTINGS = json.load(sys.stdin)
@@ -42,7 +43,9 @@ def warned_paths(warnings, grains):
 
 
 def is_warned(path, warned):
-    return any(all("*" in pair or pair[0] == pair[1] for pair in zip(path, one, strict=False)) for one in warned)
+    """A warning of one key excuses no more than that key and its place among the others."""
+    above = (one for one in warned if len(one) <= len(path))
+    return any(all("*" in pair or pair[0] == pair[1] for pair in zip(path, one, strict=False)) for one in above)
 
 
 class Trees(unittest.TestCase):
@@ -58,7 +61,7 @@ class Trees(unittest.TestCase):
         self.assertEqual([":".join(path) for path in found], list(but))
 
     def test_a_new_minion_gets_what_the_files_give_or_the_export_has_named_the_key(self):
-        names = unwarned = 0
+        values = unwarned = 0
         for number in range(SETTINGS["trees"]):
             dice = random.Random(f"{SETTINGS['seed']} {number}")
             minions = dict(generate.minion(dice, at) for at in range(1, 5))
@@ -74,9 +77,10 @@ class Trees(unittest.TestCase):
                     wrong = [one for one in found if not is_warned(one, warned)]
                     tree = "".join(f"# {name}\n{text}" for name, text in files.items())
                     self.assertEqual(wrong, [], f"{minion} {grains}\n{minions}\n{tree}" + "\n".join(warnings))
-                    names += len(wanted)
-                    unwarned += sum(not is_warned([name], warned) for name in wanted)
-        self.assertGreater(unwarned, names / 4, "an export that warns of everything proves nothing")
+                    paths = [path for path, _ in leaves(wanted, ())]
+                    values += len(paths)
+                    unwarned += sum(not is_warned(path, warned) for path in paths)
+        self.assertGreater(unwarned, values / 8, "an export that warns of everything proves nothing")
 
     def test_a_value_follows_the_grain_or_the_name_that_its_file_reads(self):
         common = """
@@ -122,6 +126,42 @@ login: {user: {{ grains.host }}, password: of-{{ grains.host }}}
         self.assertEqual(stored["sls.01-common", "node"]["outline"], {**node, "workers": None})
         self.assertLessEqual({("jump", "tunnel"), ("salt_master", "orchestrate")}, stored.keys())
 
+    def test_a_secret_stays_secret_and_with_its_host(self):
+        files = {
+            "top.sls": "base: {'*': [app], 'db*': [area, serial, copied, part, disk]}",
+            "area.sls": "vpn: {{ {'north': 'of-north', 'south': 'of-south'}[grains.area] }}",
+            "serial.sls": "luks: {{ {'s-db': 'of-db1', 's-new': 'of-db2'}[grains.serial] }}",
+            "copied.sls": "tag: {{ grains.copy().serial }}\nlabel: {{ dict(grains).serial }}",
+            "part.sls": "site: {{ grains.serial[0] }}\nsmall: {{ grains.cpus < 64 }}",
+            "disk.sls": "disk: {{ {'s-db': 'ssd', 's-web': 'ssd'}[grains.serial] }}",
+            "app.sls": "app: {password: long-enough-one, run: -plong-enough-one {{ grains.id | upper }}, pin: PIN}",
+        }
+        by_id = {"app.sls": files["app.sls"].replace("PIN", "x{{ grains.id | length }}")}
+        minions = {"db1": {**NORTH, "serial": "s-db"}, "web1": {**NORTH, "serial": "s-web"}}
+        master = Master(SETTINGS, {**files, **by_id}, minions)
+        warnings = self.moved(master)["warnings"]
+        self.assertEqual(master.add("db2", {**SOUTH, "serial": "s-new"}).keys(), {"app", "disk"})
+        self.assertEqual(master.add("db3", NORTH)["vpn"], "of-north")
+        for warning in (
+            "if the grain area of a new minion is not one of north, check: vpn",
+            "serial reads the grain serial (inventory_grains lacks serial), so a new minion needs its own value for: "
+            "luks",
+            "disk fails for a made-up value of the grain serial, so for a new minion check: disk",
+        ):
+            self.assertIn(warning, warnings)
+        own = master.stored()["db1", "app"]
+        self.assertEqual(list(own["outline"]["run"]), ["!sealed"])
+
+        outline = {**own["outline"], "pin": {"!secret": "x3"}}
+        master.call("PUT", f"/pillars/{own['pid']}/outline", {"outline": outline}, headers={"If-Match": "*"})
+        by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": "web1", "name": "luks", "value": "mine"}
+        master.call("POST", "/pillars", by_hand)
+        master.write({"app.sls": files["app.sls"].replace("PIN", "x3")})
+        self.assertIn("luks is only in Colonnade", str(master.export(replace_secrets=True, restructure=True)))
+        stored = master.stored()
+        self.assertEqual(list(stored["sls.01-app", "app"]["outline"]["pin"]), ["!sealed"])
+        self.assertEqual(stored["web1", "luks"]["value"], "mine")
+
     def test_roles_that_the_top_file_lists_for_each_host_are_collections(self):
         top = """
 {% import_yaml 'hosts/' ~ grains.id ~ '.sls' as host %}
@@ -145,6 +185,7 @@ base:
         warnings = self.moved(master)["warnings"]
         advice = "the top file lists it for each minion, so you must add new minions to"
         self.assertIn(f"{advice}: sls.role.mail (postfix), sls.role.web (nginx)", warnings)
+        self.assertIn("the top file fails for a made-up id, so check that new minions may join", str(warnings))
         stored = master.stored()
         shared = [("sls.01-common", "ssh"), ("sls.role.mail", "postfix"), ("sls.role.web", "nginx")]
         rest = [("order.ssh.mail-a50f9b", "ssh"), ("same.roles.web1-f90539", "roles"), ("00-merge", "colonnade_merge")]

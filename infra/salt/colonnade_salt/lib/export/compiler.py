@@ -95,6 +95,14 @@ class WatchedGrains(dict):
         read_grains.update(self)
         return super().items()
 
+    def values(self):
+        read_grains.update(self)
+        return super().values()
+
+    def __iter__(self):
+        # With this method, dict(grains) and grains.copy() read each grain through __getitem__.
+        return super().__iter__()
+
 
 class Given(dict):
     """

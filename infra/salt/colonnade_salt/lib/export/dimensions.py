@@ -136,6 +136,20 @@ def altered(value):
     return text if text != value else MADE_UP
 
 
+def remote(value, is_high):
+    """Like ``altered``, but no digit or letter of a text stays, and a number is far higher or lower."""
+    if isinstance(value, dict):
+        return {key: remote(item, is_high) for key, item in value.items()}
+    if isinstance(value, list):
+        return [remote(item, is_high) for item in value]
+    if isinstance(value, str):
+        digits = re.sub(r"\d", lambda digit: "2" if digit[0] == "1" else "1", value)
+        return re.sub(r"[A-Za-z]", lambda letter: "b" if letter[0] in "aA" else "a", digits)
+    if type(value) in (int, float):
+        return abs(value) * 1000 + 1000 if is_high else min(value, 1)
+    return value
+
+
 def set_grain(grains, path, value):
     """None removes it. Inner mappings are copied, so a shallow copy of the grains is enough."""
     for key in path[:-1]:

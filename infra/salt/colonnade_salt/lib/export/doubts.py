@@ -9,8 +9,6 @@ from .proof import ID, STRANGERS
 from .sharing import choices_of
 from .values import text_of
 
-_ONLY_KNOWN_IDS = "these files fail for a made-up id, so only the ids of today's minions were tried"
-
 
 def find_doubts(layers, top_proof, plan, sent, whole_secrets):
     """The keys or other subjects by the text of their warning. No key inside the whole secrets is named."""
@@ -21,7 +19,8 @@ def find_doubts(layers, top_proof, plan, sent, whole_secrets):
         for text in _of_grains(top_proof, text_of(layer.file)) if "names" in top_proof else ():
             found.setdefault(text, set()).update(_keys(names_of(layer)))
     if set(top_proof.get("ids") or ()).isdisjoint(STRANGERS):
-        found.setdefault(_ONLY_KNOWN_IDS, set()).add("top")
+        text = "the top file fails for a made-up id, so check that new minions may join"
+        found[text] = [one for layer in layers if layer.rule for one in _collections(layer, plan)]
     for first, second in itertools.combinations([one for one in layers if one.file in plan.of_file], 2):
         if first.is_templated and first.file in second.included:
             found[f"{second.label} includes {first.label}, which a new minion may lack"] = _keys(names_of(first))
@@ -50,13 +49,14 @@ def _of_layer(layer, plan, sent, whole_secrets):
         yield f"{layer.label} renders for no other id, so a new minion needs its own value for", keys
         return
     if layer.file in plan.of_file and not layer.rule:
-        ids = [f"{one.id} ({', '.join(_keys(one.pillars))})" for one in plan.of_file[layer.file]]
-        yield f"{layer.why}, so you must add new minions to", ids
+        yield f"{layer.why}, so you must add new minions to", _collections(layer, plan)
     if unused := plan.unused.get(layer.file):
         text = "these files are exported only for the grains of today's members, so for other grains check"
         yield text, [f"{layer.label} ({', '.join(sorted(_keys(unused)))})"]
     if set(layer.proof["ids"]).isdisjoint(STRANGERS):
-        yield _ONLY_KNOWN_IDS, [layer.label]
+        yield f"{layer.label} fails for a made-up id, so for a new minion check", keys
+    for grain in layer.proof["only_known"]:
+        yield f"{layer.label} fails for a made-up value of the grain {grain}, so for a new minion check", keys
     if untried := layer.proof["untried"]:
         text = f"{layer.label} reads {', '.join(untried)}, and not all their combinations were tried, so check"
         yield text, keys
@@ -66,6 +66,10 @@ def _of_layer(layer, plan, sent, whole_secrets):
         yield _why_own(layer, name, sent), [write_path((write_key(name), *path)) for path in paths]
         for text in _of_grains(layer.proof, name):
             yield text, _keys([name])
+
+
+def _collections(layer, plan):
+    return [f"{one.id} ({', '.join(_keys(one.pillars))})" for one in plan.of_file.get(layer.file, ())]
 
 
 def _why_own(layer, name, sent):

@@ -1,11 +1,13 @@
 """What earlier exports have made, and what becomes of it."""
 
+import dataclasses
 import re
 
 from ..api import ApiError, call_api
 from ..fleet import counted
 from .plan import MERGE_OPTIONS
 from .stored import Stored, list_all, read_stored
+from .values import keys_of
 
 
 class Earlier:
@@ -28,7 +30,9 @@ class Earlier:
         minions = list_all(options, token, f"/masters/{master}/minions")
         self._named = {one["id"]: one["collections"] for one in minions}
         self.pillars = read_stored(options, token, {f"{master}.00-shared", *self.collections}, pillars_of_files)
-        self._leaving_of = None, {}
+        self._leaving_of, self._of_files, self._sealed = (None, {}), pillars_of_files, {}
+        for (_, name), stored in self.pillars.items():
+            self._sealed.setdefault(name, set()).update(map(keys_of, stored.secret))
 
     def named(self, plan, minion):
         """The collections that are to name the minion. Those that somebody added stay, and win."""
@@ -37,11 +41,13 @@ class Earlier:
 
     def stored(self, plan, scope, name):
         """What a planned pillar must fit. A value that moves to another scope takes its secrecy along."""
-        if found := self.pillars.get((scope, name)):
-            return found
-        before = [stored for _, stored in self._leaving(plan).get(name, ())]
-        secret = {path: marker for stored in before for path, marker in stored.secret.items()}
-        return Stored(not self._restructure and any(stored.is_whole_secret for stored in before), secret=secret)
+        if not (found := self.pillars.get((scope, name))):
+            before = [stored for _, stored in self._leaving(plan).get(name, ())]
+            secret = {path: marker for stored in before for path, marker in stored.secret.items()}
+            found = Stored(not self._restructure and any(stored.is_whole_secret for stored in before), secret=secret)
+        # A single field can move too, while its pillar stays.
+        elsewhere = self._sealed.get(name, set()) - set(map(keys_of, found.plain))
+        return dataclasses.replace(found, secret={**{path: {} for path in elsewhere}, **found.secret})
 
     def retiring_records(self, plan):
         """The records that end what the plan replaces, in the moment of the import."""
@@ -102,8 +108,10 @@ class Earlier:
         return self._leaving_of[1]
 
     def _stale(self, plan):
-        """Pairs of a name and a pillar that would still reach a minion."""
+        """Pairs of a name and a pillar that would still reach a minion. A name that no file gives it is its own."""
         found = ((name, *place) for name, places in self._leaving(plan).items() for place in places)
         return [
-            (name, stored) for name, (kind, scope), stored in found if kind == "minion" or scope in plan.collections
+            (name, stored)
+            for name, (kind, scope), stored in found
+            if (name in (MERGE_OPTIONS, *self._of_files[scope]) if kind == "minion" else scope in plan.collections)
         ]

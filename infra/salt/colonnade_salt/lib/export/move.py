@@ -21,7 +21,7 @@ from .layers import find_layers, task_of, top_task
 from .plan import Plan
 from .render import find_minions, read_hosts, render_master, render_minions, run_proofs
 from .rules import grains_in
-from .secret_fields import Pillar
+from .secret_fields import Pillar, secret_texts
 from .shared_secrets import share_secrets
 from .stored import scope_of
 from .targets import keep_targets
@@ -162,11 +162,15 @@ def _plan(opts, options, estate, layers, earlier, choices):
         else:
             plan.add_layers(layers)
         records = list(_records(estate, plan, options, earlier))
-        pillars = {}
+        pillars, known = {}, {}
+        for one in plan.collections.values():
+            for name, value in one.pillars.items():
+                known.setdefault(name, set()).update(secret_texts(value, name, estate.decrypted))
         for line, record in enumerate(records, 1):
             if record["kind"] == "pillar":
                 pillars[line] = pillar = Pillar(record, earlier.stored(plan, scope_of(record), record["name"]))
-                pillar.mark(estate, choices, plan.strategies.get(pillar.name) == "deep_unique")
+                joins_lists = plan.strategies.get(pillar.name) == "deep_unique"
+                pillar.mark(estate, choices, joins_lists, known.get(pillar.name, ()))
         clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
         if clashes <= unreferred:
             return plan, records, pillars, doubts

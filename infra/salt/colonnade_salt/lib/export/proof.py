@@ -9,7 +9,7 @@ import json
 import math
 
 from ..inventory import as_list
-from .dimensions import MADE_UP, OTHER, Dimension, altered, dimensions_of, other_values, set_grain
+from .dimensions import MADE_UP, OTHER, Dimension, altered, dimensions_of, other_values, remote, set_grain
 from .rules import grain_at, holds
 from .values import host_of, text_of
 
@@ -61,13 +61,15 @@ class Prover:
         self._fields = {name: found for name, found in survey["fields"].items() if name not in (ID, *self._names)}
         self._read, self._compared, self._choices, self._rendered = set(), {}, {}, {}
         self._swaps, self._causes, self._unseen, self._ids = {}, {}, {}, None
+        self._lookups, self._only_known = set(), set()
 
     def prove(self):
         """
         The proof. ``values``: those of the task's minion, or None. ``names``: see ``_cells``.
 
         ``causes``: for each name, the grains that change it and that no rule can use. ``unseen``: the same for grains
-        that no minion has. ``ids``: the other ids for which the file renders.
+        that no minion has. ``ids``: the other ids for which the file renders. ``only_known``: the grains that no
+        rule can use, and for which the file fails with a made-up value.
         """
         values = self._at({})
         if values is None or self._task["is_own"]:
@@ -85,6 +87,7 @@ class Prover:
             "causes": {name: sorted(found) for name, found in self._causes.items()},
             "unseen": {name: sorted(found) for name, found in self._unseen.items()},
             "ids": self._ids,
+            "only_known": sorted(self._only_known),
             "reads_grains": bool(self._read),
         }
 
@@ -168,12 +171,17 @@ class Prover:
         """For each name, the dimensions that changed it while all others stayed."""
         results = [(point, values) for point in points if (values := self._at(point)) is not None]
         found = {name: [] for _, values in results for name in values}
+        failed = [point for point in points if self._at(point) is None]
         for dimension in self._choices:
             lines = {}
             for point, values in results:
                 lines.setdefault(frozenset({**point, dimension: ""}.items()), []).append(values)
+            # A file that fails for an unknown value looks the grain up. Any of its names may hold what it finds.
+            unknown = (point for point in failed if point.get(dimension) == OTHER)
+            if is_lookup := any(frozenset({**point, dimension: ""}.items()) in lines for point in unknown):
+                self._lookups.add(dimension)
             for name, some in found.items():
-                if any(len({values.get(name) for values in line}) > 1 for line in lines.values()):
+                if is_lookup or any(len({values.get(name) for values in line}) > 1 for line in lines.values()):
                     some.append(dimension)
         for name, some in found.items():
             self._causes[name] = {one.label for one in some if not self._is_ruled(one)}
@@ -221,6 +229,7 @@ class Prover:
             self._ids = list(works) or [one for one in self._task["donors"] if self._as(one, grains) is not None]
         found = [(ID, minion, self._as(minion, grains)) for minion in self._ids]
         found.extend((cause, self._id, self._as(self._id, other)) for cause, other in self._lookalikes(point, read))
+        found.extend((name, self._id, {}) for name in self._without_alternative(grains, read))
         personal = sorted(read - {ID, *self._names, *self._fields, *(one.label for one in self._choices)})
         if swaps := {name: self._swaps[name] for name in personal if self._swaps.get(name) is not None}:
             found.append((None, self._id, self._as(self._id, {**grains, **swaps})))
@@ -240,6 +249,16 @@ class Prover:
                     self._swaps[name] = value
         return (one for one in found if one[2] is not None)
 
+    def _without_alternative(self, grains, read):
+        """Yield the grains that no rule can use, and with no other value of which the file renders."""
+        for name in sorted((read - {ID, *self._names, *self._fields}) & grains.keys()):
+            if self._as(self._id, {**grains, name: altered(grains[name])}) is None:
+                others = (one for one in [self._grains.get(name), *self._alternatives(name)] if one != grains[name])
+                if any(self._as(self._id, {**grains, name: one}) is not None for one in others if one is not None):
+                    self._only_known.add(name)
+                else:
+                    yield name
+
     def _lookalikes(self, point, read):
         """Yield causes and grains that make the same choices: with another unknown value, or more items in a list."""
         if OTHER in point.values():
@@ -258,6 +277,7 @@ class Prover:
         own = self._grains.get(name)
         compared = [json.loads(text) for text in sorted(self._compared.get((name,), ()))]
         values = [*self._survey["samples"].get(name, ()), altered(own)]
+        values += [remote(own, True), remote(own, False)]
         values += [[*as_list(own), one] for one in compared] + [[], compared] if self._is_list(name) else compared
         return [value for value in {repr(value): value for value in values}.values() if value != own]
 
@@ -275,6 +295,8 @@ class Prover:
             if (values := self._at(point)) is not None:
                 pairs = samples[name].get(_outcome(values, name, point, dimensions), [(self._id, values.get(name))])
                 cells.setdefault(tuple(point[one] for one in ruled), {}).update(dict.fromkeys(pairs))
+        for point in grid if self._lookups.intersection(ruled) else ():
+            cells.setdefault(tuple(point[one] for one in ruled), [(self._id, None)])
         return {"dimensions": ruled, "cells": [(choices, list(pairs)) for choices, pairs in cells.items()]}
 
 

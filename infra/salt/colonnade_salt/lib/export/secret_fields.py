@@ -25,8 +25,12 @@ class Pillar:
         self.reasons, self.problems = set(), []
         self._record, self._outline, self._root = record, record["value"], (write_key(self.name),)
 
-    def mark(self, estate, choices, joins_lists):
-        """Find the secrets. ``joins_lists``: Colonnade merges this name with ``deep_unique``."""
+    def mark(self, estate, choices, joins_lists, known=()):
+        """
+        Find the secrets. ``joins_lists``: Colonnade merges this name with ``deep_unique``.
+
+        ``known``: the secret texts that collections hold under this name.
+        """
         if self.name == MERGE_OPTIONS:
             return
         may_open = choices.restructure and self.stored.is_whole_secret and is_plain(self._outline)
@@ -41,6 +45,7 @@ class Pillar:
             self._mark_whole("it is a whole secret in the estate")
         else:
             self._mark_fields(estate.decrypted)
+            self._mark_copies({*known, *_long_texts(self.fields.values())})
             if joins_lists and any(path != keys_of(path) for path in self.fields):
                 # A merge cannot tell that two secret fields are equal, so it would keep both items.
                 self._mark_whole("pillar_merge_lists joins its lists, which have secrets")
@@ -87,7 +92,7 @@ class Pillar:
         sealed = set(map(keys_of, self.stored.secret))
         readable = {field_id(*field) for field in self.stored.plain.items() if keys_of(field[0]) in sealed}
         for path, scalar in leaves(self._outline, self._root):
-            if field_id(path, scalar) in decrypted:
+            if field_id(path, scalar) in decrypted or (is_reference(scalar) and _has_path(decrypted, path)):
                 self.reasons.add(f"{write_path(keys_of(path))} is encrypted")
             elif path in suspects:
                 self.reasons.add(f"{write_path(suspects[path])} looks like a secret")
@@ -96,11 +101,9 @@ class Pillar:
             else:
                 continue
             self.fields[path] = scalar
-        self._mark_copies()
 
-    def _mark_copies(self):
-        """A template may have put a secret into a command line. Shorter texts may be equal by chance."""
-        texts = {one for one in self.fields.values() if isinstance(one, str) and len(one) >= 12}
+    def _mark_copies(self, texts):
+        """A template may have put a secret into a command line."""
         for path, scalar in leaves(self._outline, self._root):
             if path not in self.fields and any(text in _text_in(scalar) for text in texts):
                 self.reasons.add(f"{write_path(keys_of(path))} contains a secret")
@@ -122,6 +125,25 @@ class Pillar:
         words = ["colonnade", "pillar", "seal", self.name, f"--{kind}", scope]
         words += ["--master", self._record["master"]] if kind == "minion" else []
         return shlex.join(words + (["--field", write_path(path[1:])] if path[1:] else []))
+
+
+def secret_texts(outline, name, decrypted):
+    """The texts in this pillar that no readable field may contain."""
+    root = (write_key(name),)
+    suspects = dict(find_secrets(outline, root))
+    fields = (field for field in leaves(outline, root) if field[0] in suspects or field_id(*field) in decrypted)
+    return _long_texts(scalar for _, scalar in fields)
+
+
+def _long_texts(scalars):
+    """Shorter texts may be equal by chance."""
+    return {one for one in scalars if isinstance(one, str) and len(one) >= 12}
+
+
+def _has_path(field_ids, path):
+    """A reference has another text than each value that it stands for, so only its path can tell."""
+    start = field_id(path, None).removesuffix("null]")
+    return any(one.startswith(start) for one in field_ids)
 
 
 def _text_in(scalar):
