@@ -11,6 +11,7 @@ from colonnade_salt.lib.export.dimensions import survey_grains
 from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.facts import filled, generalise
 from colonnade_salt.lib.export.layers import find_layers, task_of, top_task
+from colonnade_salt.lib.export.numbering import find_numbers, number
 from colonnade_salt.lib.export.plan import Plan
 from colonnade_salt.lib.export.proof import Prover
 from colonnade_salt.lib.export.secret_fields import Pillar
@@ -260,3 +261,20 @@ class Secrets(unittest.TestCase):
         self.assertEqual(names(refers, SHARED), ["shared/x/pw-2", "shared/x/pw"])
         self.assertEqual(names(None, SHARED), ["shared/x/pw-2", "shared/x/pw-3"])
         self.assertEqual(names(refers, DB), ["shared/x/pw-2", "shared/x/pw-3"])
+
+
+class Numbers(unittest.TestCase):
+    def test_a_file_keeps_its_number_unless_it_changes_places(self):
+        earlier = find_numbers({"a", "b", "b.c", "d"}, ["01-a.os-debian", "02-b", "03-b.c", "04-gone", "role.d"])
+        self.assertEqual(earlier, {"a": "01", "b": "02", "b.c": "03"})
+        self.assertEqual(number(["x", "a", "y", "b", "b.c", "z"], earlier), ["001", "01", "011", "02", "03", "04"])
+        self.assertEqual(number(["b.c", "a", "b"], earlier), ["001", "01", "02"])
+
+    def test_ids_always_sort_like_the_top_file(self):
+        dice, files, earlier = random.Random(1), [], {"a": "00", "b": "01", "c": "010"}
+        for step in range(200):
+            new = files.pop(dice.randrange(len(files))) if step % 5 == 4 else "abc"[step:][:1] or f"f{step}"
+            files.insert(dice.randrange(len(files) + 1), new)
+            earlier = dict(zip(files, number(files, earlier), strict=True))
+            ids = [f"{digits}-{file}" for file, digits in earlier.items()]
+            self.assertEqual(ids, sorted(ids))

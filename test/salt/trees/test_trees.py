@@ -183,7 +183,7 @@ base:
         }
         master = Master(SETTINGS, files, dict.fromkeys(roles, NORTH))
         warnings = self.moved(master)["warnings"]
-        advice = "the top file lists it for each minion, so you must add new minions to"
+        advice = "the top file lists a file for each minion, so you must add new minions to"
         self.assertIn(f"{advice}: sls.role.mail (postfix), sls.role.web (nginx)", warnings)
         self.assertIn("the top file fails for a made-up id, so check that new minions may join", str(warnings))
         stored = master.stored()
@@ -201,6 +201,14 @@ base:
         self.moved(master)
         del named["collections"][1]
         self.assertEqual(master.call("GET", f"/masters/{master.id}/minions/mail")["collections"], named["collections"])
+
+        by_hand = {"tgt_type": "collection", "collection_id": f"{master.id}.sls.01-common", "name": "dsn", "value": 1}
+        master.call("POST", "/pillars", by_hand)
+        master.write({"top.sls": top.replace("[common]", "[first, common]"), "first.sls": "first: 1"})
+        self.assertIn("dsn is only in Colonnade", str(master.export()))
+        self.assertEqual(master.add("web4", NORTH).keys(), {"first", "ssh", "dsn"})
+        master.write({"top.sls": top.replace("[common]", "[first]")})
+        self.assertRegex(master.export()["problems"][0], "^minions would lose dsn in .*sls.01-common")
 
     def test_an_estate_of_the_last_release_keeps_its_structure_unless_one_asks(self):
         files = {

@@ -83,7 +83,9 @@ def _why_own(layer, name, sent):
     sources += [f"the grain{'s' * (len(grains) > 1)} {', '.join(grains)}"] * bool(grains)
     unsent = [one for one in grains if one.partition(":")[0] not in sent]
     advice = f" (inventory_grains lacks {', '.join(unsent)})" if unsent else ""
-    return f"{layer.label} reads {' and '.join(sources)}{advice}, so a new minion needs its own value for"
+    # The causes are those of the whole name, so a path may depend only on a grain that rules can use.
+    unless = f", unless a rule by {' or '.join(dict.fromkeys(dimensions))} gives it," if dimensions else ""
+    return f"{layer.label} reads {' and '.join(sources)}{advice}, so{unless} a new minion needs its own value for"
 
 
 def _of_grains(proof, name):

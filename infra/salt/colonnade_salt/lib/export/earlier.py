@@ -14,7 +14,8 @@ class Earlier:
     """
     The master's exported ``collections`` by id, and the ``pillars`` of these and of the minions by scope and name.
 
-    ``of_targets``: the collections to keep, from an export that made one for each target. Raises ``ApiError``.
+    ``ruled``: the ids of those with a rule. ``of_targets``: the collections to keep, from an export that made one
+    for each target. Raises ``ApiError``.
     """
 
     def __init__(self, options, token, pillars_of_files, restructure):
@@ -26,6 +27,7 @@ class Earlier:
         found = {one["id"]: one for one in list_all(options, token, "/collections")}
         self.collections = {key: one for key, one in found.items() if key.startswith(prefixes) or of_target.match(key)}
         ruled = [one for one in self.collections.values() if one.get("rule")]
+        self.ruled = [one["id"] for one in ruled]
         self.of_targets = [] if restructure else [one for one in ruled if of_target.match(one["id"])]
         minions = list_all(options, token, f"/masters/{master}/minions")
         self._named = {one["id"]: one["collections"] for one in minions}
@@ -65,9 +67,10 @@ class Earlier:
         opened = {one.name for one in pillars if one.name in was_whole and not one.is_whole and not one.is_one_secret}
         stale = "are deleted" if self._restructure else "stay in effect, unless restructure=True deletes them"
         return {
-            "these collections lose their rules and exported members, so you can delete them": [
+            "these collections lose their rules and exported members; to remove one, delete its pillars first": [
                 one["id"] for one in self._retired(plan)
             ],
+            "minions lose these pillars, which the files do not give": self._lost(plan) if self._restructure else (),
             f"pillars with these names are no longer needed in their scopes, and {stale}": {
                 name for name, _ in self._stale(plan)
             },
@@ -75,6 +78,12 @@ class Earlier:
                 opened if self._restructure else ()
             ),
         }
+
+    def problems(self, plan):
+        """Somebody may have added these pillars, or removed their file because it has moved."""
+        advice = "move it to a collection of your own, bring its file back, or let it go with restructure=True"
+        lost = () if self._restructure else self._lost(plan)
+        return [f"minions would lose {one}, which the files do not give: {advice}" for one in lost]
 
     def finish(self, plan, pillars):
         """After the import, do what an import cannot. Raises ``ApiError``."""
@@ -94,6 +103,11 @@ class Earlier:
         named = {one for ids in self._named.values() for one in ids}
         unplanned = (one for one in self.collections.values() if one["id"] not in plan.collections)
         return [one for one in unplanned if not self.of_targets and (one.get("rule") or one["id"] in named)]
+
+    def _lost(self, plan):
+        retired = {("collection", one["id"]) for one in self._retired(plan)}
+        lost = ((scope, name) for scope, name in self.pillars if scope in retired and name not in self._given)
+        return sorted(f"{name} in {scope[1]}" for scope, name in lost)
 
     def _leaving(self, plan):
         """By name, the scopes and pillars that the files' values leave. Other names are somebody's own."""

@@ -109,7 +109,7 @@ def _in_order(estate, top_proof):
 
 
 def _find_rule(layer, estate, proof, members, nodegroups):
-    layer.is_templated, layer.why = True, "the top file lists it for each minion"
+    layer.is_templated, layer.why = True, "the top file lists a file for each minion"
     if "names" not in proof:
         return
     name = text_of(layer.file)

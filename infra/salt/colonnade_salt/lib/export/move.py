@@ -99,6 +99,7 @@ def export_estate(opts, token_file, **arguments):
     problems = [f"{_describe(records[line - 1])}: {one}" for line, found in sorted(by_line.items()) for one in found]
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
+    problems.extend(earlier.problems(plan))
     if problems:
         return {**report, **_failed("Nothing was imported.", problems)}
     if not choices.apply:
@@ -160,7 +161,7 @@ def _plan(opts, options, estate, layers, earlier, choices):
         if earlier.of_targets:
             doubts = keep_targets(plan, estate, layers, earlier)
         else:
-            plan.add_layers(layers)
+            plan.add_layers(layers, earlier.ruled)
         records = list(_records(estate, plan, options, earlier))
         pillars, known = {}, {}
         for one in plan.collections.values():

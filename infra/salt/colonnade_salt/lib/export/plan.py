@@ -14,6 +14,7 @@ import json
 from ..outline import is_marker, write_key
 from . import rules
 from .facts import filled, generalise
+from .numbering import find_numbers, number
 from .sharing import find_shares, with_base
 from .values import difference, host_of, is_mapping, keys_to_order, leaves, merge, merge_all, slug, text_of
 
@@ -48,12 +49,14 @@ class Plan:
         self._estate, self._unreferred = estate, unreferred
         self._joined = {minion: [] for minion in estate.pillars}
 
-    def add_layers(self, layers):
-        """Make the collections of the files, and complete each minion's pillar."""
-        ruled = [layer.file for layer in layers if layer.rule and not layer.is_own]
+    def add_layers(self, layers, earlier_ids=()):
+        """Make the collections of the files, and complete each minion's pillar. A file keeps its earlier id."""
+        prefix, slugs = f"{self.master}.sls.", {layer: slug(layer.label, ".", 48) for layer in layers}
+        ruled = {layer: slugs[layer] for layer in layers if layer.rule and not layer.is_own}
+        earlier = find_numbers(set(ruled.values()), [one.removeprefix(prefix) for one in earlier_ids])
+        numbers = dict(zip(ruled, number(list(ruled.values()), earlier), strict=True))
         for layer in layers:
-            number = f"{ruled.index(layer.file) + 1:0{max(2, len(str(len(ruled))))}}-" if layer.file in ruled else ""
-            self._add_layer(layer, f"{self.master}.sls.{number}{slug(layer.label, '.', 48)}")
+            self._add_layer(layer, prefix + (f"{numbers[layer]}-" if layer in ruled else "") + slugs[layer])
         self._fold_if_crowded()
         self.sort_memberships()
         self._add_orders(self.complete(may_order=True))

@@ -1,0 +1,41 @@
+"""
+The numbers in the ids of collections, which keep them in the order of the top file.
+
+Ids are compared as texts, so numbers sort like the digits after a decimal point: 015 lies between 01 and 02.
+"""
+
+import difflib
+import itertools
+import re
+
+
+def find_numbers(slugs, ids):
+    """The number that each of these files has in the earlier ids, such as ``01-users.os-debian``."""
+    found = {}
+    for one in sorted(ids, key=len):
+        if match := re.fullmatch(r"(\d+)-(.*)", one):
+            # The rest of an id may be a variant of the file, or the file of a folder with that name.
+            fitting = (slug for slug in slugs if f"{match[2]}.".startswith(f"{slug}."))
+            found.setdefault(max(fitting, key=len, default=None), match[1])
+    found.pop(None, None)
+    return found
+
+
+def number(slugs, earlier):
+    """A rising number for each file. Files that are still in their earlier order keep their numbers."""
+    # No number lies between 01 and 010, or below 00.
+    before = sorted({digits.rstrip("0"): (digits, slug) for slug, digits in earlier.items() if int(digits)}.values())
+    matcher = difflib.SequenceMatcher(None, [slug for _, slug in before], slugs, autojunk=False)
+    numbers = []
+    for old, new, size in matcher.get_matching_blocks():
+        kept = [digits for digits, _ in before[old : old + size]]
+        numbers += _between(numbers[-1] if numbers else "0", kept[0] if kept else None, new - len(numbers)) + kept
+    return numbers
+
+
+def _between(low, high, count):
+    """The shortest numbers above ``low`` and below ``high``, which is None at the end."""
+    for width in itertools.count(max(2, len(low), len(high or ""))):
+        first = int(low.ljust(width, "0")) + 1
+        if first + count <= (int(high.ljust(width, "0")) if high else 10**width):
+            return [f"{one:0{width}}" for one in range(first, first + count)]
