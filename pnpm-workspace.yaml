@@ -25,6 +25,7 @@ catalog:
   lru-cache: 11.6.6
   micro-key-producer: 0.8.6
   mongodb: 7.9.0
+  openid-client: 6.9.1
   pino: 10.4.0
   prom-client: 15.1.3
   reflect-metadata: 0.2.2

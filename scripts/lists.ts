@@ -37,12 +37,12 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
       name.endsWith('Routes'),
     );
     return textOf([
-      "import type { Route } from '../http/route.ts';",
+      "import type { OpenRoute, Route } from '../http/route.ts';",
       "import type { Parts } from './parts.ts';",
       ...imports,
       '',
       '/** The route of every operation. */',
-      'export const allRoutes = (parts: Parts): readonly Route[] => [',
+      'export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [',
       ...names.map((name) => `  ...${name}(parts),`),
       '];',
     ]);

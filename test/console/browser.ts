@@ -62,6 +62,7 @@ export async function openTab(browser: Browser, url: string) {
     },
     async signIn(token: string, screen = '') {
       await page.goto('about:blank');
+      await page.context().clearCookies();
       await page.goto(`${url}/console/#/${screen}`);
       await page.getByLabel('API token').fill(token);
       await button('Sign in').click();

@@ -577,7 +577,8 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       await end();
       assert.ok(!(await page.content()).includes(SECRET));
     }
-    assert.deepEqual(await page.context().storageState({ indexedDB: true }), { cookies: [], origins: [] });
+    const { cookies, origins } = await page.context().storageState({ indexedDB: true });
+    assert.deepEqual([cookies.map(({ httpOnly }) => httpOnly), origins], [[true], []]);
     assert.equal(await page.evaluate('sessionStorage.length'), 0);
     await waitFor(
       'the records',
@@ -592,6 +593,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     const logs = await Promise.all(files.map((file) => readFile(file, 'utf8')));
     const traces = [
       ...logs,
+      ...cookies.map(({ value }) => value),
       ...tab.addresses.filter((address) => address !== link),
       await page.content(),
     ].join();

@@ -36,9 +36,12 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   method_not_allowed:
     'check that the address is that of pillar-api, and that it is not older than this command',
   unsupported_media_type: undefined,
-  unauthorized: ofApi('use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'),
+  unauthorized: ({ message }, { isOfApi }) =>
+    isOfApi && !message.includes(' /sign-in')
+      ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
+      : undefined,
   forbidden({ message }, { isOfApi }) {
-    if (!isOfApi) return undefined;
+    if (!isOfApi || message.includes(' /sign-in')) return undefined;
     return /needs an API token/u.test(message)
       ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';

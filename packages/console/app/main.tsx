@@ -1,9 +1,9 @@
 import { render } from 'preact';
 import { followChanges } from './api/live.ts';
 import { App } from './frame/app.tsx';
-import { signInByLink } from './frame/sign-in.tsx';
+import { signInAtStart, signInByLink } from './frame/sign-in.tsx';
 
-await signInByLink();
+await signInAtStart();
 addEventListener('hashchange', signInByLink);
 followChanges();
 render(<App />, document.getElementById('app') as HTMLElement);

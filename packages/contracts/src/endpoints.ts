@@ -44,6 +44,7 @@ export const GRANT_ACTS = [
   'enrolment.make',
   'authority.create',
   'authority.rotate',
+  'sign-in.trade',
 ] as const;
 export type GrantAct = (typeof GRANT_ACTS)[number];
 

@@ -60,6 +60,16 @@ export const LIMITS = {
   oidcGroupChars: 512,
   /** Entries of `OIDC_ROLES_FILE`. */
   oidcGroupRoles: 1000,
+  /** Age of the ID token with which a person signs in. */
+  idTokenAgeMs: 600_000,
+  /** Requests to sign in from one address in a minute, for each process. */
+  signInsPerMinute: 120,
+  /** Sign-ins of one person, CI rule or API token at a time. */
+  signInsPerName: 100,
+  /** Sign-ins that crypto-kms holds. That of a person counts until it expires, also after its end. */
+  signIns: 3000,
+  /** Life of the sign-in for which the console trades an API token. */
+  tradedSignInMs: 8 * 3_600_000,
   /** Pillars that a workload gets in one answer. */
   ownPillarsBytes: 8 * 1024 * 1024,
   /** Characters of the token of a workload. */

@@ -20,7 +20,12 @@ const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> =
   'audit-sink': {},
   'hook-runner': {},
   'crypto-kms': { ...ADMIN_TOKEN, 'kms-root-key': 'root-key', 'kms-old-root-key': 'old-root-key' },
-  'pillar-api': { ...ADMIN_TOKEN, 'exchange-key': 'exchange-key', 'store-password': 'mongodb-pillar-api' },
+  'pillar-api': {
+    ...ADMIN_TOKEN,
+    'exchange-key': 'exchange-key',
+    'store-password': 'mongodb-pillar-api',
+    'oidc-client-secret': 'oidc-client-secret',
+  },
   'pillar-merger': { 'redis-password': 'redis-merger', 'store-password': 'mongodb-pillar-merger' },
 };
 

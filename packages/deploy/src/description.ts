@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, zSignInBlock } from '@colonnade/contracts';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
@@ -55,6 +55,7 @@ const zFields = z.strictObject({
     .prefault({}),
   exchange: z.stringbool('must be true or false').default(false),
   scale_on_backlog: z.stringbool('must be true or false').default(false),
+  sign_in: zSignInBlock.optional(),
   settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
 });
 

@@ -14,9 +14,9 @@ import { checkNatsVersion, checkStoring, copiesOf, listAllStreams } from './serv
 import { probe } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
 import { messageOf } from './text.ts';
+import { judgeTokenLives, type ListedToken } from './token-cap.ts';
 
 type Master = { id: string; token_ids: string[] };
-type Token = { name: string; created_at: string; expires_at: string | null };
 
 const DAY_MS = 86_400_000;
 const WARN_DAYS = 30;
@@ -98,14 +98,22 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
     ? `http://${addressesOf(site, 'pillar-api')[0]}`
     : await findApi(site);
   const masters = listApi<Master>(site, `${api}/masters`);
-  return await Promise.all([
+  let tokens: ListedToken[] | undefined;
+  const findings = await Promise.all([
     ...hostsOf(site, 'redis').map((host) =>
       look(`Redis users on ${host}`, async () =>
         checkRedisUsers(await masters, await listRedisUsers(site, host)),
       ),
     ),
-    look('tokens', async () => checkTokens(site, await masters, await listApi<Token>(site, `${api}/tokens`))),
+    look('tokens', async () => {
+      const registered = await masters;
+      tokens = await listApi<ListedToken>(site, `${api}/tokens`);
+      return checkTokens(site, registered, tokens);
+    }),
   ]);
+  const maxDays = site.description.sign_in?.max_token_days;
+  if (maxDays === undefined || tokens === undefined) return findings;
+  return [...findings, judgeTokenLives(tokens, maxDays, Date.now())];
 }
 
 function checkRedisUsers(masters: readonly Master[], users: readonly string[]): string {
@@ -120,14 +128,14 @@ function checkRedisUsers(masters: readonly Master[], users: readonly string[]): 
 function checkTokens(
   { secrets }: Installation,
   masters: readonly Master[],
-  tokens: readonly Token[],
+  tokens: readonly ListedToken[],
 ): string {
   const ending = tokens
     .filter(({ created_at, expires_at }) => {
       const left = expires_at === null ? WARN_DAYS : daysUntil(new Date(expires_at));
       return left >= 0 && left < WARN_DAYS && left - daysUntil(new Date(created_at)) > 2 * WARN_DAYS;
     })
-    .map(({ name }) => name);
+    .map(({ sub }) => sub);
   for (const { id, token_ids } of masters.filter((one) => secrets.has(`masters/${one.id}/token`))) {
     const [, claims = ''] = secrets.get(`masters/${id}/token`).split('.');
     const { jti, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());

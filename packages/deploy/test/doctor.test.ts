@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withDuration } from '../src/look.ts';
 import { judgeNatsVersion } from '../src/servers/nats.ts';
+import { judgeTokenLives } from '../src/token-cap.ts';
 
 test('a process that answers late is slow, and one that runs out of time may be', () => {
   const after = (ok: boolean, ms: number) => withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
@@ -20,4 +21,23 @@ test('a cluster needs nats-server 2.15.3, and a single server does not', () => {
   for (const version of ['2.9.25', '2.12.1', '2.15.2', '2.15.3-RC.1'])
     assert.throws(() => judgeNatsVersion(version, true), /install 2\.15\.3 or later/u, version);
   assert.equal(judgeNatsVersion('2.11.0', false), '2.11.0');
+});
+
+test('valid tokens that outlive the cap are listed, except the bootstrap token', () => {
+  const ends = {
+    'bootstrap-admin': null,
+    endless: null,
+    long: '2026-06-01',
+    capped: '2026-04-01',
+    over: '2026-01-05',
+  };
+  const tokens = Object.entries(ends).map(([sub, expires_at], index) => ({
+    id: String(index),
+    sub,
+    expires_at,
+    created_at: sub === 'over' ? '2025-01-01' : '2026-01-01',
+  }));
+  const { ok, warning, detail } = judgeTokenLives(tokens, 90, Date.parse('2026-02-01'));
+  assert.deepEqual([ok, warning], [true, true]);
+  assert.match(detail, /: endless \(1\), long \(2\)$/u);
 });

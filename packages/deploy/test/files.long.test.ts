@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { zSignInSettings } from '@colonnade/contracts';
 import { parse } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
 import { FOLDERS } from '../src/backup/manifest.ts';
@@ -54,6 +55,9 @@ test('a wrong description is refused with what is right', async (t) => {
     'kubernetes: a\nimage: b': /needs "image" and "url"/u,
     [`${ONE}exchange: 4223`]: /exchange: must be true or false/u,
     [`${ONE}url: http://a`]: /url: must begin with https/u,
+    [`${ONE}sign_in: {max_token_days: 0}`]: /sign_in.max_token_days: must be a whole number/u,
+    [`${ONE}sign_in: {ci: [{name: a, issuer: "https://a", claims: {ref: main}, roles: [{role: admin}]}]}`]:
+      /claims: must include sub.*a job cannot be an admin/u,
     [`${ONE}settings: {api: {}}`]: /settings.*api/u,
   };
   for (const [text, message] of Object.entries(cases))
@@ -72,6 +76,30 @@ test('settings reach a service as they were written, also from a file with BOM a
   );
   const moved = await siteOf(t, `${ONE}settings: {all: {STORE_URL: x}}`);
   assert.throws(() => filesOf(moved, { part: 'pillar-api', host }), /remove STORE_URL/u);
+});
+
+test('sign_in reaches pillar-api and crypto-kms in every runtime, and the client secret only pillar-api', async (t) => {
+  const signIn = `url: https://pillars.example/
+sign_in:
+  max_token_days: 90
+  people: {issuer: "https://id.example", client_id: colonnade, device: true, roles: [{group: a, role: admin}]}
+  ci: [{name: estate, issuer: "https://gitlab.example", claims: {project_id: 42}, roles: []}]`;
+  for (const runtime of [ONE, 'hosts: [a.example]\nimage: i\n', 'kubernetes: a\nimage: i\n']) {
+    const site = await siteOf(t, runtime + signIn);
+    site.secrets.put('oidc-client-secret', 'from-the-issuer');
+    const having = (file: string) => SERVICES.filter((part) => file in filesOf(site, { part, host })).sort();
+    assert.deepEqual(
+      [having('sign-in'), having('oidc-client-secret')],
+      [['crypto-kms', 'pillar-api'], ['pillar-api']],
+    );
+    const files = filesOf(site, { part: 'crypto-kms', host });
+    assert.match(files.start ?? '', /^export SIGN_IN_FILE=.*\/sign-in$/mu);
+    const { url, max_token_days, people, ci } = zSignInSettings.parse(JSON.parse(files['sign-in'] ?? ''));
+    assert.deepEqual(
+      [url, max_token_days, people?.device, ci[0]?.claims],
+      ['https://pillars.example', 90, true, { project_id: '42' }],
+    );
+  }
 });
 
 test('secrets are created once, and a certificate again before it ends', async (t) => {

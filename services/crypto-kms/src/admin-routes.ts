@@ -5,15 +5,21 @@ import {
   kmsIssueMaster,
   kmsPutReader,
   kmsRevokeIdentity,
+  type SignInSettings,
 } from '@colonnade/contracts';
+import { checkNewToken } from '@colonnade/identity';
 import type { Readers } from './api-tokens.ts';
 import { changeOnRecord } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
+import type { SignIns } from './sign-ins.ts';
 import type { Revocations } from './spent-tokens.ts';
 
 /** The longest life of an identity, seconds: how long a revoked jti has to be remembered at most. */
 const LONGEST_LIFE_S = 366 * 86_400 + 60;
+
+/** Seconds by which the clock of pillar-api may be ahead when it gives a token the longest life. */
+const SKEW_S = 60;
 
 export function identityRoutes(
   tokens: MasterTokens,
@@ -41,7 +47,12 @@ export function identityRoutes(
 }
 
 /** The registry of grant keys. */
-export function readerRoutes(readers: Readers, guard: GrantGuard): Route[] {
+export function readerRoutes(
+  readers: Readers,
+  signIns: SignIns,
+  settings: SignInSettings | undefined,
+  guard: GrantGuard,
+): Route[] {
   return [
     route(kmsHasBootstrap, async ({ token_id }) => ({
       registered: (await readers.find(token_id))?.origin === 'bootstrap',
@@ -50,6 +61,8 @@ export function readerRoutes(readers: Readers, guard: GrantGuard): Route[] {
       const { grant: _, ...reader } = message;
       const objectRef = { resource: 'readers', name: reader.token_id };
       return guard({ endpoint: kmsPutReader, message, call, objectRef }, changeOnRecord, async () => {
+        const { sub, expires_at_ms: endMs } = reader;
+        checkNewToken(settings, sub, endMs === null ? undefined : (endMs - Date.now()) / 1000 - SKEW_S);
         await readers.put({ ...reader, origin: 'api' });
         return {};
       });
@@ -57,7 +70,7 @@ export function readerRoutes(readers: Readers, guard: GrantGuard): Route[] {
     route(kmsDeleteReader, (message, call) => {
       const objectRef = { resource: 'readers', name: message.token_id };
       return guard({ endpoint: kmsDeleteReader, message, call, objectRef }, changeOnRecord, async () => ({
-        deleted: await readers.remove(message.token_id),
+        deleted: (await readers.remove(message.token_id)) || (await signIns.end(message.token_id)),
       }));
     }),
   ];

@@ -95,9 +95,13 @@ export async function verifyOnRecord<T>(begin: BeginAs, verify: () => Promise<T>
 }
 
 /** Like onRecord, for a change: the change begins only after it is recorded. */
-export async function changeOnRecord<T>(span: AuditSpan, work: () => Promise<T>): Promise<T> {
+export async function changeOnRecord<T>(
+  span: AuditSpan,
+  work: () => Promise<T>,
+  annotate?: (result: T) => Readonly<Record<string, string>>,
+): Promise<T> {
   await span.received();
-  return onRecord(span, work);
+  return onRecord(span, work, annotate);
 }
 
 export function failure(error: ColonnadeError, annotations?: Readonly<Record<string, string>>): AuditOutcome {

@@ -8,6 +8,7 @@ import {
   type GrantAct,
   type GrantedEndpoint,
   grantResource,
+  kmsDeleteReader,
   type ObjectRef,
   type READER_RIGHTS,
   type Scope,
@@ -18,9 +19,13 @@ import {
 import { explainRefusal, isCompactToken } from '@colonnade/identity';
 import { jwtVerify } from 'jose';
 import type { z } from 'zod';
-import type { Reader, Readers } from './api-tokens.ts';
+import type { Reader } from './api-tokens.ts';
 import { ANONYMOUS, type Trail } from './audit-trail.ts';
 import type { UsedGrants } from './spent-tokens.ts';
+
+/** An API token or a sign-in, as far as its grants depend on it. */
+export type Holder = Omit<Reader, 'format' | 'origin' | 'deleted'> & { isSignIn?: true };
+type Holders = { find(tokenId: string): Promise<Holder | undefined> };
 
 /**
  * The outcome of a grant. Without a refusal, it was valid and is now used up. The holder is known once the signature is
@@ -61,12 +66,13 @@ const RIGHTS_FOR: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
   'enrolment.make': ['admin'],
   'authority.create': ['admin'],
   'authority.rotate': ['admin'],
+  'sign-in.trade': ['reveal', 'task', 'admin'],
 };
 
 /** Seconds by which clocks of two hosts may differ. */
 const SKEW_S = 5;
 
-export function createGrants(readers: Readers, used: UsedGrants, nowS: () => number): Grants {
+export function createGrants(readers: Holders, used: UsedGrants, nowS: () => number): Grants {
   return {
     async use(grant, act, resource, reveals) {
       const use: GrantUse = {};
@@ -87,19 +93,25 @@ export function createGrants(readers: Readers, used: UsedGrants, nowS: () => num
 
 type GrantClaims = z.output<typeof zGrantClaims>;
 
-function checkPurpose(reader: Reader, claims: GrantClaims, act: GrantAct, resource: string): void {
+function checkPurpose(reader: Holder, claims: GrantClaims, act: GrantAct, resource: string): void {
   if (claims.sub !== reader.sub) throw refuse("names another user than the API token's");
   if (claims.act !== act) throw refuse('is for another action');
   if (!equalSecretly(claims.res, resource)) throw refuse('is for another resource');
+  if (act === 'reader.delete' && isOwnEnd(reader, resource)) return;
   const rights = RIGHTS_FOR[act];
   if (rights.some((right) => reader.rights.includes(right))) return;
   throw new ColonnadeError('forbidden', `the API token does not have the right "${rights[0]}"`);
 }
 
+/** Signing out needs no right. */
+function isOwnEnd({ isSignIn, token_id }: Holder, resource: string): boolean {
+  return isSignIn === true && resource === grantResource(kmsDeleteReader, { token_id });
+}
+
 /**
  * pillar-api checks this too. It is repeated here so that pillar-api's credential alone cannot bypass a token's roles.
  */
-function checkReveals(reader: Reader, reveals: readonly RevealPlace[]): void {
+function checkReveals(reader: Holder, reveals: readonly RevealPlace[]): void {
   if (reveals.length === 0) return;
   if (!reader.rights.includes('reveal'))
     throw new ColonnadeError('forbidden', 'the API token does not have the right "reveal"');
@@ -107,9 +119,9 @@ function checkReveals(reader: Reader, reveals: readonly RevealPlace[]): void {
   throw new ColonnadeError('forbidden', "the API token's right to reveal is for other targets or names");
 }
 
-async function verifySignature(readers: Readers, grant: string, nowS: number) {
+async function verifySignature(readers: Holders, grant: string, nowS: number) {
   if (!isCompactToken(grant)) throw refuse('is not a grant');
-  let reader: Reader | undefined;
+  let reader: Holder | undefined;
   const keyOf = async ({ kid }: { kid?: string }): Promise<KeyObject> => {
     reader = kid === undefined ? undefined : await readers.find(kid);
     if (reader === undefined) throw refuse('is not signed by a known API token');
@@ -130,7 +142,7 @@ async function verifySignature(readers: Readers, grant: string, nowS: number) {
   if (!claims.success || reader === undefined) throw refuse('has a wrong or missing claim');
   if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S)
     throw refuse(`lives longer than ${GRANT_LIFETIME_S} s`);
-  return { reader: reader as Reader, claims: claims.data };
+  return { reader: reader as Holder, claims: claims.data };
 }
 
 function equalSecretly(a: string, b: string): boolean {
@@ -175,7 +187,7 @@ type Guarded<Req extends z.ZodType> = {
 export type GrantGuard = <T, Req extends z.ZodType>(
   guarded: Guarded<Req>,
   record: (span: AuditSpan, work: () => Promise<T>) => Promise<T>,
-  work: (holder: { sub: string }) => Promise<T>,
+  work: (holder: { sub: string; tokenId: string }) => Promise<T>,
 ) => Promise<T>;
 
 export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {

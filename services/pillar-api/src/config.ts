@@ -1,6 +1,7 @@
 import { auditSettings } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import { storeSettings, withStoreUrl } from '@colonnade/estate-store/settings';
+import { OIDC_ALGORITHMS } from '@colonnade/identity';
 import {
   busSettings,
   type ConfigOf,
@@ -21,7 +22,6 @@ import {
   urlOf,
   wholeNumber,
 } from '@colonnade/service-kit';
-import { OIDC_ALGORITHMS } from './auth/oidc.ts';
 import { DELETION_HOOKS } from './minions/lifecycle.ts';
 import { exchangeSettings } from './subscriptions/settings.ts';
 
@@ -54,6 +54,12 @@ export const settings = {
   metricsAnonymous: setting('METRICS_ANONYMOUS', trueOrFalse, {
     default: 'false',
     help: 'Show /metrics without a token',
+  }),
+  signInFile: optionalSetting('SIGN_IN_FILE', filePath, {
+    help: 'JSON file that says who may sign in, and how long API tokens live. Give crypto-kms the same file',
+  }),
+  oidcClientSecretFile: optionalSetting('OIDC_CLIENT_SECRET_FILE', filePath, {
+    help: 'File (0600) with the secret of `client_id` in `SIGN_IN_FILE`. Unset: the client is public',
   }),
   oidcIssuer: optionalSetting('OIDC_ISSUER', urlOf('https:', 'http:'), {
     help: 'OpenID Connect issuer whose tokens are accepted, as in `iss`',

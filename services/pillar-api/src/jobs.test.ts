@@ -9,7 +9,14 @@ test('the leases keep the names that earlier versions use', () => {
   const leases = leasesOf({} as JobParts['store'], { relayLeaseMs: 1 });
   assert.deepEqual(
     Object.values(leases).map(({ name }) => name),
-    ['outbox-relay', 'history-retention', 'key-rewrap', 'deliver-events', 'generate-values'],
+    [
+      'outbox-relay',
+      'history-retention',
+      'key-rewrap',
+      'deliver-events',
+      'generate-values',
+      'sweep-sign-ins',
+    ],
   );
 });
 

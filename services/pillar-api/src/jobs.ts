@@ -12,6 +12,7 @@ import type { Generator } from './generated/generator.ts';
 import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
+import { sweepSignIns } from './identity/sign-ins.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import type { Room } from './service-events/room.ts';
 import {
@@ -33,6 +34,7 @@ export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiCon
     rewrap: { store, name: 'key-rewrap', ttlMs: 10_000 },
     delivery: { store, name: 'deliver-events', ttlMs: relayLeaseMs },
     generator: { store, name: 'generate-values', ttlMs: 10_000 },
+    signIns: { store, name: 'sweep-sign-ins', ttlMs: 30_000 },
   };
 }
 
@@ -154,6 +156,13 @@ export function pillarApiJobs(parts: JobParts) {
       waitsFirst: true,
       run: async () => void (await parts.examine(startCall(5000))),
       logFailure: (error) => events.jobFailed('measureHealth', error),
+    },
+    sweepSignIns: {
+      everyMs: 600_000,
+      waitsFirst: true,
+      lease: leases.signIns,
+      run: () => sweepSignIns(store),
+      logFailure: (error) => events.jobFailed('sweepSignIns', error),
     },
     sweepImports: {
       everyMs: 60_000,

@@ -15,9 +15,11 @@ import {
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { readOidc } from './auth/oidc.ts';
+import { readSignInSetup } from './auth/sign-in-setup.ts';
 import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
 import type { PillarApiConfig } from './config.ts';
+import { serveCookie } from './console/cookie-routes.ts';
 import { serveConsole } from './console/serve.ts';
 import { createWriteCheck } from './effects/check.ts';
 import { createReferenceCache } from './effects/reference-cache.ts';
@@ -183,7 +185,10 @@ export async function createPillarApi(
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config);
   const idempotency = createIdempotency(store, kms);
+  const signInSetup = readSignInSetup(config);
+  const publicUrl = signInSetup.signInSettings?.url;
   const routes = allRoutes({
+    ...signInSetup,
     estate,
     kms,
     bus,
@@ -207,6 +212,7 @@ export async function createPillarApi(
   });
   const app = createApp({
     authenticator: { store, oidc, workloads: createWorkloads(store, keys), noteUse: createTokenUse(store) },
+    publicUrl,
     rates,
     routes,
     opsRoutes: [...opsRoutes(health, metrics), ...openApiRoutes(), ...discoveryRoutes(keys)],
@@ -218,6 +224,7 @@ export async function createPillarApi(
     requestBudgetMs: config.requestBudgetMs,
   });
   serveConsole(app, config);
+  serveCookie(app, { estate, kms }, publicUrl);
   stack.defer(() => app.close());
   // The app waits for open answers, so streams of changes and requests to the exchange must end before it.
   stack.use(changes);

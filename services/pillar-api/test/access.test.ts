@@ -6,10 +6,10 @@ import { after, before, describe, test } from 'node:test';
 import { type AuditEvent, OPERATIONS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { hashToken } from '../src/auth/authenticate.ts';
+import { hashToken } from '../src/auth/api-token.ts';
 import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
 
-const ROLES = ['viewer', 'editor', 'secret-reader', 'admin'] as const;
+const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;
 type Role = (typeof ROLES)[number];
 
 /**
@@ -46,8 +46,9 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /generations': ['editor', 'admin'],
   'POST /inventories': ['editor', 'admin'],
   'DELETE /masters/:master/minions/:id/inventory': ['editor', 'admin'],
-  'GET /tokens': ['admin'],
-  'GET /revocations': ['admin'],
+  'GET /tokens': ['auditor', 'admin'],
+  'GET /revocations': ['auditor', 'admin'],
+  'DELETE /sign-in': ROLES,
   'POST /tasks/templates': ['editor', 'admin'],
   'PUT /tasks/templates/:tpl_id': ['editor', 'admin'],
   'DELETE /tasks/templates/:tpl_id': ['editor', 'admin'],
@@ -75,10 +76,12 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /shared-files/open': [],
   'GET /shared-files/:id/pieces/:index': [],
   'GET /identity/minions/:id/pillars': [],
-  'GET /audit': ['admin'],
-  'GET /exposure': ['admin'],
+  'GET /audit': ['auditor', 'admin'],
+  'GET /exposure': ['auditor', 'admin'],
   'POST /explain/preview': ROLES,
 };
+
+const OPEN = ['GET /sign-in', 'POST /sign-in', 'POST /sign-in/device'];
 
 describe('who may do what', () => {
   let world: ApiWorld;
@@ -98,7 +101,9 @@ describe('who may do what', () => {
   const pathOf = (url: string) =>
     url.replace(/:[a-z]+/gu, 'nothing').replace('/changes', '/changes?once=true');
 
-  const routes = [...OPERATIONS.map(({ name }) => name), 'GET /metrics'];
+  const routes = [...OPERATIONS.map(({ name }) => name), 'GET /metrics'].filter(
+    (name) => !OPEN.includes(name),
+  );
 
   test('every exception names a route', () => {
     assert.deepEqual(

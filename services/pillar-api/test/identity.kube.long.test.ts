@@ -39,7 +39,7 @@ async function startFront(
   };
 }
 
-test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and its service accounts get identities', {
+test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and its service accounts get identities and sign in', {
   skip: await skipWithoutKube(),
 }, async () => {
   await using stack = new AsyncDisposableStack();
@@ -47,9 +47,13 @@ test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and i
   const authority = await makeAuthority(dir, 'front-ca');
   const port = await freePort();
   const issuer = `https://127.0.0.1:${port}`;
+  const SIGN_IN_FILE = path.join(dir, 'sign-in.json');
+  await writeFile(SIGN_IN_FILE, JSON.stringify({ url: issuer }));
   const world = stack.use(
     await startWorld({
+      env: { SIGN_IN_FILE },
       kmsEnv: {
+        SIGN_IN_FILE,
         KMS_IDENTITY_ISSUER: issuer,
         KMS_IDENTITY_AUDIENCES: 'kubernetes,elsewhere',
         KMS_IDENTITY_RSA_KEY_FILES: await writeRsaKey(dir, 'rsa'),
@@ -128,14 +132,35 @@ test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and i
     audience: 'colonnade',
     jwks: JSON.stringify(toPlain((await kube.call('GET', '/openid/v1/jwks')).value)),
   });
-  const tradeTokenOf = async (name: string) => {
-    const accounts = '/api/v1/namespaces/default/serviceaccounts';
-    await kube.call('POST', accounts, { body: { metadata: { name } } });
+  const accounts = '/api/v1/namespaces/default/serviceaccounts';
+  for (const name of ['shop', 'other']) await kube.call('POST', accounts, { body: { metadata: { name } } });
+  const tokenOf = async (name: string, audience: string) => {
     const { value } = await kube.call('POST', `${accounts}/${name}/token`, {
-      body: { spec: { audiences: ['colonnade'] } },
+      body: { spec: { audiences: [audience] } },
     });
-    const key = `${plain(trust).key_prefix}${(value as { status: { token: string } }).status.token}`;
+    return (value as { status: { token: string } }).status.token;
+  };
+  const tradeTokenOf = async (name: string) => {
+    const key = `${plain(trust).key_prefix}${await tokenOf(name, 'colonnade')}`;
     return (await createApiClient(world.api.url, key).send('POST', '/identity/token')).status;
   };
   assert.deepEqual([await tradeTokenOf('shop'), await tradeTokenOf('other')], [201, 401]);
+
+  const rule = {
+    name: 'shop',
+    issuer: 'https://kubernetes.default.svc',
+    jwks: toPlain((await kube.call('GET', '/openid/v1/jwks')).value),
+    claims: { sub: 'system:serviceaccount:default:shop' },
+    roles: [{ role: 'viewer' }],
+  };
+  await writeFile(SIGN_IN_FILE, JSON.stringify({ url: issuer, ci: [rule] }));
+  await world.kms.restart();
+  await world.api.restart();
+  const signIn = async (name: string, audience: string) =>
+    (await sendPlain(world.admin, 'POST', '/sign-in', { ci: 'shop', token: await tokenOf(name, audience) }))
+      .status;
+  assert.deepEqual(
+    [await signIn('shop', issuer), await signIn('other', issuer), await signIn('shop', 'colonnade')],
+    [201, 401, 401],
+  );
 });

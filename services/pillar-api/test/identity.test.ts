@@ -141,7 +141,8 @@ describe('identities of workloads', () => {
   test('a workload may use no route but those of its own, nor anybody theirs', async () => {
     const { token } = identityOf(await newTask());
     const own = new Set(['GET /identity', 'POST /identity/renew', 'GET /identity/pillars']);
-    for (const { method, path: url } of OPERATIONS) {
+    for (const { method, path: url, permission } of OPERATIONS) {
+      if (permission === 'anonymous') continue;
       const path = url.replace(/:[a-z_]+/gu, 'nothing');
       const answer = await as(token).send(method, path);
       const name = `${method} ${url}`;

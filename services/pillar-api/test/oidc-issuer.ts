@@ -1,4 +1,5 @@
 import { createServer, type Server } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { type CryptoKey, exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from 'jose';
 import { freePort } from '../../../test/support/free-port.ts';
 
@@ -51,12 +52,20 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
         .sign(key.privateKey);
     },
     async start() {
-      server = createServer((request, response) => {
+      server = createServer(async (request, response) => {
         const path = request.url ?? '';
         asked.set(path, (asked.get(path) ?? 0) + 1);
         const jwks = { keys: [...keys.values()].filter((key) => key.published).map(({ jwk }) => jwk) };
-        const discovery = { issuer: issuer.url, jwks_uri: `${issuer.url}/jwks` };
-        const right = JSON.stringify(path === '/jwks' ? jwks : discovery);
+        const discovery = {
+          issuer: issuer.url,
+          jwks_uri: `${issuer.url}/jwks`,
+          authorization_endpoint: `${issuer.url}/auth`,
+          token_endpoint: `${issuer.url}/token`,
+        };
+        // The code of a sign-in is its ID token, so a test decides what the issuer answers.
+        const id_token = new URLSearchParams(await text(request)).get('code');
+        const tokens = { id_token, access_token: 'unused', token_type: 'Bearer' };
+        const right = JSON.stringify({ '/jwks': jwks, '/token': tokens }[path] ?? discovery);
         response.writeHead(issuer.answer?.status ?? 200, { 'content-type': 'application/json' });
         response.end(issuer.answer?.body ?? right);
       });

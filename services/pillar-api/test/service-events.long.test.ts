@@ -251,7 +251,8 @@ describe('services outside', () => {
       'POST /events/next',
       'POST /events/ack',
     ]);
-    for (const { method, path: url } of OPERATIONS) {
+    for (const { method, path: url, permission } of OPERATIONS) {
+      if (permission === 'anonymous') continue;
       const answer = await as(token).send(method, url.replace(/:[a-z_]+/gu, 'nothing'));
       const name = `${method} ${url}`;
       if (own.has(name)) assert.ok([200, 201, 400, 404].includes(answer.status), `${name}: ${answer.status}`);

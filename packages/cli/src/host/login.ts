@@ -2,10 +2,11 @@ import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { createApi } from '@colonnade/api-client';
-import { ColonnadeError } from '@colonnade/contracts';
+import { apiTokenId, ColonnadeError } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { type Session, trustAuthority } from '../session.ts';
+import { escapeLine } from '../terminal/escape.ts';
 import { ask, askHidden, canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import {
   checkUrl,
@@ -16,15 +17,38 @@ import {
   variable,
   writeProfiles,
 } from './profiles.ts';
+import {
+  CALLBACK_PORT,
+  describeSignIn,
+  fetchGitHubToken,
+  type SignedIn,
+  signInAsJob,
+  signInByBrowser,
+  signInByDevice,
+} from './sign-in-flows.ts';
+
+const TIMEOUT_MS = 30_000;
+/** Characters of the id of a sign-in's token. Those of API tokens are shorter. */
+const SIGN_IN_ID_LENGTH = 32;
 
 /** Addresses and tokens kept on this host. */
 export const PROFILES = [
   defineCommand({
     path: 'login',
-    summary: 'save an address and a token in a profile',
+    summary: 'sign in, or save an API token, in a profile',
     details:
-      'The token comes from a hidden prompt, standard input or --token-file. The command checks it, and saves it in a file with mode 0600. You can leave out --url if the profile has an address.',
+      'Where people sign in, the command opens the browser. Otherwise it asks for an API token. A token can also come from standard input or --token-file. The profile is a file with mode 0600. You can leave out --url if the profile has an address.',
     options: {
+      device: { help: 'sign in with a code that you enter on another device' },
+      port: {
+        value: 'PORT',
+        help: `sign in with the browser, which comes back to this port (default: ${CALLBACK_PORT})`,
+      },
+      ci: {
+        value: 'RULE',
+        help: "sign in as a CI job, with the platform's token from GitHub Actions, standard input or --token-file",
+      },
+      token: { help: 'ask for an API token, also where people sign in' },
       'token-file': { value: 'FILE', help: 'file (0600) that holds the token' },
       'ca-file': { value: 'FILE', help: 'CA of pillar-api, PEM, where the system does not know it' },
       'nats-url': { value: 'URL', help: 'NATS servers, for "status" and "audit verify"' },
@@ -35,7 +59,7 @@ export const PROFILES = [
       'nats-ca-file': { value: 'FILE', help: 'CA of the NATS servers' },
     },
     examples: [
-      ['login --url https://pillars.example:8080', 'asks for the token'],
+      ['login --url https://pillars.example:8080', 'opens the browser, or asks for a token'],
       ['colonnade login --url https://pillars.example:8080 < token', 'the token from a file'],
       ['login --profile test --url http://127.0.0.1:8080 --token-file token', 'a second profile'],
     ],
@@ -55,8 +79,9 @@ export const PROFILES = [
       const absolute = (file: string | undefined) => (file === undefined ? undefined : path.resolve(file));
       const caFile = absolute(options['ca-file']) ?? before?.ca_file;
       trustAuthority(caFile);
-      const token = await tokenFrom(options['token-file']);
-      await tryToken(session, url.href, token);
+      const signedIn = await signIn(session, url.href, options);
+      const token = signedIn?.token ?? (await tokenFrom(options['token-file']));
+      if (signedIn === undefined) await tryToken(session, url.href, token);
       const profile: Profile = {
         url: url.href.replace(/\/$/u, ''),
         token,
@@ -68,6 +93,7 @@ export const PROFILES = [
       const all = { ...profiles.profiles, [name]: profile };
       const file = await writeProfiles(env, { version: 1, current: name, profiles: all });
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
+      if (signedIn !== undefined) return await out.line(escapeLine(describeSignIn(signedIn)));
       await out.fields([
         ['profile', name],
         ['url', profile.url],
@@ -78,14 +104,16 @@ export const PROFILES = [
   defineCommand({
     path: 'logout',
     summary: 'delete the token of a profile; its address stays',
-    details: 'The token itself stays valid: revoke it with "token delete".',
+    details: 'A sign-in ends. An API token stays valid: revoke it with "token delete".',
     examples: [['logout', 'of the current profile']],
-    async run({ env, chosen, out, json }) {
+    async run(session) {
+      const { env, chosen, out, json } = session;
       const { name, profile } = chooseProfile(env, chosen.profile);
       if (profile === undefined) throw usageError(`there is no profile "${name}"`);
       const profiles = readProfiles(env);
       const { token: _token, ...rest } = profile;
       await writeProfiles(env, { ...profiles, profiles: { ...profiles.profiles, [name]: rest } });
+      await endSignIn(session, profile);
       if (json) return await out.json({ profile: name });
       out.note(`the token of profile "${name}" is removed`);
     },
@@ -153,6 +181,45 @@ async function addressOf({ chosen, env }: Session, before: Profile | undefined):
   return checkUrl((await ask('Address of pillar-api: ')).trim());
 }
 
+type Way = { device: boolean; token: boolean } & Record<'port' | 'ci' | 'token-file', string | undefined>;
+
+/** @returns undefined if the user brings an API token instead */
+async function signIn(session: Session, url: string, way: Way): Promise<SignedIn | undefined> {
+  const { device, port, ci, 'token-file': file } = way;
+  const bringsToken = way.token || file !== undefined;
+  if ([device, port !== undefined, ci !== undefined || bringsToken].filter(Boolean).length > 1)
+    throw usageError('choose one way to sign in: --device, --port, --ci, or a token');
+  const api = createApi(url, '', { signal: session.signal, timeoutMs: TIMEOUT_MS });
+  if (ci !== undefined) {
+    const fetched = bringsToken ? undefined : await fetchGitHubToken(session, api);
+    return await signInAsJob(api, ci, fetched ?? (await tokenFrom(file)));
+  }
+  if (device) return await signInByDevice(session, api);
+  if (port !== undefined) return await signInByBrowser(session, api, portOf(port));
+  if (bringsToken || !canAsk()) return undefined;
+  // An older pillar-api refuses this request.
+  const offer = await api.tryCall('GET /sign-in');
+  return offer?.methods.includes('browser') ? await signInByBrowser(session, api, CALLBACK_PORT) : undefined;
+}
+
+function portOf(text: string): number {
+  if (/^[1-9]\d{0,4}$/u.test(text) && Number(text) <= 65_535) return Number(text);
+  throw usageError(`--port: "${text}" is not a port from 1 to 65535`);
+}
+
+/** The token is gone from this host by now, so a failure is only a warning. */
+async function endSignIn({ signal, out }: Session, { url, token = '', ca_file }: Profile): Promise<void> {
+  if (apiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
+  trustAuthority(ca_file);
+  await createApi(url, token, { signal, timeoutMs: TIMEOUT_MS })
+    .call('DELETE /sign-in')
+    .catch((thrown: unknown) => {
+      if (!(thrown instanceof ColonnadeError)) throw thrown;
+      if (thrown.code !== 'unauthorized')
+        out.note(`warning: the sign-in may last until it expires: ${thrown.message}`);
+    });
+}
+
 async function tokenFrom(file: string | undefined): Promise<string> {
   const token =
     file !== undefined
@@ -170,7 +237,7 @@ async function tokenFrom(file: string | undefined): Promise<string> {
 
 /** Finds a wrong token at once. A token that may not list collections is still valid. */
 async function tryToken({ signal }: Session, url: string, token: string): Promise<void> {
-  const api = createApi(url, token, { signal, timeoutMs: 30_000 });
+  const api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS });
   await api.call('GET /collections', { query: { limit: '1' } }).catch((thrown: unknown) => {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'forbidden') throw thrown;
   });

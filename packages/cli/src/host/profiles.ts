@@ -100,6 +100,7 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, as `--log`',
   COLONNADE_EXPECT: 'optional services that `status` requires, as `--expect`',
   HTTPS_PROXY: 'proxy for requests to pillar-api; `HTTP_PROXY` and `NO_PROXY` count too',
+  BROWSER: 'program with which `login` opens the page of the issuer',
   EDITOR: 'editor of `pillar edit`; `VISUAL` takes precedence',
   NO_COLOR: 'set to anything: no bold text',
 };

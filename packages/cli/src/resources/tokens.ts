@@ -16,7 +16,7 @@ export const TOKENS = [
     group: 'revoked OpenID Connect tokens',
     summary: 'revoke tokens of the OpenID Connect issuer: all of a user up to now, or one',
     options: {
-      user: { value: 'NAME', help: 'every token of this user up to now' },
+      user: { value: 'NAME', help: 'every token of this user up to now, and their sign-ins' },
       jti: { value: 'ID', help: 'the token of this id; not the token itself' },
     },
     examples: [
@@ -46,7 +46,7 @@ export const TOKENS = [
     group: 'API tokens of people and programs',
     summary: 'create an API token for a person or a program',
     details: 'The token is shown only once; only its hash is kept.',
-    args: { user: { help: 'its user, as audit records will name it' } },
+    args: { user: { help: 'its user, as audit records will name it; token/NAME where people sign in' } },
     options: {
       role: {
         value: 'ROLE',
@@ -62,7 +62,7 @@ export const TOKENS = [
       },
       'expires-in': {
         value: 'SPAN',
-        help: 'how long the token is valid: seconds, or 90m, 8h, 7d (default: until it is deleted)',
+        help: 'how long the token is valid: seconds, or 90m, 8h, 7d (default: max_token_days, or until it is deleted)',
       },
     },
     examples: [
@@ -90,7 +90,7 @@ export const TOKENS = [
     calls: 'DELETE /tokens/:id',
   }),
   apiCommand('token list', {
-    summary: 'list API tokens, without their secrets',
+    summary: 'list API tokens and sign-ins, without their secrets',
     examples: [['token list', 'all of them']],
     calls: 'GET /tokens',
     columns: {

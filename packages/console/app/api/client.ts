@@ -20,22 +20,24 @@ export class ApiError extends Error {
   }
 }
 
-/** The only place that holds the token. */
-let token = '';
+/** The only place that holds a token. Without one, requests rely on the cookie. */
+let token: string | undefined;
 export const user = signal<Answer<'GET /whoami'> | undefined>(undefined);
 /** Why the user has to sign in. */
 export const signInNote = signal('');
 
-/** @throws ApiError */
-export async function signIn(given: string): Promise<void> {
-  const who = await call('GET /whoami', { headers: { authorization: `Bearer ${given}` } });
+export function setUser(who: Answer<'GET /whoami'>, given?: string): void {
   token = given;
   signInNote.value = '';
   user.value = who;
 }
 
-export function signOut(note = ''): void {
-  token = '';
+export function forgetToken(): void {
+  token = undefined;
+}
+
+export function forgetUser(note = ''): void {
+  forgetToken();
   signInNote.value = note;
   user.value = undefined;
 }
@@ -66,12 +68,16 @@ export async function call<N extends OperationName>(
   return (text === '' ? undefined : withNumbers(parseValue(text))) as Answer<N>;
 }
 
-/** Sends a request with the token. A refused token signs the user out. @throws ApiError */
+/** Sends a request with the token or the cookie. A refused token signs the user out. @throws ApiError */
 export async function send(path: string, init: RequestInit): Promise<Response> {
-  const headers = { authorization: `Bearer ${token}`, ...init.headers };
-  const response = await fetch(`..${path}`, { ...init, headers }).catch(throwNoAnswer);
+  const bearer = token === undefined ? undefined : { authorization: `Bearer ${token}` };
+  const headers = { 'colonnade-console': location.origin, ...bearer, ...init.headers };
+  // Under the page's policy `no-referrer`, some browsers send `Origin: null`.
+  const response = await fetch(`..${path}`, { ...init, headers, referrerPolicy: 'same-origin' }).catch(
+    throwNoAnswer,
+  );
   if (response.ok) return response;
-  if (response.status === 401 && user.peek()) signOut('Your token has ended or was revoked.');
+  if (response.status === 401 && user.peek()) forgetUser('Your token has ended or was revoked.');
   const { detail, instance }: Partial<Problem> = await response.json().catch(() => ({}));
   throw new ApiError(
     response.status,

@@ -1,6 +1,42 @@
-import { hasStatus, send, signIn, signInNote, user } from '../api/client.ts';
+import { useEffect, useState } from 'preact/hooks';
+import { call, hasStatus, send, signInNote, user } from '../api/client.ts';
+import { goToIssuer, returnFromIssuer } from '../api/issuer.ts';
+import { resume, signIn } from '../api/session.ts';
 import { address, setQuery } from '../lib/address.ts';
 import { useFocus } from '../lib/keyboard.ts';
+import { announce } from '../parts/toast.tsx';
+
+/** Signs in by the issuer's answer, the cookie, or the link of `npm start`. */
+export async function signInAtStart(): Promise<void> {
+  try {
+    const token = await returnFromIssuer();
+    await (token === undefined ? resume() : signInWith(token));
+  } catch (error) {
+    showFailure(error as Error);
+  }
+  await signInByLink();
+}
+
+async function signInWith(token: string): Promise<void> {
+  const warning = await signIn(token);
+  if (warning !== undefined) announce(warning);
+}
+
+function showFailure({ message }: Error): void {
+  signInNote.value = `Could not sign in: ${message}.`;
+}
+
+/** Whether people sign in at an issuer. An older pillar-api refuses the question. */
+function useHasIssuer(): boolean {
+  const [hasIssuer, setHasIssuer] = useState(false);
+  useEffect(() => {
+    call('GET /sign-in').then(
+      ({ methods }) => setHasIssuer(methods.includes('browser')),
+      (error: Error) => hasStatus(error, 401) || showFailure(error),
+    );
+  }, []);
+  return hasIssuer;
+}
 
 /** Takes the single-use code of `npm start` out of the address, and trades it for a token. */
 export async function signInByLink(): Promise<void> {
@@ -13,7 +49,7 @@ export async function signInByLink(): Promise<void> {
       method: 'POST',
       headers: { authorization: `Bearer ${code}` },
     });
-    await signIn((await answer.json()).token);
+    await signInWith((await answer.json()).token);
   } catch {
     signInNote.value =
       'This link works once, for an hour, on the host of npm start. Use the admin token that it printed.';
@@ -22,13 +58,13 @@ export async function signInByLink(): Promise<void> {
 
 export function SignIn() {
   const field = useFocus<HTMLInputElement>();
+  const hasIssuer = useHasIssuer();
   const onSubmit = (event: Event) => {
     event.preventDefault();
     const token = field.current?.value.trim().replace(/^Bearer\s+/iu, '') ?? '';
-    signIn(encodeURI(token.toWellFormed())).catch((error: Error) => {
-      signInNote.value = hasStatus(error, 401)
-        ? 'This token is not valid, or has ended.'
-        : `Could not sign in: ${error.message}.`;
+    signInWith(encodeURI(token.toWellFormed())).catch((error: Error) => {
+      if (hasStatus(error, 401)) signInNote.value = 'This token is not valid, or has ended.';
+      else showFailure(error);
     });
   };
   return (
@@ -43,6 +79,11 @@ export function SignIn() {
         </div>
         <h1>Colonnade</h1>
         <p class="faint">See why a minion has a value, who changed it, and put it back.</p>
+        {hasIssuer && (
+          <button type="button" class="main" onClick={() => goToIssuer().catch(showFailure)}>
+            Sign in
+          </button>
+        )}
         <label>
           API token
           <input ref={field} type="password" autocomplete="current-password" required />
@@ -52,11 +93,12 @@ export function SignIn() {
             {signInNote.value}
           </p>
         )}
-        <button type="submit" class="main">
-          Sign in
+        <button type="submit" class={hasIssuer ? undefined : 'main'}>
+          {hasIssuer ? 'Use the token' : 'Sign in'}
         </button>
         <small class="faint">
-          The token stays in the memory of this tab. After a reload, the console asks again.
+          An admin creates a token with <code>colonnade token create</code>. You stay signed in for some
+          hours, or until you sign out.
         </small>
       </form>
     </main>

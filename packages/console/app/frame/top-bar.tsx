@@ -1,5 +1,6 @@
-import { signOut, user } from '../api/client.ts';
+import { user } from '../api/client.ts';
 import { cutSince } from '../api/live.ts';
+import { signOut } from '../api/session.ts';
 import { linkTo } from '../lib/address.ts';
 import { formatClock } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';

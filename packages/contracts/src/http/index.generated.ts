@@ -19,6 +19,7 @@ import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
 import { SHARED_FILE_OPERATIONS } from './shared-files.ts';
+import { SIGN_IN_OPERATIONS } from './sign-in.ts';
 import { SUBSCRIPTION_OPERATIONS } from './subscriptions.ts';
 import { TASK_OPERATIONS } from './tasks.ts';
 import { TEMPLATE_OPERATIONS } from './templates.ts';
@@ -48,6 +49,7 @@ export * from './search.ts';
 export * from './self.ts';
 export * from './services.ts';
 export * from './shared-files.ts';
+export * from './sign-in.ts';
 export * from './subscriptions.ts';
 export * from './tasks.ts';
 export * from './templates.ts';
@@ -80,6 +82,7 @@ export const OPERATIONS = [
   ...REFERENCE_OPERATIONS,
   ...EXPOSURE_OPERATIONS,
   ...ROTATION_OPERATIONS,
+  ...SIGN_IN_OPERATIONS,
 ] as const;
 
 /** `DELETE /services/:id` */

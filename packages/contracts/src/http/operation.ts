@@ -48,7 +48,8 @@ export type Example = {
 type Description<P, Q, B, A> = {
   /** What it does, in a line. */
   summary: string;
-  permission: Permission;
+  /** `anonymous`: it needs no token. */
+  permission: Permission | 'anonymous';
   scope: OperationScope;
   /**
    * The operation is recorded whatever the audit policy says, and gives no answer without its record. By default every

@@ -1,4 +1,4 @@
-export const ROLES = ['viewer', 'editor', 'secret-reader', 'admin'] as const;
+export const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
 export const PERMISSIONS = [
@@ -15,6 +15,7 @@ export const PERMISSIONS = [
   'minion:write',
   'master:write',
   'service:write',
+  'token:read',
   'token:write',
   'key:write',
   'hook:run',
@@ -38,6 +39,7 @@ export const ROLE_PERMISSIONS: Readonly<Record<Role, readonly Permission[]>> = {
   viewer: READ,
   editor: [...READ, 'pillar:write', 'collection:write', 'minion:write'],
   'secret-reader': [...READ, 'secret:reveal'],
+  auditor: [...READ, 'audit:read', 'token:read'],
   admin: PERMISSIONS,
 };
 

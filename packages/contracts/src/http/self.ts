@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int } from '../codec.ts';
 import { operation } from './operation.ts';
-import { zRole, zScopedRole } from './tokens.ts';
+import { BEHIND_TOKEN, zRole, zScopedRole } from './tokens.ts';
 
 /** `GET /changes`. `once`: what changed since Last-Event-ID, and the end; without it the stream goes on. */
 export const zChangesQuery = z.strictObject({ once: z.enum(['true', 'false']).optional() });
@@ -32,6 +32,7 @@ export const zWhoami = z.strictObject({
   scoped_roles: z.array(zScopedRole),
   /** The permissions of all roles together. Those of a scoped role hold only in its scopes. */
   permissions: z.array(z.string()),
+  ...BEHIND_TOKEN,
 });
 
 export const SELF_OPERATIONS = [

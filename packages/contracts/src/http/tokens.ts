@@ -39,7 +39,10 @@ export type Scope = z.infer<typeof zScope>;
  */
 export const zScopedRole = z
   .strictObject({
-    role: z.enum(SCOPED_ROLES, `must be one of ${SCOPED_ROLES.join(', ')}; an admin has no scope`),
+    role: z.enum(
+      SCOPED_ROLES,
+      `must be one of ${SCOPED_ROLES.join(', ')}; an admin has no scope, nor has an auditor`,
+    ),
     ...SCOPE_FIELDS,
   })
   .refine(
@@ -49,7 +52,38 @@ export const zScopedRole = z
   );
 export type ScopedRole = z.infer<typeof zScopedRole>;
 
-/** `POST /tokens`. Without expires_in_s the token lives until it is deleted. */
+/** Who has signed in, as their issuer knows them. Compare issuer and subject, never names. */
+export const zSignInIdentity = z.strictObject({
+  kind: z.enum(['person', 'ci']),
+  issuer: z.string(),
+  subject: z.string(),
+});
+export type SignInIdentity = z.infer<typeof zSignInIdentity>;
+
+/** Who is behind a token. An answer leaves out what it does not have. */
+export const BEHIND_TOKEN = {
+  /** Only a sign-in has it. */
+  identity: zSignInIdentity.optional(),
+  /** Who had signed in to create this API token, or the first token that led to it. */
+  made_by: zSignInIdentity.optional(),
+};
+
+/** The annotations of an audit record that say who is behind a token. */
+export function identityNotes(caller: {
+  identity?: SignInIdentity | undefined;
+  madeBy?: SignInIdentity | undefined;
+}): Record<string, string> {
+  const who = caller.identity ?? caller.madeBy;
+  if (who === undefined) return {};
+  const prefix = caller.identity === undefined ? 'colonnade/made-by' : 'colonnade/identity';
+  return {
+    [`${prefix}-kind`]: who.kind,
+    [`${prefix}-issuer`]: who.issuer,
+    [`${prefix}-subject`]: who.subject,
+  };
+}
+
+/** `POST /tokens`. Without expires_in_s the token lives for `max_token_days`, or else until it is deleted. */
 export const zTokenCreate = z
   .strictObject({
     sub: zUserSub,
@@ -81,6 +115,7 @@ export const zTokenView = z.strictObject({
   expires_at: zTime.nullable(),
   /** Exact to a minute; null: never. */
   last_used_at: zTime.nullable(),
+  ...BEHIND_TOKEN,
 });
 
 /** The token itself: shown once, only its hash is kept. */
@@ -122,7 +157,8 @@ export const TOKEN_OPERATIONS = [
     status: 201,
     fields: {
       roles: 'Roles for the whole estate.',
-      sub: 'The user.',
+      sub: 'The user. Where people sign in, it begins with `token/`.',
+      expires_in_s: 'Seconds until it expires. Default and maximum: `max_token_days`. Without that, never.',
       scoped_roles: 'Roles for a part of the estate.',
     },
     example: {
@@ -136,8 +172,8 @@ export const TOKEN_OPERATIONS = [
     },
   }),
   operation('GET /tokens', {
-    summary: 'Lists API tokens, without their secrets',
-    permission: 'token:write',
+    summary: 'Lists API tokens and sign-ins, without their secrets',
+    permission: 'token:read',
     scope: 'estate',
     floor: true,
     query: zPageQuery,
@@ -158,13 +194,13 @@ export const TOKEN_OPERATIONS = [
     status: 201,
     fields: {
       jti: 'Refuse this one token.',
-      sub: 'Refuse all tokens that this user has now. This or `jti` is required.',
+      sub: 'Refuse all tokens that this user has now, and end their sign-ins. This or `jti` is required.',
     },
     example: { body: { sub: 'ann' }, keep: { revocation_token: 'id' } },
   }),
   operation('GET /revocations', {
     summary: 'Lists revocations',
-    permission: 'token:write',
+    permission: 'token:read',
     scope: 'estate',
     floor: true,
     query: zPageQuery,

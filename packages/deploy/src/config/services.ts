@@ -7,6 +7,7 @@ import { type Files, quote } from '../text.ts';
 import { DATABASE, mongodbUrl } from './mongodb.ts';
 import { natsUrl } from './nats.ts';
 import { ownFiles, ownHooks } from './own-files.ts';
+import { signInSettings } from './sign-in.ts';
 
 /** The value of a variable, or the text of the file that it names. */
 type Settings = Readonly<Record<string, string | { text: string }>>;
@@ -28,6 +29,7 @@ export function serviceFiles(site: Installation, service: Service, host: string)
       [service === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT']: String(site.ports[service]),
     }),
     ...ownSettings(site, service, isFirst),
+    ...signInSettings(site, service),
   };
   // A store or log in another place would be missing from every backup.
   const taken = Object.keys(given).find((name) => name in fixed || /^(OPS|HTTP)_(HOST|PORT)$/u.test(name));

@@ -36,7 +36,6 @@ const WRITE: { readonly [K in Kind]?: (field: never) => unknown } = {
   number: Long.fromNumber,
   time: (ms: number) => new Date(ms),
   list: (items: readonly string[]) => [...items],
-  plain: (items: readonly object[]) => [...items],
   minions: (minions: readonly { master: string; id: string }[]) => minions.map(minionCursor),
 };
 

@@ -1,4 +1,4 @@
-import type { ScopedRole } from '@colonnade/contracts';
+import type { ScopedRole, SignInIdentity } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { FormerRow, NoteRow } from './former.ts';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
@@ -43,7 +43,7 @@ export type MinionRecord = {
   tick: number;
 };
 
-export type Role = 'viewer' | 'editor' | 'secret-reader' | 'admin';
+export type Role = 'viewer' | 'editor' | 'secret-reader' | 'auditor' | 'admin';
 
 export type ApiTokenRecord = {
   id: string;
@@ -58,6 +58,12 @@ export type ApiTokenRecord = {
   expiresAtMs: number | undefined;
   /** Written now and then, outside of the clock: see `noteTokenUse`. */
   lastUsedAtMs: number | undefined;
+  /** Who has signed in at an issuer. Absent: the token is no such sign-in. */
+  identity?: SignInIdentity;
+  /** Who had signed in to create it, or the first token that led to it. */
+  madeBy?: SignInIdentity;
+  /** The API token that was traded for this sign-in. */
+  parentId?: string;
   tick: number;
 };
 
@@ -206,6 +212,9 @@ const TABLES = {
     createdAtMs: 'time',
     expiresAtMs: 'time?',
     lastUsedAtMs: 'time?',
+    identity: 'plain??',
+    madeBy: 'plain??',
+    parentId: 'text??',
     tick: 'number',
   },
   pillars: pillar,

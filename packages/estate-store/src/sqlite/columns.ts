@@ -6,7 +6,7 @@ import { minionCursor } from '../rules/page.ts';
 const WRITE: { readonly [K in Kind]?: (field: never) => SQLInputValue } = {
   flag: (flag: boolean) => (flag ? 1 : 0),
   list: (items: readonly string[]) => canonicalText([...items]),
-  plain: (items: readonly object[]) => canonicalText(fromPlain([...items])),
+  plain: (items: object) => canonicalText(fromPlain(items)),
   minions: (minions: readonly { master: string; id: string }[]) => canonicalText(minions.map(minionCursor)),
 };
 

@@ -285,6 +285,9 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   'pillar_versions.key_order': 'ALTER TABLE pillar_versions ADD COLUMN key_order TEXT',
   'import_rows.key_order': 'ALTER TABLE import_rows ADD COLUMN key_order TEXT',
   'services.subscription': 'ALTER TABLE services ADD COLUMN subscription TEXT',
+  'tokens.identity': 'ALTER TABLE tokens ADD COLUMN identity TEXT',
+  'tokens.made_by': 'ALTER TABLE tokens ADD COLUMN made_by TEXT',
+  'tokens.parent_id': 'ALTER TABLE tokens ADD COLUMN parent_id TEXT',
   former: `CREATE TABLE former (
     id TEXT NOT NULL PRIMARY KEY,
     was TEXT NOT NULL,

@@ -202,6 +202,21 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
+  test('a token keeps who is behind it', async () => {
+    await h.withStore(create, async (store) => {
+      const identity = { kind: 'person', issuer: 'https://id.example', subject: 'ann' } as const;
+      for (const [id, fields] of Object.entries({
+        a: { identity },
+        b: { madeBy: identity },
+        c: { parentId: 'b' },
+      })) {
+        const put = h.putToken(id, fields);
+        const tick = await h.writeTick(store, put);
+        assert.deepEqual(await store.getToken(id), { ...put.record, tick });
+      }
+    });
+  });
+
   test('an API token is put, changed and deleted', async () => {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, h.putToken('t1'));

@@ -11,11 +11,13 @@ import {
   permissionsOf,
   type Role,
   type ScopedRole,
+  type SignInIdentity,
   type Ungranted,
 } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { SignJWT } from 'jose';
 import type { z } from 'zod';
+import { isLive, isSignIn } from './api-token.ts';
 import { looksLikeJwt, type Oidc } from './oidc.ts';
 import { isRevoked } from './revocations.ts';
 import type { Access } from './rights.ts';
@@ -36,8 +38,14 @@ export type Authenticator = {
 /** The caller of a request. Its token stays in the closure of `granted` for as long as the request lives. */
 export type Principal = {
   sub: string;
-  /** The id of an API token. A caller with a token of the OpenID Connect issuer has none. */
+  /** The id of an API token; for a traded sign-in, that of its API token. A bearer token of OIDC_ISSUER has none. */
   tokenId: string | undefined;
+  /** Who has signed in at an issuer. Compare issuer and subject, never names. */
+  identity?: SignInIdentity | undefined;
+  /** Who had signed in to create the caller's API token. That person counts as the author of what the token does. */
+  madeBy?: SignInIdentity | undefined;
+  /** The record of the caller's sign-in, be it from an issuer or traded. */
+  signIn?: ApiTokenRecord | undefined;
   /**
    * Callers with the same key share one rate. Each API token has its own, and all tokens of one OpenID Connect user
    * share one.
@@ -63,11 +71,6 @@ export type Principal = {
 /** Compared against when the id is unknown, so that known and unknown ids take the same time. */
 const NO_HASH = Buffer.alloc(32);
 
-/** Hex SHA-256 of an API token, the form it is kept in. */
-export function hashToken(token: string): string {
-  return createHash('sha256').update(token).digest('hex');
-}
-
 /**
  * Authenticates a request. It reads the store every time, so a deleted or revoked token is refused from the next
  * request on.
@@ -80,7 +83,7 @@ export async function authenticate(
   headers: Parameters<typeof tokenOf>[0],
   nowMs: number,
 ): Promise<Principal> {
-  const { store, oidc, workloads, noteUse } = authenticator;
+  const { store, oidc, workloads } = authenticator;
   const renew = () => authenticate(authenticator, headers, Date.now());
   const token = tokenOf(headers);
   const workload = await workloads.authenticate(token, nowMs);
@@ -92,20 +95,50 @@ export async function authenticate(
     const why = 'pillar-api has no OpenID Connect issuer: set OIDC_ISSUER, or use an API token';
     throw new ColonnadeError('unauthorized', `the bearer token is a JWT, and ${why}`);
   }
+  return { ...(await ofApiToken(authenticator, token, nowMs)), renew };
+}
+
+/**
+ * Authenticates a request by the token in the console's cookie.
+ * @throws ColonnadeError `unauthorized`, also for any token but that of a sign-in
+ */
+export async function authenticateCookie(
+  authenticator: Authenticator,
+  token: string,
+  nowMs: number,
+): Promise<Principal> {
+  const principal = await ofApiToken(authenticator, token, nowMs);
+  if (principal.signIn === undefined) throw new ColonnadeError('unauthorized', 'the cookie holds no sign-in');
+  return { ...principal, renew: () => authenticateCookie(authenticator, token, Date.now()) };
+}
+
+async function ofApiToken(
+  { store, noteUse }: Authenticator,
+  token: string,
+  nowMs: number,
+): Promise<Omit<Principal, 'renew'>> {
+  const refuse = () => new ColonnadeError('unauthorized', 'the API token is unknown, deleted or expired');
   const id = apiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
-  if (!matches(record, token) || record === undefined || isExpired(record, nowMs)) {
-    throw new ColonnadeError('unauthorized', 'the API token is unknown, deleted or expired');
-  }
-  noteUse(record, nowMs);
+  if (!matches(record, token) || record === undefined || !isLive(record, nowMs)) throw refuse();
+  // A traded sign-in acts as its API token, and dies with it.
+  const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
+  if (holder === undefined || !isLive(holder, nowMs)) throw refuse();
+  noteUse(holder, nowMs);
+  const { sub, identity, madeBy } = holder;
+  const rights = rightsOf(holder, store);
   return {
-    sub: record.sub,
-    tokenId: record.id,
-    rateKey: `token:${record.id}`,
+    sub,
+    identity,
+    madeBy,
+    tokenId: holder.id,
+    signIn: isSignIn(record) ? record : undefined,
+    rateKey: identity === undefined ? `token:${holder.id}` : `user:${sub}`,
     workload: undefined,
-    renew,
-    ...rightsOf(record, store),
-    granted: granter({ token, tokenId: record.id, sub: record.sub }),
+    ...rights,
+    // A job without a role may still ask who it is, and sign out.
+    permissions: identity === undefined ? rights.permissions : new Set([...rights.permissions, 'self:read']),
+    granted: granter({ token, tokenId: record.id, sub }),
   };
 }
 
@@ -170,10 +203,6 @@ function matches(record: ApiTokenRecord | undefined, token: string): boolean {
   const given = createHash('sha256').update(token).digest();
   const kept = record === undefined ? NO_HASH : Buffer.from(record.hash, 'hex');
   return kept.length === given.length && timingSafeEqual(kept, given);
-}
-
-function isExpired(record: ApiTokenRecord, nowMs: number): boolean {
-  return record.expiresAtMs !== undefined && record.expiresAtMs <= nowMs;
 }
 
 /** A request to crypto-kms with a grant for exactly it. */

@@ -3,14 +3,14 @@ import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Examination } from './examine.ts';
 
-/** What a caller may see of an examination. Only an admin sees the API tokens of others. */
+/** What a caller may see of an examination. Only admins and auditors see the API tokens of others. */
 export function reportHealth(
   { findings, survey }: Examination,
   { access, tokenId }: Principal,
 ): HealthReport {
   const { services = [], streams = [], consumers = [] } = survey ?? {};
   const visible = findings.filter(
-    ({ check, about }) => check !== 'token' || about === tokenId || access.whole.has('token:write'),
+    ({ check, about }) => check !== 'token' || about === tokenId || access.whole.has('token:read'),
   );
   const ends = visible.flatMap(({ check, about: name, endsAtMs }) => {
     const { kind } = HEALTH_CHECKS[check];

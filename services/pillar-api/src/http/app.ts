@@ -13,7 +13,13 @@ import {
 import type { OpsRoute } from '@colonnade/service-kit';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify';
-import { type Authenticator, authenticate, type Principal } from '../auth/authenticate.ts';
+import {
+  type Authenticator,
+  authenticate,
+  authenticateCookie,
+  type Principal,
+} from '../auth/authenticate.ts';
+import { consoleCookieOf } from '../auth/console-cookie.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
 import { asksForce, runForced } from '../estate/force.ts';
@@ -35,7 +41,7 @@ import { withParser } from './own-parser.ts';
 import { fromHttpError, writeProblem } from './problem.ts';
 import { limitRate } from './rates.ts';
 import { type OnRefused, tellRefusal } from './refusal.ts';
-import type { Route } from './route.ts';
+import type { OpenRoute, Route } from './route.ts';
 import { acceptStreams } from './streamed-route.ts';
 import { traceRequests } from './trace.ts';
 
@@ -66,7 +72,9 @@ declare module 'fastify' {
 
 export type AppOptions = {
   authenticator: Authenticator;
-  routes: readonly Route[];
+  /** `url` of SIGN_IN_FILE. */
+  publicUrl: string | undefined;
+  routes: readonly (Route | OpenRoute)[];
   /** Liveness, readiness, metrics. */
   opsRoutes: readonly OpsRoute[];
   metricsAnonymous: boolean;
@@ -114,7 +122,10 @@ export function createApp(options: AppOptions): FastifyInstance {
   app.setNotFoundHandler((request, reply) => {
     throw noRoute(request, reply);
   });
-  for (const route of options.routes) withParser(app, route.parse, (scope) => registerRoute(scope, route));
+  for (const route of options.routes) {
+    if ('runOpen' in route) registerOpenRoute(app, route);
+    else withParser(app, route.parse, (scope) => registerRoute(scope, route));
+  }
   for (const route of options.opsRoutes) registerOpsRoute(app, route, options.metricsAnonymous);
   return app;
 }
@@ -167,9 +178,11 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
 }
 
 function countRequest(options: AppOptions, request: FastifyRequest, reply: FastifyReply): void {
+  const { permission, rates: own } = request.routeOptions.config;
+  if (permission === 'anonymous' && own !== undefined) limitRate(own, request.ip, reply);
   if (request.principal === undefined) return;
   const { workload, rateKey } = request.principal;
-  const rates = request.routeOptions.config.rates ?? options.rates;
+  const rates = own ?? options.rates;
   const key = workload?.kind === 'enrolment' ? rateKeyOfHost(rates, workload.token, request.ip) : rateKey;
   limitRate(rates, key, reply);
 }
@@ -198,10 +211,22 @@ async function identify(options: AppOptions, request: FastifyRequest): Promise<v
   request.call = startCall(options.requestBudgetMs);
   if (request.routeOptions.config.permission === 'anonymous') return;
   try {
-    request.principal = await authenticate(options.authenticator, request.headers, Date.now());
+    request.principal = await authenticateRequest(options, request);
   } catch (thrown) {
     request.denial = fromHttpError(thrown);
   }
+}
+
+/** A token in a header comes before the console's cookie. */
+function authenticateRequest(
+  { authenticator, publicUrl }: AppOptions,
+  request: FastifyRequest,
+): Promise<Principal> {
+  const { headers } = request;
+  const hasToken = headers.authorization !== undefined || headers['x-colonnade-token'] !== undefined;
+  const inCookie = hasToken ? undefined : consoleCookieOf(request, publicUrl)?.token;
+  if (inCookie !== undefined) return authenticateCookie(authenticator, inCookie, Date.now());
+  return authenticate(authenticator, headers, Date.now());
 }
 
 /**
@@ -233,17 +258,39 @@ function registerRoute(
     url,
     config: { permission, scope, audit, accepts, rates, sizeHint, onRefused },
     handler: async (request, reply) => {
-      if (request.principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
-      const { audit, principal } = request;
-      const call = { ...request.call, user: principal.sub };
-      const recorded = audit === undefined ? call : { ...call, auditID: audit.auditID };
+      const { principal, call } = callerOf(request);
       refuseEmptyId(request);
-      const handle = () => run(request, reply, principal, recorded);
+      const handle = () => run(request, reply, principal, call);
       return collectNotes(notesOf(request), () =>
-        collectChanges(operation, audit?.changed, asksForce(request) ? () => runForced(handle) : handle),
+        collectChanges(
+          operation,
+          request.audit?.changed,
+          asksForce(request) ? () => runForced(handle) : handle,
+        ),
       );
     },
   });
+}
+
+function registerOpenRoute(app: FastifyInstance, { operation, audit, rates, runOpen }: OpenRoute): void {
+  const { method, path: url, permission, scope } = operation;
+  app.route({
+    method,
+    url,
+    config: { permission, scope, audit, rates },
+    handler: (request, reply) => runOpen(request, reply, recordedCall(request)),
+  });
+}
+
+/** The caller of a request, and the call that names it to other services. @throws ColonnadeError `unauthorized` */
+export function callerOf(request: FastifyRequest): { principal: Principal; call: Call } {
+  const { principal } = request;
+  if (principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
+  return { principal, call: { ...recordedCall(request), user: principal.sub } };
+}
+
+function recordedCall({ call, audit }: FastifyRequest): Call {
+  return audit === undefined ? call : { ...call, auditID: audit.auditID };
 }
 
 function registerOpsRoute(app: FastifyInstance, route: OpsRoute, metricsAnonymous: boolean): void {

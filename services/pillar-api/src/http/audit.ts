@@ -10,7 +10,13 @@ import {
   pillarRef,
   pillarRefOfBody,
 } from '@colonnade/audit';
-import { AUDIT_DRY_RUN, minionEnv, type ObjectRef, type PillarCreate } from '@colonnade/contracts';
+import {
+  AUDIT_DRY_RUN,
+  identityNotes,
+  minionEnv,
+  type ObjectRef,
+  type PillarCreate,
+} from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
@@ -116,6 +122,7 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
     ...(request.problemCode === undefined ? {} : { reason: request.problemCode }),
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
+      ...identityNotes(request.principal ?? {}),
       ...notes.get(request),
       ...minionNote(pillarenvs.get(request) ?? createdEnv(request, reply)).annotations,
       ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),

@@ -1,9 +1,9 @@
 // The admin token of BOOTSTRAP_TOKEN_FILE.
 import type { Auditor } from '@colonnade/audit';
 import { apiTokenId, BOOTSTRAP_SUB, ColonnadeError, startCall } from '@colonnade/contracts';
-import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
+import type { EstateStore } from '@colonnade/estate-store';
 import { readPrivateText } from '@colonnade/service-kit';
-import { hashToken } from '../auth/authenticate.ts';
+import { hashToken, isLiveAdmin } from '../auth/api-token.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Events } from '../telemetry.ts';
 
@@ -93,8 +93,4 @@ async function register(
     // Another process on the same store was faster.
     if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) throw thrown;
   }
-}
-
-function isLiveAdmin(token: ApiTokenRecord, nowMs: number): boolean {
-  return token.roles.includes('admin') && (token.expiresAtMs === undefined || token.expiresAtMs > nowMs);
 }

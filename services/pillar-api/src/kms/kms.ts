@@ -37,6 +37,8 @@ import {
   kmsRotateKey,
   kmsSeal,
   kmsSetMinVersion,
+  kmsSignIn,
+  kmsTradeToken,
   kmsTypes,
   kmsUndestroyKey,
   kmsUseHostKey,
@@ -189,6 +191,9 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       (await ask(kmsHasBootstrap, { token_id: tokenId }, call)).registered,
     deleteReader: (by: Granter, tokenId: string, call: Call) =>
       askFor(by, kmsDeleteReader, { token_id: tokenId }, call),
+    signIn: (message: z.output<typeof kmsSignIn.request>, call: Call) => ask(kmsSignIn, message, call),
+    tradeToken: (by: Granter, asked: Ungranted<typeof kmsTradeToken.request>, call: Call) =>
+      askFor(by, kmsTradeToken, asked, call),
     issueMaster: (by: Granter, asked: Ungranted<typeof kmsIssueMaster.request>, call: Call) =>
       askFor(by, kmsIssueMaster, asked, call),
     revokeIdentity: (by: Granter, jti: string, call: Call) => askFor(by, kmsRevokeIdentity, { jti }, call),

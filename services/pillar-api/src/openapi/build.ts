@@ -70,6 +70,7 @@ function describe(operation: Operation): Json {
     tags: [path.split('/')[1] ?? name],
     summary,
     description: describeRights(operation),
+    ...(operation.permission === 'anonymous' && { security: [] }),
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(accepts === undefined ? requestBodyOf(operation) : streamOf(accepts)),
     responses: {
@@ -93,6 +94,7 @@ const SCOPES = {
 function describeRights({ permission, scope, floor, idempotency }: Operation): string {
   const record = floor ? ' Always recorded.' : '';
   const key = idempotency === 'kept' ? ' Accepts an Idempotency-Key.' : '';
+  if (permission === 'anonymous') return `Needs no token.${record}`;
   return `Needs the permission \`${permission}\`${SCOPES[scope]}.${record}${key}`;
 }
 

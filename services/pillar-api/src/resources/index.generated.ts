@@ -1,5 +1,5 @@
 // Written by `npm run generate`.
-import type { Route } from '../http/route.ts';
+import type { OpenRoute, Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 import { authorityRoutes } from './authorities.ts';
 import { bulkRoutes } from './bulk.ts';
@@ -26,6 +26,7 @@ import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
 import { enrolmentRoutes, serviceRoutes } from './services.ts';
 import { sharedFileRoutes } from './shared-files.ts';
+import { signInRoutes } from './sign-in.ts';
 import { deadLetterRoutes, subscriptionRoutes } from './subscriptions.ts';
 import { taskRoutes } from './tasks.ts';
 import { templateRoutes } from './templates.ts';
@@ -33,7 +34,7 @@ import { tokenRoutes } from './tokens.ts';
 import { versionRoutes } from './versions.ts';
 
 /** The route of every operation. */
-export const allRoutes = (parts: Parts): readonly Route[] => [
+export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...authorityRoutes(parts),
   ...bulkRoutes(parts),
   ...collectionRoutes(parts),
@@ -61,6 +62,7 @@ export const allRoutes = (parts: Parts): readonly Route[] => [
   ...enrolmentRoutes(parts),
   ...serviceRoutes(parts),
   ...sharedFileRoutes(parts),
+  ...signInRoutes(parts),
   ...deadLetterRoutes(parts),
   ...subscriptionRoutes(parts),
   ...taskRoutes(parts),

@@ -1,6 +1,7 @@
 import type { Bus } from '@colonnade/bus';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Oidc } from '../auth/oidc.ts';
+import type { SignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Changes } from '../estate/changes/changes.ts';
@@ -19,7 +20,7 @@ import type { TaskIdentities } from '../tasks/task-identities.ts';
 import type { Events } from '../telemetry.ts';
 
 /** What operations are made of; each resource takes what it needs. */
-export type Parts = {
+export type Parts = SignInSetup & {
   estate: Estate;
   kms: Kms;
   bus: Pick<
@@ -51,6 +52,7 @@ export type Parts = {
     | 'requestBudgetMs'
     | 'redisUsersDir'
     | 'store'
+    | 'oidcMaxTokenAgeS'
     | 'mongodbImportMaxMib'
   >;
   schemas: Schemas;

@@ -1,31 +1,34 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { userNameOf } from '../auth/oidc-user.ts';
+import { userNameOf } from '@colonnade/identity';
 import { isRevocation, type Revoked, revocationRecord } from '../auth/revocations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
+import { endSignIns } from '../identity/sign-ins.ts';
 import type { Parts } from './parts.ts';
 import { viewRevocation } from './views.ts';
 
 /** The most expired revocations that one write removes. */
 const SWEPT = 100;
 
-/** Revokes tokens of the OpenID Connect issuer before they expire. */
-export function revocationRoutes({ estate, oidc }: Parts): readonly Route[] {
+/** Revokes tokens of the OpenID Connect issuer before they expire, and ends the sign-ins of a user. */
+export function revocationRoutes({ estate, kms, oidc, signInSettings, config }: Parts): readonly Route[] {
   return [
-    implement('POST /revocations', async ({ principal, body }) => {
-      if (oidc === undefined) {
+    implement('POST /revocations', async ({ principal, body, call }) => {
+      if (oidc === undefined && signInSettings === undefined) {
         throw new ColonnadeError('conflict', 'no issuer is configured: API tokens are deleted, not revoked');
       }
       const what = (body.sub === undefined ? { jti: body.jti } : { sub: userNameOf(body.sub) }) as Revoked;
-      const record = revocationRecord(what, Date.now(), oidc.maxAgeS);
+      const record = revocationRecord(what, Date.now(), config.oidcMaxTokenAgeS);
       const expect = (await estate.store.getToken(record.id))?.tick ?? 'absent';
       await estate.write({
         by: principal.sub,
         mutations: [{ kind: 'token.put', expect, record }, ...(await sweep(estate, record.id))],
         events: [],
       });
+      if (body.sub !== undefined)
+        await endSignIns({ estate, kms }, principal, await signInsOf(estate, body.sub), call);
       return { body: viewRevocation(record), location: `/revocations/${record.id}` };
     }),
     implement('GET /revocations', async ({ query }) => {
@@ -42,6 +45,15 @@ export function revocationRoutes({ estate, oidc }: Parts): readonly Route[] {
       return {};
     }),
   ];
+}
+
+/** @param user a name, or a subject of the issuer */
+async function signInsOf(estate: Estate, user: string) {
+  const name = userNameOf(user);
+  const tokens = await estate.store.listTokens();
+  return tokens.filter(
+    ({ sub, identity }) => identity !== undefined && (sub === name || identity.subject === user),
+  );
 }
 
 async function sweep(estate: Estate, but: string): Promise<Mutation[]> {

@@ -16,6 +16,8 @@ export function selfRoutes({ changes, config }: Parts): readonly Route[] {
         roles: [...wholeRoles],
         scoped_roles: [...access.scoped],
         permissions: [...permissions].sort(),
+        identity: principal.identity,
+        made_by: principal.madeBy,
       };
       return { body };
     }),

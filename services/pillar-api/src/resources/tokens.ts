@@ -1,46 +1,47 @@
 import { randomBytes } from 'node:crypto';
-import {
-  type Call,
-  ColonnadeError,
-  deriveGrantKey,
-  permissionsOf,
-  type READER_RIGHTS,
-  type Role,
-  restartCall,
-  type Scope,
-} from '@colonnade/contracts';
+import { type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
 import type { ApiTokenRecord, Clock, Mutation } from '@colonnade/estate-store';
-import { hashToken, type Principal } from '../auth/authenticate.ts';
+import { checkNewToken, longestTokenLifeS, readerRights, revealScopes } from '@colonnade/identity';
+import {
+  ended,
+  grantKeyHex,
+  isLive,
+  isLiveAdmin,
+  isSignIn,
+  newToken,
+  type TokenDraft,
+} from '../auth/api-token.ts';
+import type { Principal } from '../auth/authenticate.ts';
 import { isRevocation } from '../auth/revocations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
+import { endSignIns } from '../identity/sign-ins.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
 import { viewToken } from './views.ts';
 
 /** API tokens. Only hashes are kept here; crypto-kms keeps the grant keys of those that may reveal or administer. */
-export function tokenRoutes({ estate, kms }: Parts): readonly Route[] {
+export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Route[] {
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
-      const { token, id } = newToken();
+      const lifeS = body.expires_in_s ?? longestTokenLifeS(signInSettings);
+      checkNewToken(signInSettings, body.sub, lifeS);
       const nowMs = Date.now();
-      const record = {
-        id,
-        hash: hashToken(token),
+      const madeBy = principal.identity ?? principal.madeBy;
+      const { token, record } = newToken(randomBytes(8).toString('hex'), {
         sub: body.sub,
         roles: body.roles ?? [],
         scopedRoles: body.scoped_roles ?? [],
         createdAtMs: nowMs,
-        expiresAtMs: body.expires_in_s === undefined ? undefined : nowMs + body.expires_in_s * 1000,
-        lastUsedAtMs: undefined,
-      };
-      const clock = await makeToken(estate, kms, principal, record, token, call);
-      const view = viewToken({ ...record, tick: clock.tick });
-      return { body: { ...view, token }, location: `/tokens/${id}` };
+        expiresAtMs: lifeS === undefined ? undefined : nowMs + lifeS * 1000,
+        ...(madeBy && { madeBy }),
+      });
+      await makeToken(estate, kms, principal, record, token, call);
+      return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
     }),
     implement('GET /tokens', async ({ query }) => {
-      const all = (await estate.store.listTokens()).filter((token) => !isRevocation(token));
+      const all = (await estate.store.listTokens()).filter(isListed);
       const { rows, next } = cutPage(all, pageOptions(query), ({ id }) => id);
       return { body: { items: rows.map(viewToken), next_cursor: writeCursor(next) } };
     }),
@@ -48,15 +49,17 @@ export function tokenRoutes({ estate, kms }: Parts): readonly Route[] {
       const token = await estate.store.getToken(id);
       if (token === undefined || isRevocation(token))
         throw new ColonnadeError('not_found', 'there is no such token');
-      await deleteToken(estate, kms, principal, token, call);
+      if (isSignIn(token)) await endSignIns({ estate, kms }, principal, [token], call);
+      else await deleteToken(estate, kms, principal, token, call);
       return {};
     }),
   ];
 }
 
-function newToken(): { id: string; token: string } {
-  const id = randomBytes(8).toString('hex');
-  return { id, token: `col_${id}_${randomBytes(32).toString('base64url')}` };
+/** Of the sign-ins, only those from an issuer are listed, while they last. A traded one goes with its API token. */
+function isListed(token: ApiTokenRecord): boolean {
+  if (!isSignIn(token)) return !isRevocation(token);
+  return token.identity !== undefined && isLive(token, Date.now());
 }
 
 /** How long crypto-kms takes a token that the estate may not know yet, milliseconds. */
@@ -72,10 +75,10 @@ async function makeToken(
   estate: Estate,
   kms: Kms,
   principal: Principal,
-  record: Omit<ApiTokenRecord, 'tick'>,
+  record: TokenDraft,
   token: string,
   call: Call,
-): Promise<Clock> {
+): Promise<void> {
   const expiresAtMs = Math.min(record.expiresAtMs ?? Number.POSITIVE_INFINITY, Date.now() + PROVISIONAL_MS);
   const write = (mutation: Mutation) =>
     estate.write({ by: principal.sub, mutations: [mutation], events: [] });
@@ -84,7 +87,6 @@ async function makeToken(
     await registerReader(kms, principal, { ...record, expiresAtMs }, token, call);
     written = (await write({ kind: 'token.put', expect: 'absent', record })).clock;
     if (expiresAtMs !== record.expiresAtMs) await registerReader(kms, principal, record, token, call);
-    return written;
   } catch (thrown) {
     // Tries to clean up, with a budget of its own, since the request's may be used up. A leftover expires by itself,
     // and its token was never shown.
@@ -101,43 +103,21 @@ async function makeToken(
 async function registerReader(
   kms: Kms,
   principal: Principal,
-  record: Omit<ApiTokenRecord, 'tick'>,
+  record: TokenDraft,
   token: string,
   call: Call,
 ): Promise<void> {
   const rights = readerRights(record);
   if (rights.length === 0) return;
-  const key = deriveGrantKey(token);
   const reader = {
     token_id: record.id,
     sub: record.sub,
     rights,
     ...revealScopes(record),
-    grant_key_hex: key.toString('hex'),
+    grant_key_hex: grantKeyHex(token),
     expires_at_ms: record.expiresAtMs ?? null,
   };
-  key.fill(0);
   await kms.putReader(principal, reader, call);
-}
-
-function readerRights(
-  token: Pick<ApiTokenRecord, 'roles' | 'scopedRoles'>,
-): (typeof READER_RIGHTS)[number][] {
-  const permissions = permissionsOf([...token.roles, ...token.scopedRoles.map(({ role }) => role)]);
-  const reveal = permissions.has('secret:reveal') ? (['reveal'] as const) : [];
-  const admin = permissions.has('token:write') ? (['admin'] as const) : [];
-  const task = permissions.has('pillar:write') ? (['task'] as const) : [];
-  return [...reveal, ...admin, ...task];
-}
-
-/** crypto-kms limits a token's reveals to its scopes, as far as it can check them without the estate. */
-function revealScopes({ roles, scopedRoles }: Pick<ApiTokenRecord, 'roles' | 'scopedRoles'>): {
-  reveal_scopes?: Scope[];
-} {
-  const reveals = (role: Role) => permissionsOf([role]).has('secret:reveal');
-  if (roles.some(reveals)) return {};
-  const scopes = scopedRoles.filter(({ role }) => reveals(role)).map(({ role: _, ...scope }) => scope);
-  return scopes.length === 0 ? {} : { reveal_scopes: scopes };
 }
 
 /**
@@ -156,21 +136,13 @@ async function deleteToken(
     estate.write({ by: principal.sub, mutations, events: [] });
   let expect = token.tick;
   if (token.roles.includes('admin')) {
-    const { tick: _, ...before } = token;
-    const record = { ...before, expiresAtMs: endOf(token) };
-    const end = { kind: 'token.put', expect, record } as const;
-    expect = (await write([keepAdmin(principal, token), end])).clock.tick;
+    const end = { kind: 'token.put', expect, record: ended(token) } as const;
+    const keep =
+      principal.identity === undefined ? keepAdmin(principal, token) : await keepAnyAdmin(estate, token);
+    expect = (await write([keep, end])).clock.tick;
   }
   if (readerRights(token).length > 0) await kms.deleteReader(principal, token.id, call);
   await write([{ kind: 'token.delete', id: token.id, expect }]);
-}
-
-/**
- * Ends a token at its time of creation, not now. Another request may have read its clock a moment earlier, or on a host
- * whose clock is behind, and would find the token still valid.
- */
-function endOf({ createdAtMs, expiresAtMs }: ApiTokenRecord): number {
-  return Math.min(expiresAtMs ?? Number.POSITIVE_INFINITY, createdAtMs);
 }
 
 /**
@@ -189,4 +161,12 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
     throw new ColonnadeError('conflict', `an admin token cannot delete itself: ${how}`);
   }
   return { kind: 'token.requireAdmin', id: principal.tokenId };
+}
+
+/** A signed-in admin has no token that stays. Without any, the next start would bring the bootstrap token back. */
+async function keepAnyAdmin(estate: Estate, token: ApiTokenRecord): Promise<Mutation> {
+  const tokens = await estate.store.listTokens();
+  const other = tokens.find((one) => one.id !== token.id && isLiveAdmin(one, Date.now()));
+  if (other !== undefined) return { kind: 'token.requireAdmin', id: other.id };
+  throw new ColonnadeError('conflict', 'this is the last admin API token: create another one first');
 }

@@ -112,7 +112,7 @@ export function viewMinion(minion: MinionRecord, incarnation: string): z.output<
   };
 }
 
-export function viewToken(token: ApiTokenRecord): z.output<typeof zTokenView> {
+export function viewToken(token: Omit<ApiTokenRecord, 'tick'>): z.output<typeof zTokenView> {
   return {
     id: token.id,
     sub: token.sub,
@@ -121,6 +121,8 @@ export function viewToken(token: ApiTokenRecord): z.output<typeof zTokenView> {
     created_at: viewTime(token.createdAtMs),
     expires_at: viewOptionalTime(token.expiresAtMs),
     last_used_at: viewOptionalTime(token.lastUsedAtMs),
+    identity: token.identity,
+    made_by: token.madeBy,
   };
 }
 

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, isSafeUrl } from '@colonnade/contracts';
 import { createRemoteJWKSet, customFetch, type JWTVerifyGetKey } from 'jose';
 import { z } from 'zod';
 
@@ -21,15 +21,6 @@ export type IssuerKeys = {
   /** @throws ColonnadeError `unavailable` while the issuer cannot be reached or gives an invalid answer */
   get(): Promise<JWTVerifyGetKey>;
 };
-
-/** https, or http of this host itself. */
-export function isSafeUrl(text: string): boolean {
-  if (!URL.canParse(text)) return false;
-  const { protocol, hostname, username, password } = new URL(text);
-  if (username !== '' || password !== '') return false;
-  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
-  return protocol === 'https:' || (protocol === 'http:' && isLoopback);
-}
 
 /**
  * OpenID Connect Discovery 1.0 and the JWKS it names. Lazy: an issuer that is away at the start is asked again at the

@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
 import { LIMITS, zUserSub } from '@colonnade/contracts';
+import type { JWTPayload } from 'jose';
+import { type IssuerWords, refuseToken } from './issuer-token.ts';
 
 const ESCAPED_END = /~sub-[0-9a-f]{32}$/u;
 
@@ -13,7 +15,15 @@ export function userNameOf(subject: string): string {
   return subject.replaceAll(/[^\w.@|+-]/gu, '_').slice(0, LIMITS.idBytes - end.length) + end;
 }
 
+/** The user name in a claim of a token. @throws ColonnadeError `unauthorized` */
+export function userNameIn(claims: JWTPayload, claim: string, words: IssuerWords): string {
+  const subject = claims[claim];
+  if (typeof subject !== 'string' || subject === '' || imitatesEscaped(subject))
+    throw refuseToken(words, `its claim "${claim}" is missing, or is not a valid user id`);
+  return userNameOf(subject);
+}
+
 /** Whether a subject would keep a name that `userNameOf` makes for another subject. */
-export function imitatesEscaped(subject: string): boolean {
+function imitatesEscaped(subject: string): boolean {
   return ESCAPED_END.test(subject) && userNameOf(subject) === subject;
 }

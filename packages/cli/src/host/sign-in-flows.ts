@@ -1,0 +1,133 @@
+// The command's side of the three ways to sign in. pillar-api talks to the issuer.
+import { spawn } from 'node:child_process';
+import { hash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Answer, Api, Body } from '@colonnade/api-client';
+import { ColonnadeError, quantity, type ScopedRole } from '@colonnade/contracts';
+import { usageError } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { variable } from './profiles.ts';
+
+export type SignedIn = Extract<Answer<'POST /sign-in'>, { token: string }>;
+
+export const CALLBACK_PORT = 8765;
+const BROWSER_MS = 10 * 60_000;
+const GITHUB_MS = 30_000;
+/** What RFC 8628 adds to the pause after `slow_down`. */
+const SLOW_DOWN_MS = 5000;
+
+const randomText = () => randomBytes(32).toString('base64url');
+const challengeOf = (verifier: string) => hash('sha256', verifier, 'base64url');
+
+/** Sends the person's browser to the issuer, and waits on a port of this host until it comes back. */
+export async function signInByBrowser(session: Session, api: Api, port: number): Promise<SignedIn> {
+  const [state, verifier] = [randomText(), randomText()];
+  const redirect_uri = `http://127.0.0.1:${port}/callback`;
+  const query = { redirect_uri, state, code_challenge: challengeOf(verifier) };
+  const address = String((await api.call('GET /sign-in', { query })).authorization_url);
+  using callback = await listenForCallback(port, state);
+  session.out.note(`Sign in at ${address}`);
+  openBrowser(session, address);
+  return await finish(api, { callback_url: await callback.wait(session.signal), verifier });
+}
+
+async function listenForCallback(port: number, state: string) {
+  const server = createServer((request, response) => {
+    const url = URL.parse(`http://127.0.0.1:${port}${request.url}`);
+    const headers = { 'content-type': 'text/plain; charset=utf-8', connection: 'close' };
+    // Any page in the browser can ask this port, but none knows the state.
+    if (url?.pathname !== '/callback' || url.searchParams.get('state') !== state) {
+      response.writeHead(404, headers).end('"colonnade login" does not wait for this answer.\n');
+      return;
+    }
+    response.once('close', () => server.emit('callback', url.href));
+    response.writeHead(200, headers).end('You can close this tab, and go back to the terminal.\n');
+  });
+  await once(server.listen(port, '127.0.0.1'), 'listening').catch(({ code }: NodeJS.ErrnoException) => {
+    throw usageError(`the command cannot listen on 127.0.0.1:${port} (${code}): choose another --port`);
+  });
+  return {
+    async wait(signal: AbortSignal): Promise<string> {
+      const either = AbortSignal.any([signal, AbortSignal.timeout(BROWSER_MS)]);
+      const [url] = await once(server, 'callback', { signal: either }).catch(() => {
+        signal.throwIfAborted();
+        throw new ColonnadeError('expired', 'the browser did not come back: try again, or use --device');
+      });
+      return url;
+    },
+    [Symbol.dispose]() {
+      server.close();
+      server.closeAllConnections();
+    },
+  };
+}
+
+function openBrowser({ env, out }: Session, address: string): void {
+  // An opener would also run files and the handlers of other schemes.
+  if (!/^https?:\/\//u.test(address))
+    throw new ColonnadeError('internal', "the issuer's address is no web address");
+  const opener = variable(env, 'BROWSER') ?? (process.platform === 'darwin' ? 'open' : 'xdg-open');
+  spawn(opener, [address], { stdio: 'ignore', detached: true, env })
+    .on('error', () => out.note(`${opener} does not start: open the address yourself`))
+    .unref();
+}
+
+/** Shows a code, and waits until the person has entered it at the issuer. The issuer says when it has expired. */
+export async function signInByDevice({ out, signal }: Session, api: Api): Promise<SignedIn> {
+  const verifier = randomText();
+  const started = await api.call('POST /sign-in/device', { body: { code_challenge: challengeOf(verifier) } });
+  out.note(`Open ${started.verification_uri} and enter the code ${started.user_code}`);
+  let pauseMs = Math.max(1, Number(started.interval_s)) * 1000;
+  for (;;) {
+    await sleep(pauseMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+    const answer = await api.call('POST /sign-in', { body: { device_code: started.device_code, verifier } });
+    if ('token' in answer) return answer;
+    if (answer.pending === 'slow_down') pauseMs += SLOW_DOWN_MS;
+  }
+}
+
+/** Signs a CI job in with its platform's token. */
+export function signInAsJob(api: Api, rule: string, token: string): Promise<SignedIn> {
+  return finish(api, { ci: rule, token });
+}
+
+/** Asks GitHub Actions for the job's token. @returns undefined elsewhere, and without the permission `id-token: write` */
+export async function fetchGitHubToken({ env, signal }: Session, api: Api): Promise<string | undefined> {
+  const address = variable(env, 'ACTIONS_ID_TOKEN_REQUEST_URL');
+  if (address === undefined) return undefined;
+  const url = new URL(address);
+  url.searchParams.set('audience', (await api.call('GET /sign-in')).audience ?? '');
+  const headers = { authorization: `Bearer ${env.ACTIONS_ID_TOKEN_REQUEST_TOKEN}` };
+  try {
+    const answer = await fetch(url, {
+      headers,
+      signal: AbortSignal.any([signal, AbortSignal.timeout(GITHUB_MS)]),
+    });
+    if (!answer.ok) throw new Error(`status ${answer.status}`);
+    return ((await answer.json()) as { value: string }).value;
+  } catch (cause) {
+    signal.throwIfAborted();
+    const why = cause instanceof Error ? cause.message : String(cause);
+    throw new ColonnadeError('unavailable', `GitHub Actions gives no token for this job: ${why}`, { cause });
+  }
+}
+
+async function finish(api: Api, body: Body<'POST /sign-in'>): Promise<SignedIn> {
+  const answer = await api.call('POST /sign-in', { body });
+  if ('token' in answer) return answer;
+  throw new ColonnadeError('internal', 'pillar-api answers without a token');
+}
+
+/** `Signed in as ci/estate (editor of web) for 15 minutes.` */
+export function describeSignIn({ sub, roles, scoped_roles, created_at, expires_at }: SignedIn): string {
+  const held = [...roles, ...scoped_roles.map(describeScope)].join('; ') || 'no role';
+  const minutes = Math.round((Date.parse(expires_at ?? created_at) - Date.parse(created_at)) / 60_000);
+  const life = minutes % 60 === 0 ? quantity(minutes / 60, 'hour') : quantity(minutes, 'minute');
+  return `Signed in as ${sub} (${held}) for ${life}.`;
+}
+
+function describeScope({ role, collections = [], tgt_types = [], name_prefixes = [] }: ScopedRole): string {
+  return `${role} of ${[...collections, ...tgt_types, ...name_prefixes.map((prefix) => `${prefix}*`)].join(', ')}`;
+}

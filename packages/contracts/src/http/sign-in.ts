@@ -1,0 +1,121 @@
+import { z } from 'zod';
+import { int } from '../codec.ts';
+import { LIMITS } from '../limits.ts';
+import { zCiRuleName } from '../sign-in-settings.ts';
+import { secretField } from './common.ts';
+import { operation } from './operation.ts';
+import { zTokenCreated } from './tokens.ts';
+
+/** RFC 7636. The challenge is the SHA-256 of the verifier, as base64url. */
+const zVerifier = z.string().regex(/^[\w.~-]{43,128}$/u, 'must be 43–128 of A–Z a–z 0–9 . _ ~ -');
+const zChallenge = z.string().regex(/^[\w-]{43}$/u, 'must be a SHA-256 as base64url');
+const zProof = z.string().min(1, 'is empty').max(LIMITS.oidcTokenChars, 'is too long');
+
+/** Whether the fields that are given are exactly those of one form. */
+function hasOneForm(forms: readonly (readonly string[])[]) {
+  return (given: object) => {
+    const names = Object.keys(given);
+    return forms.some((form) => form.length === names.length && form.every((name) => names.includes(name)));
+  };
+}
+
+const zSignInQuery = z
+  .strictObject({
+    redirect_uri: z.string().max(1024).optional(),
+    state: z.string().min(1).max(256).optional(),
+    code_challenge: zChallenge.optional(),
+  })
+  .refine(
+    hasOneForm([[], ['redirect_uri', 'state', 'code_challenge']]),
+    'redirect_uri, state and code_challenge are given together or not at all',
+  );
+
+const zSignInOffer = z.strictObject({
+  methods: z.array(z.enum(['browser', 'device', 'ci'])),
+  /** `aud` that a platform's token needs. Null without SIGN_IN_FILE. */
+  audience: z.string().nullable(),
+  /** Where to send the browser. Null without `redirect_uri`. */
+  authorization_url: z.string().nullable(),
+});
+
+const zDeviceCode = z.strictObject({
+  device_code: secretField(z.string()),
+  user_code: secretField(z.string()),
+  verification_uri: z.string(),
+  expires_in_s: int(),
+  /** The pause between two requests to `POST /sign-in`. */
+  interval_s: int(),
+});
+
+const zSignIn = z
+  .strictObject({
+    callback_url: secretField(zProof).optional(),
+    device_code: secretField(zProof).optional(),
+    verifier: secretField(zVerifier).optional(),
+    ci: zCiRuleName.optional(),
+    token: secretField(zProof).optional(),
+  })
+  .refine(
+    hasOneForm([
+      ['callback_url', 'verifier'],
+      ['device_code', 'verifier'],
+      ['ci', 'token'],
+    ]),
+    'give callback_url and verifier, or device_code and verifier, or ci and token',
+  );
+
+/** The person has not confirmed the device's code yet. With `slow_down`, pause five seconds longer from now on. */
+const zSignInPending = z.strictObject({ pending: z.enum(['authorization_pending', 'slow_down']) });
+export type SignInPending = z.infer<typeof zSignInPending>;
+
+const CHALLENGE = 'The SHA-256 of the PKCE verifier, as base64url.';
+
+export const SIGN_IN_OPERATIONS = [
+  operation('GET /sign-in', {
+    summary: 'Shows the ways to sign in, and where to send a browser',
+    permission: 'anonymous',
+    scope: 'none',
+    query: zSignInQuery,
+    answer: zSignInOffer,
+    fields: {
+      redirect_uri:
+        'Where the issuer sends the browser back: `URL/console/` or `http://127.0.0.1:PORT/callback`.',
+      state: 'A random text. The client checks that it comes back.',
+      code_challenge: CHALLENGE,
+    },
+  }),
+  operation('POST /sign-in/device', {
+    summary: 'Starts a sign-in with a code that the person enters on another device',
+    permission: 'anonymous',
+    scope: 'none',
+    idempotency: 'refused',
+    body: z.strictObject({ code_challenge: zChallenge }),
+    answer: zDeviceCode,
+    fields: { code_challenge: CHALLENGE },
+    example: { body: { code_challenge: 'E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM' }, refused: 409 },
+  }),
+  operation('POST /sign-in', {
+    summary: "Trades an issuer's answer for a short-lived API token. Answers 202 while a device's code waits",
+    permission: 'anonymous',
+    scope: 'none',
+    idempotency: 'refused',
+    body: zSignIn,
+    answer: z.union([zTokenCreated, zSignInPending]),
+    status: 201,
+    otherStatus: 202,
+    fields: {
+      callback_url: 'The whole URL to which the issuer has sent the browser.',
+      device_code: 'From `POST /sign-in/device`.',
+      verifier: 'The PKCE verifier, for `callback_url` or `device_code`.',
+      ci: 'The name of a CI rule.',
+      token: "The job's token from its platform, for `ci`.",
+    },
+    example: { body: { ci: 'estate', token: 'eyJ…' }, refused: 409 },
+  }),
+  operation('DELETE /sign-in', {
+    summary: "Ends the caller's sign-in",
+    permission: 'self:read',
+    scope: 'none',
+    example: { refused: 409 },
+  }),
+] as const;

@@ -1,0 +1,38 @@
+import { z } from 'zod';
+import { defineEndpoint, subjectOf } from './endpoints.ts';
+import { defineGranted, zGrant } from './grant.ts';
+import { LIMITS } from './limits.ts';
+import { zCiRuleName } from './sign-in-settings.ts';
+
+/** The API token of a new sign-in, as crypto-kms gets to know it. */
+const NEW_TOKEN = {
+  token_id: z.string().regex(/^[0-9a-f]{32}$/u),
+  grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
+};
+
+/**
+ * Registers a sign-in. crypto-kms verifies the issuer's token itself, and takes name, rights and life from its own
+ * SIGN_IN_FILE. The answer is empty, because pillar-api must not believe it.
+ */
+export const kmsSignIn = defineEndpoint({
+  subject: subjectOf('kms', 'sign-in.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({
+    proof: z.string().min(1).max(LIMITS.oidcTokenChars),
+    /** The CI rule that the proof must fit. Null: the proof is a person's ID token. */
+    rule: zCiRuleName.nullable(),
+    ...NEW_TOKEN,
+  }),
+  response: z.strictObject({}),
+});
+
+/** Registers a short sign-in that has the rights of the granting API token, for as long as that token has them. */
+export const kmsTradeToken = defineGranted({
+  subject: subjectOf('kms', 'sign-in-trade.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  grant: 'sign-in.trade',
+  request: z.strictObject({ grant: zGrant, ...NEW_TOKEN }),
+  response: z.strictObject({}),
+});

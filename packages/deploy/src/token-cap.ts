@@ -1,0 +1,22 @@
+import { BOOTSTRAP_SUB } from '@colonnade/contracts';
+import type { Finding } from './look.ts';
+
+/** An item of `GET /tokens`. */
+export type ListedToken = { id: string; sub: string; created_at: string; expires_at: string | null };
+
+/** Lists the API tokens that were made to live longer than the cap allows now. They stay valid, so that is no fault. */
+export function judgeTokenLives(tokens: readonly ListedToken[], maxDays: number, nowMs: number): Finding {
+  const check = 'lives of tokens';
+  const over = tokens.filter(({ sub, created_at, expires_at }) => {
+    const endMs = expires_at === null ? Number.POSITIVE_INFINITY : Date.parse(expires_at);
+    return sub !== BOOTSTRAP_SUB && endMs > nowMs && endMs - Date.parse(created_at) > maxDays * 86_400_000;
+  });
+  if (over.length === 0) return { check, ok: true, detail: 'all are within max_token_days' };
+  const names = over.map(({ id, sub }) => `${sub} (${id})`).join(', ');
+  return {
+    check,
+    ok: true,
+    warning: true,
+    detail: `replace the tokens that outlive max_token_days: ${names}`,
+  };
+}

@@ -1,0 +1,69 @@
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { type IssuerKeys, unavailable } from './oidc-discovery.ts';
+import { isCompactToken } from './signed-token.ts';
+
+/** Signatures with a private key only: a shared secret or none at all is no proof of the issuer. */
+export const OIDC_ALGORITHMS = [
+  ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
+  ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
+] as const;
+
+/** Seconds by which the clocks of two hosts may differ. */
+const CLOCK_TOLERANCE_S = 30;
+
+/** How refusals speak of one kind of token, and of its settings. */
+export type IssuerWords = {
+  /** Such as `the bearer token`. */
+  subject: string;
+  /** The greatest age, such as the name of its setting. */
+  maxAge: string;
+  /** What to do about a token that has too many groups. */
+  fewerGroups: string;
+};
+
+/**
+ * Checks signature, expiry and the given claims of a token of another party.
+ * @throws ColonnadeError `unauthorized` | `unavailable` (the issuer's keys cannot be had)
+ */
+export async function verifyIssuerToken(
+  token: string,
+  keys: IssuerKeys,
+  options: JWTVerifyOptions & { issuer: string; audience: string; requiredClaims: string[] },
+  words: IssuerWords,
+): Promise<JWTPayload> {
+  if (token.length > LIMITS.oidcTokenChars)
+    throw refuseToken(words, `it has more than ${LIMITS.oidcTokenChars} characters. ${words.fewerGroups}`);
+  if (!isCompactToken(token)) throw refuseToken(words, 'not well formed');
+  const getKey = await keys.get();
+  try {
+    const { payload } = await jwtVerify(token, getKey, {
+      algorithms: [...OIDC_ALGORITHMS],
+      clockTolerance: CLOCK_TOLERANCE_S,
+      ...options,
+      requiredClaims: ['exp', ...options.requiredClaims],
+    });
+    return payload;
+  } catch (thrown) {
+    const why = faultOf(thrown, words);
+    throw why === undefined ? unavailable(thrown) : refuseToken(words, why);
+  }
+}
+
+export function refuseToken({ subject }: IssuerWords, why: string): ColonnadeError {
+  return new ColonnadeError('unauthorized', `${subject} is refused: ${why}`);
+}
+
+/** What is wrong with the token, which is the sender's own. Undefined: the fault is the issuer's. */
+function faultOf(thrown: unknown, { maxAge }: IssuerWords): string | undefined {
+  if (thrown instanceof errors.JWTExpired)
+    return thrown.claim === 'iat' ? `it was issued longer ago than ${maxAge}` : 'it has expired';
+  if (thrown instanceof errors.JWTClaimValidationFailed) return `wrong or missing "${thrown.claim}"`;
+  if (thrown instanceof errors.JOSEAlgNotAllowed) return 'signed with an algorithm that is not allowed';
+  if (thrown instanceof errors.JWKSNoMatchingKey) return 'signed with a key the issuer does not have';
+  if (thrown instanceof errors.JWKSMultipleMatchingKeys) return 'its header does not say which key';
+  if (thrown instanceof errors.JWSSignatureVerificationFailed) return 'its signature is wrong';
+  if (thrown instanceof errors.JWTInvalid || thrown instanceof errors.JWSInvalid) return 'not well formed';
+  if (thrown instanceof errors.JOSENotSupported) return 'it uses a JWT feature that is not supported';
+  return undefined;
+}

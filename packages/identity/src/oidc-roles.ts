@@ -1,0 +1,68 @@
+import { readFileSync } from 'node:fs';
+import {
+  ColonnadeError,
+  decode,
+  type GroupRole,
+  isForWholeEstate,
+  type Role,
+  type RoleLine,
+  type ScopedRole,
+  zGroupRoles,
+} from '@colonnade/contracts';
+import type { JWTPayload } from 'jose';
+import { type IssuerWords, refuseToken } from './issuer-token.ts';
+
+export type Held = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
+
+/** Reads OIDC_ROLES_FILE. @throws ColonnadeError `misconfigured` naming the fault */
+export function readGroupRoles(path: string): readonly GroupRole[] {
+  try {
+    return decode(zGroupRoles, readFileSync(path));
+  } catch (cause) {
+    const why = cause instanceof ColonnadeError ? cause.message : 'it cannot be read';
+    throw new ColonnadeError('misconfigured', `OIDC_ROLES_FILE: ${path}: ${why}`, { cause });
+  }
+}
+
+/**
+ * The roles that the groups of a token have; a group nobody has written down gives none.
+ * @throws ColonnadeError `unauthorized` if the issuer has left the groups out
+ */
+export function rolesOfClaims(
+  lines: readonly GroupRole[],
+  claims: JWTPayload,
+  groupsClaim: string,
+  words: IssuerWords,
+): Held {
+  if (Object.hasOwn(claims._claim_names ?? {}, groupsClaim)) {
+    const why = `the user has too many groups, so the issuer left out "${groupsClaim}"`;
+    throw refuseToken(words, `${why}. ${words.fewerGroups}`);
+  }
+  const groups = groupsOf(claims, groupsClaim);
+  return rolesOfLines(
+    lines.filter(({ group }) => groups.includes(group)).map(({ group: _, ...line }) => line),
+  );
+}
+
+/** Sorts roles into those for the whole estate and those with a scope. */
+export function rolesOfLines(lines: readonly RoleLine[]): Held {
+  return {
+    roles: [...new Set(lines.filter(isForWholeEstate).map(({ role }) => role))],
+    scopedRoles: lines.filter((line) => !isForWholeEstate(line)) as ScopedRole[],
+  };
+}
+
+/**
+ * The groups a token names: in the claim of this whole name, such as `https://example.com/roles`, or else at a path
+ * such as `realm_access.roles`. One text is one group; what is neither text nor a list of texts is none.
+ */
+function groupsOf(claims: object, path: string): readonly string[] {
+  let at: unknown = claims;
+  for (const step of Object.hasOwn(claims, path) ? [path] : path.split('.')) {
+    if (typeof at !== 'object' || at === null || !Object.hasOwn(at, step)) return [];
+    at = (at as Record<string, unknown>)[step];
+  }
+  if (typeof at === 'string') return [at];
+  if (!Array.isArray(at)) return [];
+  return at.filter((group) => typeof group === 'string');
+}

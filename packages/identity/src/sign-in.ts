@@ -1,0 +1,159 @@
+// What pillar-api and crypto-kms each check of a sign-in, so that neither has to believe the other.
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import {
+  BOOTSTRAP_SUB,
+  type CiRule,
+  ColonnadeError,
+  LIMITS,
+  type PeopleSettings,
+  type SignInIdentity,
+  type SignInSettings,
+  zSignInSettings,
+} from '@colonnade/contracts';
+import { createLocalJWKSet, type JWTPayload } from 'jose';
+import { type IssuerWords, refuseToken, verifyIssuerToken } from './issuer-token.ts';
+import { createIssuerKeys, type IssuerKeys } from './oidc-discovery.ts';
+import { type Held, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
+import { userNameIn } from './oidc-user.ts';
+import { API_TOKEN_PREFIX } from './token-rules.ts';
+
+/** Who has signed in, with which roles, and until when. */
+export type SignedIn = Held & {
+  sub: string;
+  identity: SignInIdentity;
+  expiresAtMs: number;
+  /** The only id that a person's API token may have, so that each ID token works once. A job's may have any. */
+  tokenId: string | undefined;
+};
+
+/**
+ * @param rule the name of a CI rule; null for a person's ID token
+ * @throws ColonnadeError `unauthorized`, `forbidden` (a person without a role), `conflict` (not set up), or
+ * `unavailable` (the issuer's keys)
+ */
+export type SignInCheck = (proof: string, rule: string | null, nowMs: number) => Promise<SignedIn>;
+
+const CI_PREFIX = 'ci/';
+
+const OF_PERSON: IssuerWords = {
+  subject: 'the ID token',
+  maxAge: `${LIMITS.idTokenAgeMs / 60_000} minutes`,
+  fewerGroups:
+    'Use app roles (groups_claim: roles), or let the issuer send only groups assigned to the application',
+};
+const OF_JOB: IssuerWords = { ...OF_PERSON, subject: "the platform's token" };
+
+/** Reads SIGN_IN_FILE, if it is set. @throws ColonnadeError `misconfigured` that names every fault */
+export function readSignInSettings(file: string | undefined): SignInSettings | undefined {
+  if (file === undefined) return undefined;
+  const result = zSignInSettings.safeParse(readJson(file));
+  if (result.success) return result.data;
+  const faults = result.error.issues.map(({ path, message }) =>
+    path.length === 0 ? message : `${path.join('.')}: ${message}`,
+  );
+  throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file}: ${faults.join('; ')}`);
+}
+
+function readJson(file: string): unknown {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8'));
+  } catch (cause) {
+    const why = cause instanceof SyntaxError ? 'is not JSON' : 'cannot be read';
+    throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file} ${why}`, { cause });
+  }
+}
+
+/** The refusal of a way to sign in that the settings do not have. */
+export function notSetUp(what: string): ColonnadeError {
+  return new ColonnadeError(
+    'conflict',
+    `${what} is not set up: add it to sign_in (SIGN_IN_FILE), or use an API token`,
+  );
+}
+
+/** The check of issuers' tokens against these settings. It asks an issuer for its keys when it first needs them. */
+export function createSignInCheck(settings: SignInSettings | undefined): SignInCheck {
+  const discovered = new Map<string, IssuerKeys>();
+  const keysOf = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeys => {
+    if (jwks !== undefined) return { get: async () => createLocalJWKSet(jwks) };
+    const keys = discovered.get(issuer) ?? createIssuerKeys(issuer);
+    discovered.set(issuer, keys);
+    return keys;
+  };
+  return async (proof, name, nowMs) => {
+    if (name === null) {
+      if (settings?.people === undefined) throw notSetUp('sign-in for people');
+      return await checkPerson(settings.people, keysOf(settings.people), proof, nowMs);
+    }
+    const rule = settings?.ci.find((one) => one.name === name);
+    if (settings === undefined || rule === undefined) throw notSetUp('a CI rule of this name');
+    return await checkJob({ ...rule, audience: settings.url }, keysOf(rule), proof, nowMs);
+  };
+}
+
+async function checkPerson(
+  people: PeopleSettings,
+  keys: IssuerKeys,
+  idToken: string,
+  nowMs: number,
+): Promise<SignedIn> {
+  const { issuer, client_id: audience } = people;
+  const options = {
+    issuer,
+    audience,
+    requiredClaims: ['iat'],
+    maxTokenAge: LIMITS.idTokenAgeMs / 1000,
+    currentDate: new Date(nowMs),
+  };
+  const claims = await verifyIssuerToken(idToken, keys, options, OF_PERSON);
+  if ([claims.aud].flat().length > 1) throw refuseToken(OF_PERSON, 'it is for other audiences too');
+  const identity = { kind: 'person', issuer, subject: subjectOf(claims, OF_PERSON) } as const;
+  const sub = nameOf(claims, people.name_claim);
+  const held = rolesOfClaims(people.roles, claims, people.groups_claim, OF_PERSON);
+  if (held.roles.length + held.scopedRoles.length === 0) {
+    const why = `no group in the claim "${people.groups_claim}" of the ID token has a role`;
+    throw new ColonnadeError('forbidden', `${why}: ask for a group that sign_in names`);
+  }
+  // Without the signature: anybody can make a second valid ECDSA signature from the first.
+  const tokenId = hash('sha256', idToken.slice(0, idToken.lastIndexOf('.'))).slice(0, 32);
+  return { ...held, sub, identity, tokenId, expiresAtMs: nowMs + people.life_s * 1000 };
+}
+
+function nameOf(claims: JWTPayload, nameClaim: string): string {
+  const name = userNameIn(claims, nameClaim, OF_PERSON);
+  // Some issuers, such as Cognito, send the flag as text.
+  if (nameClaim === 'email' && String(claims.email_verified) !== 'true')
+    throw refuseToken(OF_PERSON, 'the issuer has not verified the email address');
+  if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_PREFIX) || name.startsWith(CI_PREFIX))
+    throw refuseToken(OF_PERSON, `its claim "${nameClaim}" has a name that is reserved for tokens and jobs`);
+  return name;
+}
+
+async function checkJob(
+  rule: CiRule & { audience: string },
+  keys: IssuerKeys,
+  token: string,
+  nowMs: number,
+): Promise<SignedIn> {
+  const { issuer, audience } = rule;
+  const options = { issuer, audience, requiredClaims: [], currentDate: new Date(nowMs) };
+  const claims = await verifyIssuerToken(token, keys, options, OF_JOB);
+  for (const [name, wanted] of Object.entries(rule.claims)) {
+    const isScalar = ['string', 'number', 'boolean'].includes(typeof claims[name]);
+    if (!isScalar || String(claims[name]) !== wanted)
+      throw refuseToken(OF_JOB, `its claim "${name}" does not fit the rule`);
+  }
+  return {
+    ...rolesOfLines(rule.roles),
+    sub: `${CI_PREFIX}${rule.name}`,
+    identity: { kind: 'ci', issuer, subject: subjectOf(claims, OF_JOB) },
+    tokenId: undefined,
+    expiresAtMs: nowMs + rule.life_s * 1000,
+  };
+}
+
+function subjectOf({ sub }: JWTPayload, words: IssuerWords): string {
+  if (typeof sub === 'string' && sub !== '' && sub.isWellFormed()) return sub;
+  throw refuseToken(words, 'wrong or missing "sub"');
+}

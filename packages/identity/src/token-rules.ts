@@ -1,0 +1,55 @@
+// Rules for API tokens that pillar-api and crypto-kms both apply.
+import {
+  ColonnadeError,
+  permissionsOf,
+  type READER_RIGHTS,
+  type Role,
+  type Scope,
+  type SignInSettings,
+} from '@colonnade/contracts';
+import type { Held } from './oidc-roles.ts';
+
+/** While people sign in, the names of new API tokens begin with this, and no person's name does. */
+export const API_TOKEN_PREFIX = 'token/';
+
+/** What crypto-kms lets a token with these roles do. */
+export function readerRights({ roles, scopedRoles }: Held): (typeof READER_RIGHTS)[number][] {
+  const permissions = permissionsOf([...roles, ...scopedRoles.map(({ role }) => role)]);
+  const reveal = permissions.has('secret:reveal') ? (['reveal'] as const) : [];
+  const admin = permissions.has('token:write') ? (['admin'] as const) : [];
+  const task = permissions.has('pillar:write') ? (['task'] as const) : [];
+  return [...reveal, ...admin, ...task];
+}
+
+/** crypto-kms limits a token's reveals to its scopes, as far as it can check them without the estate. */
+export function revealScopes({ roles, scopedRoles }: Held): { reveal_scopes?: Scope[] } {
+  const reveals = (role: Role) => permissionsOf([role]).has('secret:reveal');
+  if (roles.some(reveals)) return {};
+  const scopes = scopedRoles.filter(({ role }) => reveals(role)).map(({ role: _, ...scope }) => scope);
+  return scopes.length === 0 ? {} : { reveal_scopes: scopes };
+}
+
+/** The default and longest life of a new API token, in seconds. Undefined: there is no cap. */
+export function longestTokenLifeS(settings: SignInSettings | undefined): number | undefined {
+  return settings?.max_token_days === undefined ? undefined : settings.max_token_days * 86_400;
+}
+
+/**
+ * Checks the name and the life of a new API token.
+ * @param lifeS undefined: it never expires
+ * @throws ColonnadeError `unprocessable`
+ */
+export function checkNewToken(
+  settings: SignInSettings | undefined,
+  sub: string,
+  lifeS: number | undefined,
+): void {
+  if (settings?.people !== undefined && !(sub.startsWith(API_TOKEN_PREFIX) && sub !== API_TOKEN_PREFIX)) {
+    const why = `people sign in here, so name an API token ${API_TOKEN_PREFIX}NAME`;
+    throw new ColonnadeError('unprocessable', `sub: ${why}`, { field: 'sub' });
+  }
+  const longestS = longestTokenLifeS(settings);
+  if (longestS === undefined || (lifeS !== undefined && lifeS <= longestS)) return;
+  const why = `max_token_days is ${settings?.max_token_days}, so give a shorter life or none`;
+  throw new ColonnadeError('unprocessable', `expires_in_s: ${why}`, { field: 'expires_in_s' });
+}

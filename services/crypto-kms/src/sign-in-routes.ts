@@ -1,0 +1,55 @@
+import { type Route, route } from '@colonnade/bus';
+import { ColonnadeError, identityNotes, kmsSignIn, kmsTradeToken, LIMITS } from '@colonnade/contracts';
+import { readerRights, revealScopes, type SignInCheck } from '@colonnade/identity';
+import type { Readers } from './api-tokens.ts';
+import { type BeginAs, changeOnRecord, type Trail, verifyOnRecord } from './audit-trail.ts';
+import type { GrantGuard } from './grants.ts';
+import type { SignIns } from './sign-ins.ts';
+
+type Parts = { check: SignInCheck; signIns: SignIns; readers: Readers; guard: GrantGuard; trail: Trail };
+
+/** The two ways to a sign-in: an issuer's token, or the grant of an API token. */
+export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): Route[] {
+  return [
+    route(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex }, call) => {
+      const objectRef = { resource: 'sign-ins', name: token_id };
+      const begin: BeginAs = (user) =>
+        trail.begin({ verb: 'sign-in', endpoint: kmsSignIn, call, user, caller: 'pillar-api', objectRef });
+      const signedIn = await verifyOnRecord(begin, async () => {
+        const checked = await check(proof, rule, Date.now()).catch(blameThisService);
+        if (checked.tokenId === undefined || checked.tokenId === token_id) return checked;
+        throw new ColonnadeError('unauthorized', 'token_id is not that of the ID token');
+      });
+      const { sub, identity, expiresAtMs: expires_at_ms } = signedIn;
+      const rights = { rights: readerRights(signedIn), ...revealScopes(signedIn) };
+      const entry = { token_id, grant_key_hex, sub, kind: identity.kind, expires_at_ms, ...rights };
+      await changeOnRecord(
+        begin({ username: sub, groups: [`colonnade:api-token:${token_id}`] }),
+        () => signIns.add(entry, Date.now()),
+        () => identityNotes({ identity }),
+      );
+      return {};
+    }),
+    route(kmsTradeToken, (message, call) => {
+      const { token_id, grant_key_hex } = message;
+      const objectRef = { resource: 'sign-ins', name: token_id };
+      return guard({ endpoint: kmsTradeToken, message, call, objectRef }, changeOnRecord, async (holder) => {
+        // Else a sign-in could prolong itself for ever.
+        if ((await readers.find(holder.tokenId)) === undefined)
+          throw new ColonnadeError('forbidden', 'only an API token can be traded for a sign-in');
+        const nowMs = Date.now();
+        const parent = { kind: 'traded' as const, sub: holder.sub, parent_id: holder.tokenId, rights: [] };
+        const expires_at_ms = nowMs + LIMITS.tradedSignInMs;
+        await signIns.add({ ...parent, token_id, grant_key_hex, expires_at_ms }, nowMs);
+        return {};
+      });
+    }),
+  ];
+}
+
+/** pillar-api has passed the same check, so its caller must hear that this service's network or file is at fault. */
+function blameThisService(cause: unknown): never {
+  if (!(cause instanceof ColonnadeError) || !['unavailable', 'conflict'].includes(cause.code)) throw cause;
+  const code = cause.code === 'unavailable' ? 'kms_unavailable' : 'conflict';
+  throw new ColonnadeError(code, `in crypto-kms, ${cause.message}`, { cause });
+}

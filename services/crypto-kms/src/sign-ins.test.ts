@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
+import type { State } from '@colonnade/keyring';
+import { openSignIns } from './sign-ins.ts';
+
+function stateInMemory(entries: Map<string, unknown>): State {
+  const state = {
+    open() {},
+    async refresh() {},
+    list: () => [...entries.keys()].map((name) => name.replace('sign-ins/', '')),
+    read: async (name: string) => entries.get(name),
+    create: async (name: string, _: unknown, content: unknown) => Boolean(entries.set(name, content)),
+    remove: async (name: string) => entries.delete(name),
+  };
+  return state as unknown as State;
+}
+
+const signInOf = (sub: string, expires_at_ms: number) => ({
+  token_id: randomBytes(16).toString('hex'),
+  sub,
+  kind: 'ci' as const,
+  rights: [],
+  grant_key_hex: '0'.repeat(64),
+  expires_at_ms,
+});
+
+test('sign-ins are limited for each name and in all, and expired ones make room', async () => {
+  const entries = new Map<string, unknown>();
+  const signIns = openSignIns(stateInMemory(entries), { find: async () => undefined });
+  for (let count = 0; count < LIMITS.signInsPerName; count += 1) await signIns.add(signInOf('ci/a', 10), 0);
+  await assert.rejects(signIns.add(signInOf('ci/a', 10), 0), { code: 'rate_limited', message: /this name/u });
+  await signIns.add(signInOf('ci/b', 10), 0);
+  while (entries.size < LIMITS.signIns) entries.set(`sign-ins/${entries.size}`, signInOf('ci/c', 10));
+  await assert.rejects(signIns.add(signInOf('ci/b', 10), 0), {
+    code: 'rate_limited',
+    message: /holds 3000/u,
+  });
+  await signIns.add(signInOf('ci/a', 20), 10);
+  assert.equal(entries.size, 1);
+});

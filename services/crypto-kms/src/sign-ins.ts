@@ -1,0 +1,98 @@
+import { ColonnadeError, int, LIMITS, READER_RIGHTS, zScope } from '@colonnade/contracts';
+import { removeExpired, type State } from '@colonnade/keyring';
+import { z } from 'zod';
+import type { Readers } from './api-tokens.ts';
+import type { Holder } from './grants.ts';
+
+const GROUP = 'sign-ins';
+const ID = /^[0-9a-f]{32}$/u;
+
+const zSignIn = z.strictObject({
+  format: z.literal('colonnade-sign-in/1'),
+  token_id: z.string().regex(ID),
+  sub: z.string().min(1).max(128),
+  /** `traded`: made from the API token `parent_id`, whose rights it has. */
+  kind: z.enum(['person', 'ci', 'traded']),
+  parent_id: z.string().optional(),
+  rights: z.array(z.enum(READER_RIGHTS)),
+  /** Where it may reveal; absent: everywhere. */
+  reveal_scopes: z.array(zScope).min(1).optional(),
+  grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
+  expires_at_ms: int({ min: 0 }),
+  ended: z.boolean(),
+});
+type SignIn = z.output<typeof zSignIn>;
+
+/** `sign-ins/<token id>.json`. They are apart from `readers/`, where an older crypto-kms refuses unknown fields. */
+export type SignIns = {
+  /** The holder of a sign-in that has not ended. */
+  find(tokenId: string): Promise<Holder | undefined>;
+  /** Also removes the expired ones. @throws ColonnadeError `unauthorized` (the id was used), `rate_limited` */
+  add(signIn: Omit<SignIn, 'format' | 'ended'>, nowMs: number): Promise<void>;
+  /** @returns false when there was none */
+  end(tokenId: string): Promise<boolean>;
+};
+
+export function openSignIns(state: State, readers: Pick<Readers, 'find'>): SignIns {
+  state.open(GROUP);
+  const fileOf = (tokenId: string) => `${GROUP}/${tokenId}.json`;
+  const readLive = async (tokenId: string) => {
+    if (!ID.test(tokenId)) return undefined;
+    await state.refresh();
+    const signIn = await state.read(fileOf(tokenId), zSignIn);
+    return signIn?.ended ? undefined : signIn;
+  };
+  return {
+    async find(tokenId) {
+      const signIn = await readLive(tokenId);
+      if (signIn?.parent_id === undefined) return signIn && { ...signIn, isSignIn: true };
+      const parent = await readers.find(signIn.parent_id);
+      if (parent === undefined) return undefined;
+      const expires_at_ms = Math.min(signIn.expires_at_ms, parent.expires_at_ms ?? Number.POSITIVE_INFINITY);
+      return {
+        ...parent,
+        token_id: tokenId,
+        grant_key_hex: signIn.grant_key_hex,
+        expires_at_ms,
+        isSignIn: true,
+      };
+    },
+    async add(signIn, nowMs) {
+      await makeRoom(state, signIn.sub, nowMs);
+      const entry: SignIn = { format: 'colonnade-sign-in/1', ...signIn, ended: false };
+      const isApiToken = (await readers.find(entry.token_id)) !== undefined;
+      if (isApiToken || !(await state.create(fileOf(entry.token_id), zSignIn, entry)))
+        throw new ColonnadeError('unauthorized', 'this sign-in was used already: sign in again');
+    },
+    async end(tokenId) {
+      const signIn = await readLive(tokenId);
+      if (signIn === undefined) return false;
+      if (signIn.kind !== 'person') return await state.remove(fileOf(tokenId));
+      // The entry stays until it expires, or its ID token would work again.
+      await state.replace(fileOf(tokenId), zSignIn, { ...signIn, ended: true });
+      return true;
+    },
+  };
+}
+
+/** The whole state must fit one message. @throws ColonnadeError `rate_limited` */
+async function makeRoom(state: State, sub: string, nowMs: number): Promise<void> {
+  await state.refresh();
+  const kept: SignIn[] = [];
+  await removeExpired(state, GROUP, zSignIn, (signIn) => {
+    if (signIn.expires_at_ms <= nowMs) return true;
+    kept.push(signIn);
+    return false;
+  });
+  if (kept.filter((one) => one.sub === sub && !one.ended).length >= LIMITS.signInsPerName) {
+    const why = `this name has ${LIMITS.signInsPerName} sign-ins`;
+    throw new ColonnadeError(
+      'rate_limited',
+      `${why}: end one with "colonnade logout", or wait until one expires`,
+    );
+  }
+  if (kept.length >= LIMITS.signIns) {
+    const why = `crypto-kms holds ${LIMITS.signIns} sign-ins`;
+    throw new ColonnadeError('rate_limited', `${why}: wait until some expire, and lower life_s`);
+  }
+}

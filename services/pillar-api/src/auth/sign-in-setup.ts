@@ -1,0 +1,27 @@
+import type { SignInSettings } from '@colonnade/contracts';
+import { createSignInCheck, readSignInSettings, type SignInCheck } from '@colonnade/identity';
+import { readPrivateText } from '@colonnade/service-kit';
+import { createRelyingParty, type RelyingParty } from './relying-party.ts';
+
+export type SignInSetup = {
+  /** Undefined without SIGN_IN_FILE. */
+  signInSettings: SignInSettings | undefined;
+  checkSignIn: SignInCheck;
+  /** Undefined unless people sign in. */
+  relyingParty: RelyingParty | undefined;
+};
+
+/** Reads the files of the settings. It asks no issuer. @throws ColonnadeError `misconfigured` */
+export function readSignInSetup(config: {
+  signInFile: string | undefined;
+  oidcClientSecretFile: string | undefined;
+}): SignInSetup {
+  const settings = readSignInSettings(config.signInFile);
+  const file = config.oidcClientSecretFile;
+  const secret = file === undefined ? undefined : readPrivateText(file, 'OIDC_CLIENT_SECRET_FILE');
+  return {
+    signInSettings: settings,
+    checkSignIn: createSignInCheck(settings),
+    relyingParty: settings?.people && createRelyingParty(settings.people, settings.url, secret),
+  };
+}

@@ -1,0 +1,42 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { TokenDraft } from '../auth/api-token.ts';
+import { type ConsoleCookie, consoleCookieOf } from '../auth/console-cookie.ts';
+import { tokenOf } from '../auth/workload.ts';
+import { callerOf } from '../http/app.ts';
+import { type SignInParts, tradeToken } from '../identity/sign-ins.ts';
+
+const PATH = '/console/cookie';
+
+/** The routes with which the console keeps its sign-in. Its script cannot read or change the cookie itself. */
+export function serveCookie(app: FastifyInstance, parts: SignInParts, publicUrl: string | undefined): void {
+  const cookieOf = (request: FastifyRequest): ConsoleCookie => {
+    const cookie = consoleCookieOf(request, publicUrl);
+    if (cookie !== undefined) return cookie;
+    throw new ColonnadeError('bad_request', 'this path is for the console, which sends Colonnade-Console');
+  };
+  const open = { config: { permission: 'anonymous', scope: 'none' } } as const;
+  const signedIn = { config: { permission: 'self:read', scope: 'none', audit: { floor: true } } } as const;
+
+  // Asking /whoami instead would record a denial for everybody who opens the console.
+  app.get(PATH, open, async (request) => ({ present: cookieOf(request).token !== undefined }));
+  app.post(PATH, signedIn, async (request, reply) => {
+    const cookie = cookieOf(request);
+    const { principal, call } = callerOf(request);
+    const { token, record } =
+      principal.signIn === undefined
+        ? await tradeToken(parts, principal, call)
+        : { token: tokenOf(request.headers), record: principal.signIn };
+    return reply
+      .code(204)
+      .header('set-cookie', cookie.write(token, secondsLeft(record)))
+      .send();
+  });
+  app.delete(PATH, open, (request, reply) =>
+    reply.code(204).header('set-cookie', cookieOf(request).write('', 0)).send(),
+  );
+}
+
+function secondsLeft({ expiresAtMs = 0 }: TokenDraft): number {
+  return Math.ceil((expiresAtMs - Date.now()) / 1000);
+}

@@ -1,0 +1,127 @@
+// Sign-ins are short-lived API tokens. crypto-kms hears of each one before the store does.
+import { randomBytes } from 'node:crypto';
+import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
+import { readerRights, type SignInCheck } from '@colonnade/identity';
+import { ended, grantKeyHex, isLive, isSignIn, newToken, type TokenDraft } from '../auth/api-token.ts';
+import type { Principal } from '../auth/authenticate.ts';
+import type { Estate } from '../estate/estate.ts';
+import type { Kms } from '../kms/kms.ts';
+
+export type SignInParts = { estate: Estate; kms: Kms };
+type Begun = { token: string; record: TokenDraft };
+
+/** The most expired sign-ins that one write removes. */
+const SWEPT = 200;
+
+const randomId = () => randomBytes(16).toString('hex');
+
+/**
+ * Signs in with an issuer's token. Name and roles come from this process's own check, never from crypto-kms.
+ * @param rule the name of a CI rule; null for a person's ID token
+ * @throws ColonnadeError of the check, or of crypto-kms
+ */
+export async function signIn(
+  { estate, kms, checkSignIn }: SignInParts & { checkSignIn: SignInCheck },
+  proof: string,
+  rule: string | null,
+  call: Call,
+): Promise<Begun> {
+  const createdAtMs = Date.now();
+  const { tokenId = randomId(), ...signedIn } = await checkSignIn(proof, rule, createdAtMs);
+  const begun = newToken(tokenId, { ...signedIn, createdAtMs });
+  await kms.signIn({ proof, rule, token_id: tokenId, grant_key_hex: grantKeyHex(begun.token) }, call);
+  return await keep(estate, begun);
+}
+
+/**
+ * Trades the caller's API token for a short sign-in. Its record has no roles: each request takes them from the API
+ * token, so the sign-in dies with it, and an older pillar-api allows it nothing.
+ * @throws ColonnadeError `conflict` (the caller has no API token), `rate_limited`, or of crypto-kms
+ */
+export async function tradeToken(
+  { estate, kms }: SignInParts,
+  principal: Principal,
+  call: Call,
+): Promise<Begun> {
+  const createdAtMs = Date.now();
+  const live = (await estate.store.listTokens()).filter((token) => isLive(token, createdAtMs));
+  const parent = live.find(({ id }) => id === principal.tokenId);
+  if (parent === undefined)
+    throw new ColonnadeError('conflict', 'only an API token can be traded for a sign-in');
+  // crypto-kms counts too, but it never hears of a viewer.
+  if (live.filter(({ parentId }) => parentId === parent.id).length >= LIMITS.signInsPerName)
+    throw new ColonnadeError(
+      'rate_limited',
+      `this token has ${LIMITS.signInsPerName} sign-ins: end one first`,
+    );
+  const begun = newToken(randomId(), {
+    sub: parent.sub,
+    parentId: parent.id,
+    roles: [],
+    scopedRoles: [],
+    createdAtMs,
+    expiresAtMs: Math.min(
+      parent.expiresAtMs ?? Number.POSITIVE_INFINITY,
+      createdAtMs + LIMITS.tradedSignInMs,
+    ),
+  });
+  if (readerRights(parent).length > 0)
+    await kms.tradeToken(
+      principal,
+      { token_id: begun.record.id, grant_key_hex: grantKeyHex(begun.token) },
+      call,
+    );
+  return await keep(estate, begun);
+}
+
+async function keep(estate: Estate, begun: Begun): Promise<Begun> {
+  const { record } = begun;
+  await estate.write({
+    by: record.sub,
+    mutations: [{ kind: 'token.put', expect: 'absent', record }],
+    events: [],
+  });
+  return begun;
+}
+
+/**
+ * Ends sign-ins in the store first, so that they are refused even while crypto-kms is away. The records stay until the
+ * next sweep, so the call can be repeated.
+ * @throws ColonnadeError of the store, or of crypto-kms
+ */
+export async function endSignIns(
+  { estate, kms }: SignInParts,
+  principal: Principal,
+  signIns: readonly ApiTokenRecord[],
+  call: Call,
+): Promise<void> {
+  if (signIns.length === 0) return;
+  const mutations = signIns.map(
+    (one) => ({ kind: 'token.put', expect: undefined, record: ended(one) }) as const,
+  );
+  await estate.write({ by: principal.sub, mutations, events: [] });
+  // A bearer token of OIDC_ISSUER makes no grants.
+  if (principal.tokenId === undefined) return;
+  const others = signIns.filter(({ id }) => id !== principal.signIn?.id);
+  await Promise.all(others.map(({ id }) => kms.deleteReader(principal, id, call)));
+  // The caller's own sign-in comes last, because it signs the grants.
+  const own = signIns.find(({ id }) => id === principal.signIn?.id);
+  const rights = readerRights({ roles: principal.roles, scopedRoles: [] });
+  if (own !== undefined && (own.identity !== undefined || rights.length > 0))
+    await kms.deleteReader(principal, own.id, call);
+}
+
+/** Removes the records of sign-ins that have ended. @throws ColonnadeError of the store */
+export async function sweepSignIns(
+  store: Pick<EstateStore, 'listTokens' | 'write'>,
+): Promise<'more' | undefined> {
+  const atMs = Date.now();
+  const over = (await store.listTokens()).filter((token) => isSignIn(token) && !isLive(token, atMs));
+  if (over.length === 0) return undefined;
+  const mutations = over
+    .slice(0, SWEPT)
+    .map(({ id, tick }) => ({ kind: 'token.delete', id, expect: tick }) as const);
+  await store.write({ by: 'pillar-api', mutations, events: [], atMs });
+  return over.length > SWEPT ? 'more' : undefined;
+}

@@ -1,0 +1,69 @@
+import { ColonnadeError, LIMITS, type SignInSettings } from '@colonnade/contracts';
+import { notSetUp } from '@colonnade/identity';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { type Decoded, implement, implementOpen, type OpenRoute, type Route } from '../http/route.ts';
+import { endSignIns, signIn } from '../identity/sign-ins.ts';
+import type { Parts } from './parts.ts';
+import { viewToken } from './views.ts';
+
+/** The pause between two polls where the issuer names none (RFC 8628), seconds. */
+const DEVICE_INTERVAL_S = 5;
+
+/** Sign-in of people and of CI jobs. */
+export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
+  const { signInSettings: settings } = parts;
+  const rates = createRateLimiter({ perMinute: LIMITS.signInsPerMinute, burst: LIMITS.signInsPerMinute });
+  return [
+    implementOpen(
+      'GET /sign-in',
+      rates,
+      async ({ query: { redirect_uri, state = '', code_challenge = '' } }) => {
+        const authorization_url =
+          redirect_uri === undefined
+            ? null
+            : await relyingPartyOf(parts).authorizationUrl(redirect_uri, state, code_challenge);
+        return { body: { methods: methodsOf(settings), audience: settings?.url ?? null, authorization_url } };
+      },
+    ),
+    implementOpen('POST /sign-in/device', rates, async ({ body }) => {
+      const started = await relyingPartyOf(parts).startDevice(body.code_challenge);
+      const { device_code, user_code, verification_uri, expires_in, interval = DEVICE_INTERVAL_S } = started;
+      const times = { expires_in_s: Math.floor(expires_in), interval_s: Math.ceil(interval) };
+      return { body: { device_code, user_code, verification_uri, ...times } };
+    }),
+    implementOpen('POST /sign-in', rates, async ({ body, call }) => {
+      const proof = await proofOf(parts, body);
+      if (typeof proof !== 'string') return { status: 202, body: proof };
+      const { token, record } = await signIn(parts, proof, body.ci ?? null, call);
+      return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
+    }),
+    implement('DELETE /sign-in', async ({ principal, call }) => {
+      if (principal.signIn === undefined)
+        throw new ColonnadeError('conflict', 'this token is no sign-in: an admin deletes or revokes it');
+      await endSignIns(parts, principal, [principal.signIn], call);
+      return {};
+    }),
+  ];
+}
+
+function methodsOf(settings: SignInSettings | undefined) {
+  const isOffered = {
+    browser: settings?.people !== undefined,
+    device: settings?.people?.device,
+    ci: settings !== undefined && settings.ci.length > 0,
+  };
+  return (['browser', 'device', 'ci'] as const).filter((method) => isOffered[method]);
+}
+
+function relyingPartyOf({ relyingParty }: Parts) {
+  if (relyingParty === undefined) throw notSetUp('sign-in for people');
+  return relyingParty;
+}
+
+/** A job brings its token. A person's ID token is never taken from the caller, only from the issuer. */
+async function proofOf(parts: Parts, body: Decoded<'POST /sign-in', 'body'>) {
+  const { token, callback_url, device_code = '', verifier = '' } = body;
+  if (token !== undefined) return token;
+  if (callback_url !== undefined) return await relyingPartyOf(parts).finishBrowser(callback_url, verifier);
+  return await relyingPartyOf(parts).finishDevice(device_code, verifier);
+}

@@ -1,0 +1,362 @@
+// Sign-in on real services, with an issuer that answers whatever a test wants. test/console has real issuers.
+import assert from 'node:assert/strict';
+import { hash, randomBytes, randomUUID } from 'node:crypto';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, describe, test } from 'node:test';
+import { route } from '@colonnade/bus';
+import {
+  AUDIT_STREAM,
+  BOOTSTRAP_SUB,
+  kmsDeleteReader,
+  kmsPutReader,
+  kmsSignIn,
+  kmsTradeToken,
+  LIMITS,
+  startCall,
+} from '@colonnade/contracts';
+import { type ApiAnswer, createApiClient } from '@colonnade/embedded';
+import { openSqliteStore } from '@colonnade/estate-store';
+import type { JWTPayload } from 'jose';
+import { tempDir } from '../../../test/support/temp.ts';
+import { granter } from '../src/auth/authenticate.ts';
+import { sweepSignIns } from '../src/identity/sign-ins.ts';
+import { startOidcIssuer } from './oidc-issuer.ts';
+import { assertProblem, auditRecords, plain, readStream, sendPlain, startWorld } from './support.ts';
+
+const PUBLIC_URL = 'https://pillars.example';
+const VERIFIER = randomBytes(32).toString('base64url');
+const NONCE = hash('sha256', VERIFIER, 'base64url');
+const GITLAB = { project_id: '42', ref: 'main', ref_protected: 'true' };
+const GITHUB = { repository_id: '7', ref: 'refs/heads/main' };
+
+const owned = new AsyncDisposableStack();
+after(() => owned.disposeAsync());
+const dir = owned.use(await tempDir('sign-in')).path;
+const issuer = owned.use(await startOidcIssuer('colonnade'));
+const platform = owned.use(await startOidcIssuer(PUBLIC_URL));
+const SIGN_IN_FILE = path.join(dir, 'sign-in.json');
+const AUDIT_POLICY_FILE = path.join(dir, 'policy.yaml');
+const people = {
+  issuer: issuer.url,
+  client_id: 'colonnade',
+  name_claim: 'email',
+  roles: [
+    { group: 'admins', role: 'admin' },
+    { group: 'staff', role: 'viewer' },
+    { group: 'app', role: 'secret-reader', name_prefixes: ['app_'] },
+  ],
+};
+const ci = [
+  { name: 'gitlab', issuer: platform.url, claims: GITLAB, roles: [{ role: 'secret-reader' }] },
+  { name: 'github', issuer: platform.url, claims: GITHUB, roles: [] },
+];
+await writeFile(SIGN_IN_FILE, JSON.stringify({ url: PUBLIC_URL, max_token_days: 90, people, ci }));
+await writeFile(
+  AUDIT_POLICY_FILE,
+  'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n',
+);
+const env = { SIGN_IN_FILE, AUDIT_POLICY_FILE };
+const world = owned.use(await startWorld({ env: { ...env, DENIALS_PER_MINUTE: '1000' }, kmsEnv: env }));
+const asApi = await world.bus.as('pillar-api');
+
+type Token = { id: string; token: string; sub: string; created_at: string; expires_at: string };
+const as = (token: string) => createApiClient(world.api.url, token);
+const post = (url: string, body: object, token = '') => sendPlain(as(token), 'POST', url, body);
+const created = (answer: ApiAnswer) => {
+  assert.equal(answer.status, 201, JSON.stringify(plain(answer)));
+  return plain(answer) as Token;
+};
+const idTokenOf = (name: string, groups: string[], claims: JWTPayload = {}) =>
+  issuer.sign({
+    sub: `id-of-${name}`,
+    email: name,
+    email_verified: true,
+    groups,
+    nonce: NONCE,
+    jti: randomUUID(),
+    ...claims,
+  });
+const redeem = (idToken: string, redirect = `${PUBLIC_URL}/console/`) =>
+  post('/sign-in', { callback_url: `${redirect}?code=${idToken}`, verifier: VERIFIER });
+const person = async (name: string, group: string) => created(await redeem(await idTokenOf(name, [group])));
+const job = async (rule: string, claims: JWTPayload) =>
+  post('/sign-in', { ci: rule, token: await platform.sign({ sub: 'pipeline', ...claims }) });
+const statusOf = async (token: string) => (await as(token).send('GET', '/whoami')).status;
+const lifeS = ({ created_at, expires_at }: Token) => (Date.parse(expires_at) - Date.parse(created_at)) / 1000;
+const secret = async (name: string) =>
+  plain(
+    await post('/pillars', { tgt_type: 'root', name, value: 'hidden', is_secret: true }, world.adminToken),
+  ).pid;
+const [APP_SECRET, DB_SECRET] = [await secret('app_key'), await secret('db_key')];
+const reveal = (token: string, pid = DB_SECRET) => as(token).send('POST', `/pillars/${pid}/reveal`);
+const newKey = () => ({ token_id: randomBytes(16).toString('hex'), grant_key_hex: '0'.repeat(64) });
+const grantsOf = ({ token, id, sub }: Pick<Token, 'token' | 'id' | 'sub'>) =>
+  granter({ token, tokenId: id, sub });
+
+describe('a person', () => {
+  test('reveals what the roles allow, and every record says who it was', async () => {
+    const ann = await person('ann@example.com', 'app');
+    assert.deepEqual([ann.sub, lifeS(ann)], ['ann@example.com', 8 * 3600]);
+    const identity = { kind: 'person', issuer: issuer.url, subject: 'id-of-ann@example.com' };
+    assert.deepEqual(plain(await as(ann.token).send('GET', '/whoami')).identity, identity);
+    const revealed = await reveal(ann.token, APP_SECRET);
+    assert.equal(plain(revealed).value, 'hidden');
+    assertProblem(await reveal(ann.token), 403, 'forbidden');
+    const record = (await auditRecords(world.bus)).findLast(
+      ({ auditID }) => auditID === revealed.headers.get('audit-id'),
+    );
+    assert.equal(record?.annotations?.['colonnade/identity-subject'], identity.subject);
+    const log = (await readStream(world.bus, AUDIT_STREAM)).map(({ data }) => String(data)).join();
+    assert.match(log, /callback_url/u);
+    for (const hidden of [ann.token, VERIFIER, 'eyJ']) assert.ok(!log.includes(hidden), hidden);
+  });
+
+  test('is refused with a wrong nonce, audience, signature, age or name, or without a role', async () => {
+    const cases: [JWTPayload, RegExp][] = [
+      [{ nonce: 'another' }, /nonce/u],
+      [{ aud: 'another' }, /aud/u],
+      [{ aud: ['colonnade', 'another'], azp: 'colonnade' }, /other audiences/u],
+      [{ iat: Math.floor(Date.now() / 1000) - 700 }, /longer ago than 10 minutes/u],
+      [{ email_verified: false }, /not verified/u],
+      [{ email: 'token/ann' }, /reserved/u],
+      [{ email: 'ci/gitlab' }, /reserved/u],
+    ];
+    for (const [claims, why] of cases) {
+      const answer = await redeem(await idTokenOf('eve', ['admins'], claims));
+      assertProblem(answer, 401, 'unauthorized');
+      assert.match(String(plain(answer).detail), why);
+    }
+    const [header, payload] = (await idTokenOf('eve', ['admins'])).split('.');
+    const [, , signature] = (await idTokenOf('eve', ['staff'])).split('.');
+    assert.match(
+      String(plain(await redeem(`${header}.${payload}.${signature}`)).detail),
+      /signature is wrong/u,
+    );
+    assertProblem(await redeem(await idTokenOf('eve', ['guests'])), 403, 'forbidden');
+  });
+
+  test('returns only to the console or the command, and has no device flow unless it is set', async () => {
+    const idToken = await idTokenOf('eve', ['staff']);
+    for (const redirect of [
+      'https://other.example/console/',
+      `${PUBLIC_URL}/docs`,
+      'http://127.0.0.1:1@a.example/callback',
+    ]) {
+      assertProblem(await redeem(idToken, redirect), 422, 'unprocessable', 'callback_url');
+      const query = new URLSearchParams({ redirect_uri: redirect, state: 's', code_challenge: NONCE });
+      assertProblem(await as('').send('GET', `/sign-in?${query}`), 422, 'unprocessable', 'redirect_uri');
+    }
+    assertProblem(await post('/sign-in/device', { code_challenge: NONCE }), 409, 'conflict');
+    assert.deepEqual(plain(await as('').send('GET', '/sign-in')).methods, ['browser', 'ci']);
+  });
+
+  test('signs out without any right, and the ID token never works again', async () => {
+    const idToken = await idTokenOf('bob', ['staff']);
+    const bob = created(await redeem(idToken));
+    assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
+    const other = await person('bob', 'staff');
+    const foreignEnd = await grantsOf(bob)(kmsDeleteReader, { token_id: other.id });
+    await assert.rejects(asApi.request(kmsDeleteReader, foreignEnd, startCall(5000)), { code: 'forbidden' });
+    assert.equal((await as(bob.token).send('DELETE', '/sign-in')).status, 204);
+    assert.deepEqual([await statusOf(bob.token), await statusOf(other.token)], [401, 200]);
+    await using store = await openSqliteStore({ path: world.storePath });
+    await sweepSignIns(store);
+    assert.equal(await store.getToken(bob.id), undefined);
+    assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
+  });
+
+  test('loses all sign-ins by a revocation, also in crypto-kms', async () => {
+    const [first, second, other] = [
+      await person('cy', 'admins'),
+      await person('cy', 'admins'),
+      await person('di', 'staff'),
+    ];
+    created(await post('/revocations', { sub: 'cy' }, first.token));
+    assert.deepEqual(
+      await Promise.all([first, second, other].map(({ token }) => statusOf(token))),
+      [401, 401, 200],
+    );
+    const late = await grantsOf(second)(kmsDeleteReader, { token_id: other.id });
+    await assert.rejects(asApi.request(kmsDeleteReader, late, startCall(5000)), { code: 'unauthorized' });
+  });
+
+  test('cannot delete the last admin API token, and is the maker of all tokens that follow from one of theirs', async () => {
+    const admin = await person('ed', 'admins');
+    assertProblem(
+      await as(admin.token).send('DELETE', `/tokens/${world.adminToken.split('_')[1]}`),
+      409,
+      'conflict',
+    );
+    const child = created(await post('/tokens', { sub: 'token/child', roles: ['admin'] }, admin.token));
+    const grandchild = created(await post('/tokens', { sub: 'token/next', roles: ['viewer'] }, child.token));
+    const { identity, made_by } = plain(await as(grandchild.token).send('GET', '/whoami'));
+    assert.deepEqual(
+      [identity, made_by],
+      [undefined, { kind: 'person', issuer: issuer.url, subject: 'id-of-ed' }],
+    );
+    assert.equal((await as(admin.token).send('DELETE', `/tokens/${child.id}`)).status, 204);
+  });
+});
+
+describe('a job', () => {
+  test('signs in as its rule, again with the same token, and not from another branch or project', async () => {
+    const token = await platform.sign({ sub: 'pipeline', ...GITLAB, ref_protected: true });
+    created(await post('/sign-in', { ci: 'gitlab', token }));
+    const again = created(await post('/sign-in', { ci: 'gitlab', token }));
+    assert.deepEqual(
+      [again.sub, lifeS(again), plain(await reveal(again.token)).value],
+      ['ci/gitlab', 900, 'hidden'],
+    );
+    for (const change of [
+      { ref: 'feature' },
+      { project_id: '43' },
+      { project_id: ['42'] },
+      { aud: 'colonnade' },
+      { exp: 1 },
+    ])
+      assertProblem(await job('gitlab', { ...GITLAB, ...change }), 401, 'unauthorized');
+    for (const change of [{ ref: 'refs/pull/1/merge' }, { repository_id: '8' }])
+      assertProblem(await job('github', { ...GITHUB, ...change }), 401, 'unauthorized');
+    assertProblem(await job('unknown', GITLAB), 409, 'conflict');
+  });
+
+  test('without a role may only ask who it is, and sign out', async () => {
+    const client = as(created(await job('github', GITHUB)).token);
+    const { identity, permissions } = plain(await client.send('GET', '/whoami'));
+    assert.deepEqual(
+      [identity, permissions],
+      [{ kind: 'ci', issuer: platform.url, subject: 'pipeline' }, ['self:read']],
+    );
+    assertProblem(await client.send('GET', '/collections'), 403, 'forbidden');
+    assert.equal((await client.send('DELETE', '/sign-in')).status, 204);
+  });
+});
+
+test('both services demand the prefix and the cap of new API tokens', async () => {
+  const create = (body: object) =>
+    post('/tokens', { sub: 'token/bot', roles: ['secret-reader'], ...body }, world.adminToken);
+  assert.equal(lifeS(created(await create({}))), 90 * 86_400);
+  assertProblem(await create({ expires_in_s: 90 * 86_400 + 1 }), 422, 'unprocessable', 'expires_in_s');
+  assertProblem(await create({ sub: 'ann@example.com' }), 422, 'unprocessable', 'sub');
+  const granted = grantsOf({
+    token: world.adminToken,
+    id: world.adminToken.split('_')[1] ?? '',
+    sub: BOOTSTRAP_SUB,
+  });
+  const reader = {
+    ...newKey(),
+    sub: 'token/bot',
+    rights: ['reveal' as const],
+    expires_at_ms: Date.now() + 60_000,
+  };
+  for (const change of [
+    { sub: 'ann' },
+    { expires_at_ms: null },
+    { expires_at_ms: Date.now() + 91 * 86_400_000 },
+  ]) {
+    const request = await granted(kmsPutReader, { ...reader, ...change });
+    await assert.rejects(asApi.request(kmsPutReader, request, startCall(5000)), { code: 'unprocessable' });
+  }
+});
+
+test('with only its nkey, pillar-api registers no sign-in', async () => {
+  const list = () => readdir(path.join(world.dir, 'kms', 'sign-ins'));
+  const before = await list();
+  const proofs = [
+    { proof: 'a.b.c', rule: null },
+    {
+      proof: await platform.sign(
+        { sub: 'eve', groups: ['admins'], aud: 'colonnade' },
+        { issuer: issuer.url },
+      ),
+      rule: null,
+    },
+    // A valid ID token, under an id that would let it work twice.
+    { proof: await idTokenOf('eve', ['admins']), rule: null },
+    { proof: await platform.sign({ sub: 'pipeline', ...GITHUB }), rule: 'gitlab' },
+  ];
+  for (const proof of proofs)
+    await assert.rejects(asApi.request(kmsSignIn, { ...proof, ...newKey() }, startCall(5000)), {
+      code: 'unauthorized',
+    });
+  assert.deepEqual(await list(), before);
+});
+
+describe("the console's cookie", () => {
+  const page = { 'colonnade-console': world.api.url, origin: world.api.url };
+  const send = (method: string, url: string, headers: Record<string, string>) =>
+    fetch(world.api.url + url, { method, headers });
+  const trade = (token: string, from = page) =>
+    send('POST', '/console/cookie', { ...from, authorization: `Bearer ${token}` });
+  const cookieOf = async (token: string) =>
+    (await trade(token)).headers.get('set-cookie')?.split(';')[0] ?? '';
+  const revealWith = async (headers: Record<string, string>) =>
+    (await send('POST', `/pillars/${DB_SECRET}/reveal`, headers)).status;
+
+  test('holds a short sign-in that dies with its token, in both services, and that no store has', async () => {
+    const pasted = await world.tokenOf(['secret-reader'], 'token/pasted');
+    const cookie = await cookieOf(pasted.token);
+    const token = cookie.split('=')[1] ?? '';
+    const traded = { token, id: token.split('_')[1] ?? '', sub: 'token/pasted' };
+    assert.notEqual(traded.id, pasted.id);
+    assert.equal(await revealWith({ ...page, cookie }), 200);
+    assert.ok(!JSON.stringify(plain(await world.admin.send('GET', '/tokens'))).includes(traded.id));
+    for (const file of [world.storePath, `${world.storePath}-wal`])
+      assert.ok(!(await readFile(file)).includes(token));
+    const prolong = async () =>
+      asApi.request(kmsTradeToken, await grantsOf(traded)(kmsTradeToken, newKey()), startCall(5000));
+    await assert.rejects(prolong(), { code: 'forbidden' });
+    await world.admin.call('DELETE', `/tokens/${pasted.id}`);
+    assert.equal(await revealWith({ ...page, cookie }), 401);
+    await assert.rejects(prolong(), { code: 'unauthorized' });
+  });
+
+  test('counts only with our header and a matching origin, and never with an API token in it', async () => {
+    const cookie = await cookieOf(world.adminToken);
+    const other = 'https://other.example';
+    const refused = [
+      { origin: page.origin, cookie },
+      { 'colonnade-console': page.origin, cookie },
+      { ...page, origin: other, cookie },
+      { 'colonnade-console': other, origin: other, cookie: cookie.replace(/^[^=]+/u, '__Host-colonnade') },
+      { ...page, cookie: cookie.replace(/=.*/u, `=${world.adminToken}`) },
+    ];
+    for (const headers of refused) assert.equal(await revealWith(headers as Record<string, string>), 401);
+    assert.equal((await send('DELETE', '/sign-in', { ...page, cookie })).status, 204);
+    assert.deepEqual([await revealWith({ ...page, cookie }), await statusOf(world.adminToken)], [401, 200]);
+  });
+
+  test('is hidden from scripts and other sites, and is secure over https', async () => {
+    const answer = await trade(world.adminToken, { 'colonnade-console': PUBLIC_URL, origin: PUBLIC_URL });
+    const attributes =
+      /^__Host-colonnade=col_[\w-]+; Max-Age=2\d{4}; Path=\/; HttpOnly; SameSite=Strict; Secure$/u;
+    assert.match(answer.headers.get('set-cookie') ?? '', attributes);
+  });
+
+  test('is given to one token only so often', async () => {
+    const { token } = await world.tokenOf(['viewer'], 'token/busy');
+    for (let count = 0; count < LIMITS.signInsPerName; count += 1)
+      assert.equal((await trade(token)).status, 204);
+    assert.equal((await trade(token)).status, 429);
+  });
+});
+
+// These come last: crypto-kms stays stopped, and the address has used up its rate.
+test('a forged answer of crypto-kms gives no role', async () => {
+  await world.kms.kill('SIGTERM');
+  const forger = await world.bus.as('crypto-kms');
+  const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' };
+  await using _serving = await forger.serve(service, [route(kmsSignIn, async () => ({}))]);
+  assertProblem(await redeem(await idTokenOf('eve', ['guests'])), 403, 'forbidden');
+  assertProblem(await job('gitlab', GITHUB), 401, 'unauthorized');
+  const eve = await person('eve', 'staff');
+  assert.deepEqual(plain(await as(eve.token).send('GET', '/whoami')).roles, ['viewer']);
+});
+
+test('one address may ask only so often', async () => {
+  const answers = await Promise.all(
+    Array.from({ length: 2 * LIMITS.signInsPerMinute }, () => as('').send('GET', '/sign-in')),
+  );
+  assert.ok(answers.some(({ status }) => status === 429));
+});
