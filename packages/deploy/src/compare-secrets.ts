@@ -31,7 +31,10 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
   // `checkMastersKept` knows which masters are deleted. The old root key and the client secret are removed on purpose.
   const mayGo = (name: string) =>
-    name.startsWith('masters/') || name === 'old-root-key' || name === 'oidc-client-secret' || isLeafCertificate(name);
+    name.startsWith('masters/') ||
+    name === 'old-root-key' ||
+    name === 'oidc-client-secret' ||
+    isLeafCertificate(name);
   const differs = ({ name, fits }: Credential) =>
     secrets.has(name) && !isLeafCertificate(name) && !fits(secrets.get(name));
   const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });

@@ -1,0 +1,187 @@
+// Sign-in at a real issuer, in Chromium and with the command, through two pillar-api that take turns.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { createServer, type RequestListener, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import Provider from 'oidc-provider';
+import type { BrowserContext, Page } from 'playwright-core';
+import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { type ApiWorld, plain, sendPlain, startWorld } from '../../services/pillar-api/test/support.ts';
+import { cliProgram } from '../support/bundles.ts';
+import { freePort } from '../support/free-port.ts';
+import { tempDir } from '../support/temp.ts';
+import { runInPipe } from '../support/terminal.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { launchBrowser, withoutBrowser } from './browser.ts';
+
+const SECRET = 'only-after-sign-in';
+
+describe('sign-in with oidc-provider', { skip: withoutBrowser, timeout: 300_000 }, () => {
+  const owned = new AsyncDisposableStack();
+  let world: ApiWorld;
+  let context: BrowserContext;
+  let [url, pid, dir, port] = ['', '', '', ''];
+  let jobToken: string;
+
+  async function serve(listener: RequestListener): Promise<string> {
+    const server = createServer(listener).listen(0, '127.0.0.1');
+    owned.defer(() => server.close().closeAllConnections());
+    await once(server, 'listening');
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  async function startProvider(): Promise<string> {
+    const issuer = await serve((asked, answer) => handle(asked, answer));
+    const client = {
+      client_id: 'colonnade',
+      client_secret: 'client-secret',
+      redirect_uris: [`${url}/console/`, `http://127.0.0.1:${port}/callback`],
+      grant_types: ['authorization_code', 'urn:ietf:params:oauth:grant-type:device_code'],
+    };
+    const handle: RequestListener = new Provider(issuer, {
+      clients: [client],
+      features: { deviceFlow: { enabled: true } },
+      claims: { openid: ['sub', 'groups'] },
+      findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: ['admins'] }) }),
+    }).callback();
+    return issuer;
+  }
+
+  before(async () => {
+    dir = owned.use(await tempDir('sign-in')).path;
+    port = String(await freePort());
+    const apis: string[] = [];
+    let turn = 0;
+    url = await serve((asked, answer) => {
+      const { method, headers } = asked;
+      const passed = request(`${apis[turn++ % apis.length]}${asked.url}`, { method, headers, agent: false });
+      passed.on('response', (got) => got.pipe(answer.writeHead(got.statusCode ?? 502, got.headers)));
+      answer.on('close', () => passed.destroy());
+      asked.pipe(passed.on('error', () => answer.destroy()));
+    });
+    const platform = owned.use(await startOidcIssuer(url));
+    jobToken = await platform.sign({ sub: 'pipeline', project_id: '42' });
+    const roles = [{ group: 'admins', role: 'admin' }];
+    const people = { issuer: await startProvider(), client_id: 'colonnade', device: true, roles };
+    const rule = {
+      name: 'estate',
+      issuer: platform.url,
+      claims: { project_id: '42' },
+      roles: [{ role: 'secret-reader' }],
+    };
+    const [SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE] = [path.join(dir, 'sign-in'), path.join(dir, 'secret')];
+    await writeFile(SIGN_IN_FILE, JSON.stringify({ url, people, ci: [rule] }));
+    await writeFile(OIDC_CLIENT_SECRET_FILE, 'client-secret\n', { mode: 0o600 });
+    world = owned.use(
+      await startWorld({ env: { SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE }, kmsEnv: { SIGN_IN_FILE } }),
+    );
+    apis.push(world.api.url, (await world.startApi()).url);
+    const pillar = { tgt_type: 'root', name: 'key', value: SECRET, is_secret: true };
+    pid = String(plain(await sendPlain(world.admin, 'POST', '/pillars', pillar)).pid);
+    context = await owned.use(await launchBrowser()).newContext();
+    context.setDefaultTimeout(45_000);
+  });
+  after(() => owned.disposeAsync());
+
+  const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+  const open = async (address: string) => {
+    const page = await context.newPage();
+    await page.goto(address);
+    return page;
+  };
+  const enterAtIssuer = async (page: Page) => {
+    await page.locator('[name=login]').fill('ann');
+    await page.locator('[name=password]').fill('any');
+    await click(page, 'Sign-in');
+    await click(page, 'Continue');
+  };
+  const revealIn = async (page: Page) => {
+    await click(page, 'Reveal for 30 s');
+    await page.getByText(SECRET).waitFor();
+  };
+  const options = () => ({ env: { XDG_CONFIG_HOME: dir, BROWSER: '/bin/true' }, cwd: dir });
+  const colonnade = (words: string[], stdin = '') =>
+    runInPipe([process.execPath, cliProgram(), ...words], { ...options(), stdin });
+  const revealByCommand = async () =>
+    assert.match((await colonnade(['pillar', 'reveal', pid])).stdout, new RegExp(SECRET, 'u'));
+
+  /** Runs `login`, and does in the browser what it asks for. */
+  async function logIn(words: string[], asks: RegExp, act: (found: RegExpExecArray) => Promise<void>) {
+    await context.clearCookies();
+    const child = spawn(process.execPath, [cliProgram(), 'login', '--url', url, ...words], options());
+    owned.defer(() => void child.kill());
+    const ended = once(child, 'close');
+    let output = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (chunk) => {
+        output += chunk;
+      });
+    await waitFor('the command to ask', () => asks.test(output) || child.exitCode !== null, {
+      limitMs: 45_000,
+    });
+    await act(asks.exec(output) ?? assert.fail(output));
+    await ended;
+    assert.match(output, /^Signed in as ann \(admin\) for 8 hours\.$/mu);
+    await revealByCommand();
+  }
+
+  test('the console signs in at the issuer, stays signed in after a reload and in a new tab, and signs out in both', async () => {
+    const screen = `${url}/console/#/pillars/${pid}`;
+    const page = await open(screen);
+    await page.getByRole('button', { name: 'Use the token' }).waitFor();
+    await click(page, 'Sign in');
+    await enterAtIssuer(page);
+    await revealIn(page);
+    assert.equal(page.url(), screen);
+    await page.reload();
+    await revealIn(page);
+    const second = await open(screen);
+    await click(second, 'Account of ann');
+    await click(second, 'Sign out');
+    for (const one of [page, second]) await one.getByLabel('API token').waitFor();
+    assert.ok(!JSON.stringify(plain(await world.admin.send('GET', '/tokens'))).includes('"ann"'));
+    await second.close();
+
+    await page.getByLabel('API token').fill(world.adminToken);
+    await click(page, 'Use the token');
+    await page.getByRole('button', { name: 'Account of bootstrap-admin' }).waitFor();
+    await page.reload();
+    await revealIn(page);
+    await page.close();
+  });
+
+  test('the command signs in with the browser', async () => {
+    await logIn(['--port', port], /Sign in at (\S+)\n/u, async ([, address = '']) =>
+      enterAtIssuer(await open(address)),
+    );
+  });
+
+  test('the command signs in with a code, and logout ends the sign-in', async () => {
+    await logIn(
+      ['--device'],
+      /Open (\S+) and enter the code (\S+)\n/u,
+      async ([, address = '', code = '']) => {
+        const page = await open(address);
+        await page.locator('[name=user_code]').fill(code);
+        await click(page, 'Continue');
+        await page.getByText('Confirm Device').waitFor();
+        await click(page, 'Continue');
+        await enterAtIssuer(page);
+      },
+    );
+    const count = async () => (plain(await world.admin.send('GET', '/tokens')).items as unknown[]).length;
+    const listed = await count();
+    await colonnade(['logout']);
+    assert.equal(await count(), listed - 1);
+  });
+
+  test("a job signs in with its platform's token", async () => {
+    const { stdout, stderr } = await colonnade(['login', '--url', url, '--ci', 'estate'], jobToken);
+    assert.equal(stdout, 'Signed in as ci/estate (secret-reader) for 15 minutes.\n', stderr);
+    await revealByCommand();
+  });
+});
