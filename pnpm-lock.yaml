@@ -422,6 +422,9 @@ importers:
       jose:
         specifier: 'catalog:'
         version: 6.2.18
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   packages/keyring:
     dependencies:
