@@ -13,6 +13,8 @@ import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
 import { type ApiWorld, plain, sendPlain, startWorld } from '../../services/pillar-api/test/support.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { freePort } from '../support/free-port.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
+import { startKeycloak, withoutKeycloak } from '../support/keycloak.ts';
 import { tempDir } from '../support/temp.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -20,7 +22,9 @@ import { launchBrowser, withoutBrowser } from './browser.ts';
 
 const SECRET = 'only-after-sign-in';
 
-describe('sign-in with oidc-provider', { skip: withoutBrowser, timeout: 300_000 }, () => {
+const skip = withoutBrowser || (isSoakTest && withoutKeycloak);
+
+describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, timeout: 600_000 }, () => {
   const owned = new AsyncDisposableStack();
   let world: ApiWorld;
   let context: BrowserContext;
@@ -35,11 +39,13 @@ describe('sign-in with oidc-provider', { skip: withoutBrowser, timeout: 300_000 
   }
 
   async function startProvider(): Promise<string> {
+    const redirect_uris = [`${url}/console/`, `http://127.0.0.1:${port}/callback`];
+    if (isSoakTest) return await startKeycloak(dir, redirect_uris, owned);
     const issuer = await serve((asked, answer) => handle(asked, answer));
     const client = {
       client_id: 'colonnade',
       client_secret: 'client-secret',
-      redirect_uris: [`${url}/console/`, `http://127.0.0.1:${port}/callback`],
+      redirect_uris,
       grant_types: ['authorization_code', 'urn:ietf:params:oauth:grant-type:device_code'],
     };
     const handle: RequestListener = new Provider(issuer, {
@@ -94,10 +100,10 @@ describe('sign-in with oidc-provider', { skip: withoutBrowser, timeout: 300_000 
     return page;
   };
   const enterAtIssuer = async (page: Page) => {
-    await page.locator('[name=login]').fill('ann');
+    await page.locator('[name=login], [name=username]').fill('ann');
     await page.locator('[name=password]').fill('any');
-    await click(page, 'Sign-in');
-    await click(page, 'Continue');
+    await page.locator('[name=password]').press('Enter');
+    if (!isSoakTest) await click(page, 'Continue');
   };
   const revealIn = async (page: Page) => {
     await click(page, 'Reveal for 30 s');
@@ -166,11 +172,15 @@ describe('sign-in with oidc-provider', { skip: withoutBrowser, timeout: 300_000 
       /Open (\S+) and enter the code (\S+)\n/u,
       async ([, address = '', code = '']) => {
         const page = await open(address);
-        await page.locator('[name=user_code]').fill(code);
-        await click(page, 'Continue');
-        await page.getByText('Confirm Device').waitFor();
-        await click(page, 'Continue');
+        await page.locator('[name$=user_code]').fill(code);
+        await page.keyboard.press('Enter');
+        // Keycloak asks for the confirmation after the password, and oidc-provider before it.
+        if (!isSoakTest) {
+          await page.getByText('Confirm Device').waitFor();
+          await click(page, 'Continue');
+        }
         await enterAtIssuer(page);
+        if (isSoakTest) await click(page, 'Yes');
       },
     );
     const count = async () => (plain(await world.admin.send('GET', '/tokens')).items as unknown[]).length;

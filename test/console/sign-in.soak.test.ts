@@ -1,0 +1,2 @@
+// The same sign-ins, at Keycloak.
+import './sign-in.long.test.ts';
