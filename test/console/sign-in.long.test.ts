@@ -100,7 +100,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     return page;
   };
   const enterAtIssuer = async (page: Page) => {
-    await page.locator('[name=login], [name=username]').fill('ann');
+    await page.locator('input[name=login], input[name=username]').fill('ann');
     await page.locator('[name=password]').fill('any');
     await page.locator('[name=password]').press('Enter');
     if (!isSoakTest) await click(page, 'Continue');

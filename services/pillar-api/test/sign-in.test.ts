@@ -346,7 +346,7 @@ describe("the console's cookie", () => {
 test('a forged answer of crypto-kms gives no role', async () => {
   await world.kms.kill('SIGTERM');
   const forger = await world.bus.as('crypto-kms');
-  const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' };
+  const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' } as const;
   await using _serving = await forger.serve(service, [route(kmsSignIn, async () => ({}))]);
   assertProblem(await redeem(await idTokenOf('eve', ['guests'])), 403, 'forbidden');
   assertProblem(await job('gitlab', GITHUB), 401, 'unauthorized');
