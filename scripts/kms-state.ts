@@ -4,6 +4,7 @@ import { connectService } from '../packages/bus/src/index.ts';
 import type { ReplicaOptions } from '../packages/keyring/src/index.ts';
 import { moveToFolder, moveToStream } from '../packages/keyring/src/index.ts';
 import { readKmsConfig } from '../services/crypto-kms/src/config.ts';
+import { loadRootKeys } from '../services/crypto-kms/src/keyring/configured-keys.ts';
 import { replicaOptionsOf } from '../services/crypto-kms/src/state/configured-state.ts';
 
 const usage = `node lib/kms-state.cjs COMMAND
@@ -14,6 +15,7 @@ The stream must exist: KMS_STATE=stream node lib/provision.cjs streams
   new                  begins an empty state in the stream, for a new installation
   to-stream            moves the state of KMS_STATE_DIR into the stream, or restores the stream from the copy there
     --replace            gives up the state that is in the stream
+    --new-key            gives the state a new key, which no earlier root key has seen
   to-folder FOLDER     moves the state of the stream into a new folder
 
 Example
@@ -24,15 +26,21 @@ Exit codes: 0 done, 1 failed, 2 unknown command or option
 
 type Command = (options: ReplicaOptions) => Promise<string>;
 
-function findCommand([name, argument, ...rest]: readonly string[]): Command | undefined {
-  if (rest.length > 0) return undefined;
-  if (name === 'to-folder' && argument !== undefined && !argument.startsWith('-')) {
+function findCommand([name, ...rest]: readonly string[]): Command | undefined {
+  const [argument] = rest;
+  if (name === 'to-folder' && rest.length === 1 && argument !== undefined && !argument.startsWith('-')) {
     const target = path.resolve(argument);
     return async (options) =>
       `The folder has ${await moveToFolder(options, target)} entries. Start crypto-kms with KMS_STATE=folder and KMS_STATE_DIR=${target}`;
   }
-  const how = { isNew: name === 'new', replace: name === 'to-stream' && argument === '--replace' };
-  if ((!how.isNew && name !== 'to-stream') || (argument !== undefined && !how.replace)) return undefined;
+  if (name !== 'new' && name !== 'to-stream') return undefined;
+  const known = name === 'new' ? [] : ['--replace', '--new-key'];
+  if (!rest.every((option) => known.includes(option))) return undefined;
+  const how = {
+    isNew: name === 'new',
+    replace: rest.includes('--replace'),
+    newKey: rest.includes('--new-key'),
+  };
   return async (options) =>
     `The stream has ${await moveToStream(options, how)} entries. Start crypto-kms with KMS_STATE=stream`;
 }
@@ -41,8 +49,9 @@ async function run(command: Command): Promise<void> {
   const config = readKmsConfig(process.env);
   const say = (fields: object, message: string) =>
     void process.stderr.write(`${message} ${JSON.stringify(fields)}\n`);
+  const roots = await loadRootKeys(config);
   await using bus = await connectService('crypto-kms', config, { info: say, warn: say, error: say });
-  process.stdout.write(`${await command(replicaOptionsOf(config, bus))}\n`);
+  process.stdout.write(`${await command(replicaOptionsOf(config, roots, bus))}\n`);
 }
 
 const command = findCommand(process.argv.slice(2));

@@ -12,6 +12,7 @@ export {
   sealValue,
 } from './envelope.ts';
 export { fixedKeys } from './fixed-keys.ts';
+export { explainKeyCommand, KEY_COMMAND_LIMIT_S, withoutKeys } from './key-command.ts';
 export {
   type Keyring,
   type KeyringOptions,

@@ -19,6 +19,8 @@ import {
 import type { ReplicaOptions } from '@colonnade/keyring';
 import { moveToFolder, moveToStream, openStateDir, openStreamState, toRootKey } from '@colonnade/keyring';
 import { z } from 'zod';
+import { keysOf, openSnapshot, type Snapshot } from '../../../packages/keyring/src/state/snapshot.ts';
+import { snapshotIn } from '../../../packages/keyring/src/state/snapshot-stream.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { openRevocations } from '../src/spent-tokens.ts';
 import { openEnrolments } from '../src/workloads/tokens.ts';
@@ -153,6 +155,39 @@ test('the root key changes while a host with the old one goes on', async () => {
   await b.create('x', zText, 'kept');
   assert.equal(await (await openStreamState(host('away', { root: otherRoot }))).read('x', zText), 'kept');
   await rejects(openStreamState(host('b')), 'misconfigured');
+});
+
+/** Whoever has the old root key and one snapshot of its time has the key of that snapshot. */
+async function stealKey(): Promise<() => Promise<Snapshot>> {
+  const newest = async () => snapshotIn((await snapshots()).at(-1));
+  const stolen = keysOf(openSnapshot(await newest(), { root }));
+  return async () => openSnapshot(await newest(), { root }, stolen);
+}
+
+test('after a change of the root key, the old one opens no later snapshot', async () => {
+  await twoHosts();
+  const readAsThief = await stealKey();
+  const both = { root: otherRoot, oldRoot: root };
+  await openStreamState(host('away'));
+  await openStreamState(host('a', both));
+  const b = await openStreamState(host('b', both));
+  await readAsThief();
+  const a = await openStreamState(host('a', { root: otherRoot }));
+  await b.create('x', zText, 'later');
+  await assert.rejects(readAsThief(), /sealed by the root key/u);
+  await a.refresh();
+  for (const state of [a, await openStreamState(host('away', { root: otherRoot }))])
+    assert.equal(await state.read('x', zText), 'later');
+});
+
+test('a new key of snapshots by hand keeps the state, and the copies of other hosts', async () => {
+  const [a] = await twoHosts();
+  await a.create('x', zText, 'kept');
+  const keyNow = async () => openSnapshot(snapshotIn((await snapshots()).at(-1)), { root }).key;
+  const before = await keyNow();
+  await moveToStream(host('a'), { newKey: true });
+  assert.equal(before.equals(await keyNow()), false);
+  assert.equal(await (await openStreamState(host('b'))).read('x', zText), 'kept');
 });
 
 test('a state can be nearly as large as its limit, and not larger', async () => {

@@ -15,18 +15,20 @@ import {
   openSnapshot,
   type Snapshot,
   sealSnapshot,
+  withNewKey,
 } from './snapshot.ts';
 import { openSnapshotStream, type SnapshotStream, snapshotIn } from './snapshot-stream.ts';
 
 /**
  * Puts the state of the folder into the stream: its copy of the stream if it has one, else its files.
- * @param how `isNew`: the folder must be empty. `replace`: a state that is in the stream is given up
+ * @param how `isNew`: the folder must be empty. `replace`: a state that is in the stream is given up.
+ * `newKey`: the state gets a new key
  * @returns the number of entries
  * @throws ColonnadeError `conflict` when keys would be lost, `misconfigured`, `bus_unavailable`
  */
 export async function moveToStream(
   options: ReplicaOptions,
-  how: { isNew?: boolean; replace?: boolean } = {},
+  how: { isNew?: boolean; replace?: boolean; newKey?: boolean } = {},
 ): Promise<number> {
   const { dir } = options;
   openStateDir(dir);
@@ -44,7 +46,9 @@ export async function moveToStream(
     );
   }
   // Reads it back, and leaves the copy that keeps crypto-kms from using the folder's files.
-  return (await openReplica(options)).snapshot().entries.size;
+  const replica = await openReplica(options);
+  if (how.newKey) await replica.update((newest) => withNewKey(options.root, newest));
+  return replica.snapshot().entries.size;
 }
 
 /**

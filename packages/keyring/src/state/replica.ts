@@ -4,6 +4,7 @@ import { ColonnadeError, KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
 import { readStateFile, replaceStateFile } from './files.ts';
 import {
   descends,
+  keysOf,
   nextSnapshot,
   openSnapshot,
   type RootKeys,
@@ -41,13 +42,13 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   const copy = await readCopy(options.dir);
   let snapshot = openSnapshot(snapshotIn(await stream.read()), options);
   // The copy may still be under the root key before this one.
-  if (copy !== undefined) snapshot = openSnapshot(copy, options, snapshot.key);
+  if (copy !== undefined) snapshot = openSnapshot(copy, options, keysOf(snapshot));
   let accepted: BucketEntry | undefined;
   const refresh = async (): Promise<void> => {
     const message = await stream.read();
     if (message !== undefined && message === accepted) return;
     const sealed = snapshotIn(message);
-    const newest = openSnapshot(sealed, options, snapshot.key);
+    const newest = openSnapshot(sealed, options, [snapshot.key]);
     checkFollows(newest, snapshot, file);
     await replaceStateFile(file, zSealedSnapshot, sealed);
     [snapshot, accepted] = [newest, message];

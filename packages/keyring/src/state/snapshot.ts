@@ -24,8 +24,12 @@ export type Entries = Map<string, string>;
 
 /** The whole state of crypto-kms at one moment. */
 export type Snapshot = {
-  /** The same for all snapshots that follow each other. */
+  /** It stays from one snapshot to the next, until `withNewKey`. */
   key: KeyObject;
+  /** The keys before it, as base64. They open the copy of a host that was away. */
+  formerKeys?: readonly string[];
+  /** A root key that was replaced has encrypted `key`, so it still opens this snapshot through an earlier one. */
+  isKeyExposed?: boolean;
   sealedKey: SealedSnapshot['key'];
   number: number;
   /** The random id of this snapshot, then those of the last ones before it. */
@@ -37,9 +41,7 @@ export type Snapshot = {
 
 /** A snapshot that follows no other, with a new key. */
 export function firstSnapshot(root: RootKey, entries: Snapshot['entries']): Snapshot {
-  const key = createSecretKey(randomBytes(KEY_BYTES));
-  const sealedKey = sealStateKey(root, key);
-  return nextSnapshot({ key, sealedKey, number: 0, lineage: [], isMovedOut: false, entries }, {});
+  return nextSnapshot({ ...makeKey(root), number: 0, lineage: [], isMovedOut: false, entries }, {});
 }
 
 /** The snapshot after `last`, with these changes. */
@@ -48,9 +50,25 @@ export function nextSnapshot(last: Snapshot, changes: Partial<Snapshot>): Snapsh
   return { ...last, ...changes, number: last.number + 1, lineage };
 }
 
+/** The changes that give the next snapshot a key which only `root` has ever encrypted. */
+export function withNewKey(root: RootKey, last: Snapshot): Partial<Snapshot> {
+  const formerKeys = keysOf(last).map((key) => key.export().toString('base64'));
+  return { ...makeKey(root), formerKeys, isKeyExposed: false };
+}
+
+/** The key of a snapshot, then the keys before it. */
+export function keysOf({ key, formerKeys = [] }: Snapshot): KeyObject[] {
+  return [key, ...formerKeys.map((text) => createSecretKey(text, 'base64'))];
+}
+
+function makeKey(root: RootKey): Pick<Snapshot, 'key' | 'sealedKey'> {
+  const key = createSecretKey(randomBytes(KEY_BYTES));
+  return { key, sealedKey: sealStateKey(root, key) };
+}
+
 /** Whether `later` is `earlier` or was made from it. Undefined: they are too far apart to tell. */
 export function descends(later: Snapshot, earlier: Snapshot): boolean | undefined {
-  if (!later.key.equals(earlier.key)) return false;
+  if (!keysOf(later).some((key) => key.equals(earlier.key))) return false;
   const distance = later.number - earlier.number;
   return distance >= LINEAGE_LENGTH ? undefined : later.lineage[distance] === earlier.lineage[0];
 }
@@ -74,29 +92,36 @@ export function sealSnapshot({ key, sealedKey, entries, ...rest }: Snapshot): Se
 
 /**
  * Decrypts a snapshot.
- * @param knownKey lets a running process go on after another one has changed the root key
+ * @param knownKeys let a running process go on after another one has changed the root key
  * @throws ColonnadeError `misconfigured` for another root key, or a snapshot that was altered
  */
 export function openSnapshot(
   sealed: SealedSnapshot,
   { root, oldRoot }: RootKeys,
-  knownKey?: KeyObject,
+  knownKeys: readonly KeyObject[] = [],
 ): Snapshot {
   const fitting = [root, oldRoot].find((one) => one?.id === sealed.key.root);
-  const key =
-    fitting === undefined && knownKey
-      ? knownKey
-      : createSecretKey(openKey(fitting ?? root, KEY_CONTEXT, sealed.key));
+  for (const key of fitting === undefined ? knownKeys : []) {
+    const snapshot = decryptWith(key, sealed);
+    if (snapshot !== undefined) return snapshot;
+  }
+  const snapshot = decryptWith(createSecretKey(openKey(fitting ?? root, KEY_CONTEXT, sealed.key)), sealed);
+  if (snapshot !== undefined) return snapshot;
+  throw new ColonnadeError(
+    'misconfigured',
+    'the state of crypto-kms does not decrypt: restore it as docs/keys.md says',
+  );
+}
+
+/** Undefined: another key has encrypted the snapshot, or it was altered. */
+function decryptWith(key: KeyObject, sealed: SealedSnapshot): Snapshot | undefined {
   try {
     const nonce = Buffer.from(sealed.nonce_b64, 'base64');
     const content = decrypt(key, nonce, aadOf(sealed.key), Buffer.from(sealed.ct_b64, 'base64'));
     const { entries, ...rest } = JSON.parse(inflateSync(content).toString());
     return { ...rest, key, sealedKey: sealed.key, entries: new Map(entries) };
   } catch {
-    throw new ColonnadeError(
-      'misconfigured',
-      'the state of crypto-kms does not decrypt: restore it as docs/keys.md says',
-    );
+    return undefined;
   }
 }
 

@@ -4,7 +4,7 @@ import { encode, KMS_STATE_STREAM } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { decodeEntry } from './files.ts';
 import { openReplica, type Replica, type ReplicaOptions } from './replica.ts';
-import { type Entries, sealStateKey } from './snapshot.ts';
+import { type Entries, type RootKeys, type Snapshot, sealStateKey, withNewKey } from './snapshot.ts';
 import type { State } from './state.ts';
 
 /** `has` answers from a view that is at most this old, and `settle` waits a little longer. */
@@ -14,15 +14,12 @@ const LEASE_MS = 500;
 type Edit = (entries: Entries) => boolean;
 
 /**
- * The state in the stream KMS_STATE. With an old root key, it is encrypted again with the new one.
+ * The state in the stream KMS_STATE. Opening it takes the next step in a change of the root key.
  * @throws ColonnadeError as `openReplica`
  */
 export async function openStreamState(options: ReplicaOptions): Promise<State> {
-  const { root, oldRoot } = options;
   const replica = await openReplica(options);
-  await replica.update(({ key, sealedKey }) =>
-    sealedKey.root === oldRoot?.id ? { sealedKey: sealStateKey(root, key) } : undefined,
-  );
+  await replica.update((newest) => followRootKey(newest, options));
   const { submit, ageMs } = createRounds(replica);
   const entries = () => replica.snapshot().entries;
   const place = (name: string) => `${name} in the stream ${KMS_STATE_STREAM}`;
@@ -50,6 +47,17 @@ export async function openStreamState(options: ReplicaOptions): Promise<State> {
       void (await submit((all) => put(all, name, (all.get(name) ?? '') + '.'.repeat(amount)))),
     total: (name) => entries().get(name)?.length ?? 0,
   };
+}
+
+/**
+ * While the old root key is set, processes that have no other may still run, and they need the key of snapshots to stay.
+ * So that key is replaced by the first process that starts without the old root key.
+ */
+function followRootKey(newest: Snapshot, { root, oldRoot }: RootKeys): Partial<Snapshot> | undefined {
+  if (oldRoot === undefined || oldRoot.id === root.id)
+    return newest.isKeyExposed ? withNewKey(root, newest) : undefined;
+  if (newest.sealedKey.root !== oldRoot.id) return undefined;
+  return { sealedKey: sealStateKey(root, newest.key), isKeyExposed: true };
 }
 
 /**

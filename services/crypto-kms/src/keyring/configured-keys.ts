@@ -15,6 +15,10 @@ import {
 import { readPrivateFile } from '@colonnade/service-kit';
 import type { KmsConfig } from '../config.ts';
 import type { Telemetry } from '../telemetry.ts';
+import { runKeyCommand } from './key-command.ts';
+
+/** Without `root`, crypto-kms has no keyring. */
+export type ConfiguredRoots = { root: RootKey | undefined; oldRoot: RootKey | undefined };
 
 /**
  * The keys that seal pillars: the keyring if there is a root key, else the configured KEK. Without either, every item
@@ -23,11 +27,11 @@ import type { Telemetry } from '../telemetry.ts';
  */
 export async function openKeys(
   config: KmsConfig,
+  { root, oldRoot }: ConfiguredRoots,
   state: State,
   telemetry: Telemetry,
 ): Promise<{ keys: Keys; keyring: Keyring | undefined }> {
   const kek = loadKek({ file: config.kekFile, base64: config.kekBase64?.reveal(), kid: config.kid });
-  const root = rootKeyOf(config);
   if (root === undefined) {
     if (kek === undefined) telemetry.keyMissing();
     else telemetry.keyLoaded(kek.kid);
@@ -37,7 +41,7 @@ export async function openKeys(
     state,
     name: PILLARS_KEY,
     root,
-    oldRoot: oldRootKeyOf(config),
+    oldRoot,
     first: kek,
     prepublishMs: config.keyPrepublishS * 1000,
   });
@@ -45,27 +49,41 @@ export async function openKeys(
   return { keys: keyring, keyring };
 }
 
-/** The root keys as they are configured. @throws ColonnadeError `misconfigured` */
-export function rootKeysOf(config: KmsConfig): { root: RootKey | undefined; oldRoot: RootKey | undefined } {
-  const root = rootKeyOf(config);
-  return { root, oldRoot: root === undefined ? undefined : oldRootKeyOf(config) };
+/**
+ * Reads the root keys. A command may ask an HSM, so call this once.
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRoots> {
+  const root = await loadRootKey('KMS_ROOT_KEY', {
+    file: config.rootKeyFile,
+    base64: config.rootKeyBase64?.reveal(),
+    command: config.rootKeyCommand?.reveal(),
+  });
+  const old = { file: config.oldRootKeyFile, command: config.oldRootKeyCommand?.reveal() };
+  if (root === undefined && (old.file ?? old.command) !== undefined) {
+    const how = old.file === undefined ? 'COMMAND' : 'FILE';
+    throw misconfigured(`KMS_OLD_ROOT_KEY_${how} is set, and no new root key: set KMS_ROOT_KEY_${how}`);
+  }
+  return { root, oldRoot: await loadRootKey('KMS_OLD_ROOT_KEY', old) };
 }
 
-function rootKeyOf({ rootKeyFile, rootKeyBase64, oldRootKeyFile }: KmsConfig): RootKey | undefined {
-  const names = { what: 'root key', file: 'KMS_ROOT_KEY_FILE', base64: 'KMS_ROOT_KEY_B64' };
-  const key = loadKey({ file: rootKeyFile, base64: rootKeyBase64?.reveal() }, names);
-  if (key !== undefined) return toRootKey(key);
-  if (oldRootKeyFile === undefined) return undefined;
-  throw new ColonnadeError(
-    'misconfigured',
-    'KMS_OLD_ROOT_KEY_FILE is set, and no new root key: set KMS_ROOT_KEY_FILE',
-  );
-}
-
-function oldRootKeyOf({ oldRootKeyFile: file }: KmsConfig): RootKey | undefined {
-  const name = 'KMS_OLD_ROOT_KEY_FILE';
-  const key = loadKey({ file }, { what: 'root key', file: name, base64: name });
-  return key === undefined ? undefined : toRootKey(key);
+async function loadRootKey(
+  prefix: string,
+  { command, ...source }: KeySource & { command: string | undefined },
+): Promise<RootKey | undefined> {
+  const names = { what: 'root key', file: `${prefix}_FILE`, base64: `${prefix}_B64` };
+  if (command === undefined) {
+    const key = loadKey(source, names);
+    return key === undefined ? undefined : toRootKey(key);
+  }
+  const setting = `${prefix}_COMMAND`;
+  const other = (['file', 'base64'] as const).find((kind) => source[kind] !== undefined);
+  if (other !== undefined) throw misconfigured(`${names[other]} and ${setting} are both set; set one`);
+  const bytes = decodeBase64(await runKeyCommand(command, setting));
+  // Not the advice of `toKey`: a new key would open nothing.
+  if (bytes?.length !== KEY_BYTES)
+    throw misconfigured(`${setting} must print the base64 of ${KEY_BYTES} bytes, and nothing else`);
+  return toRootKey(toKey(bytes, setting, names.what));
 }
 
 const HOW_TO = `make one with: python -c "import os,base64; print(base64.b64encode(os.urandom(32)).decode())"`;

@@ -11,12 +11,13 @@ import {
   type ReplicaOptions,
 } from '@colonnade/keyring';
 import type { KmsConfig } from '../config.ts';
-import { rootKeysOf } from '../keyring/configured-keys.ts';
+import type { ConfiguredRoots } from '../keyring/configured-keys.ts';
 import { openUsedGrants, type UsedGrants, usedGrantsInStream } from '../spent-tokens.ts';
 
 /** Opens the state where `KMS_STATE` says. @throws ColonnadeError `misconfigured`, `bus_unavailable`, `unavailable` */
 export async function openConfiguredState(
   config: KmsConfig,
+  roots: ConfiguredRoots,
   connect: () => Promise<Bus>,
 ): Promise<{ shared: State; usedGrants: UsedGrants }> {
   const { stateDir } = config;
@@ -24,7 +25,7 @@ export async function openConfiguredState(
   if (config.state === 'stream') {
     const bus = await connect();
     return {
-      shared: await openStreamState(replicaOptionsOf(config, bus)),
+      shared: await openStreamState(replicaOptionsOf(config, roots, bus)),
       usedGrants: usedGrantsInStream(bus),
     };
   }
@@ -37,11 +38,14 @@ export async function openConfiguredState(
 }
 
 /** What the state in a stream needs of the settings. @throws ColonnadeError `misconfigured` without a root key */
-export function replicaOptionsOf(config: KmsConfig, bus: Bus): ReplicaOptions {
-  const { root, oldRoot } = rootKeysOf(config);
+export function replicaOptionsOf(
+  config: KmsConfig,
+  { root, oldRoot }: ConfiguredRoots,
+  bus: Bus,
+): ReplicaOptions {
   if (root !== undefined) return { bus, root, oldRoot, dir: config.stateDir };
   throw new ColonnadeError(
     'misconfigured',
-    'a state in a stream is encrypted with the root key: set KMS_ROOT_KEY_FILE',
+    'a state in a stream is encrypted with the root key: set KMS_ROOT_KEY_FILE or KMS_ROOT_KEY_COMMAND',
   );
 }

@@ -7,7 +7,7 @@ import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Trail } from '../audit-trail.ts';
 import type { KmsConfig } from '../config.ts';
 import type { GrantGuard } from '../grants.ts';
-import { rootKeysOf } from '../keyring/configured-keys.ts';
+import type { ConfiguredRoots } from '../keyring/configured-keys.ts';
 import type { Mac } from '../mac-key.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -30,8 +30,11 @@ type WorkloadState = {
  * Opens the keyring's own key for identities. It is separate, so that a KEK which old installations share cannot sign.
  * @throws ColonnadeError `misconfigured`
  */
-export async function openWorkloadState(config: KmsConfig, state: State): Promise<WorkloadState> {
-  const { root, oldRoot } = rootKeysOf(config);
+export async function openWorkloadState(
+  config: KmsConfig,
+  { root, oldRoot }: ConfiguredRoots,
+  state: State,
+): Promise<WorkloadState> {
   const prepublishMs = config.keyPrepublishS * 1000;
   const keyring =
     root === undefined
