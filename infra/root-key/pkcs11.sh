@@ -1,0 +1,51 @@
+#!/bin/sh
+# Wraps and unwraps the root key with an RSA key of an HSM (RSA-OAEP), from standard input to standard output.
+#   sh pkcs11.sh wrap PUBLIC_KEY.pem     needs OpenSSL, and no HSM
+#   sh pkcs11.sh unwrap TOKEN KEY_ID     needs pkcs11-tool of OpenSC 0.23 or later. TOKEN is a label, KEY_ID is hexadecimal
+#
+#   PKCS11_MODULE      the library of the HSM
+#   PKCS11_PIN_FILE    a file with the user's PIN
+#   PKCS11_OAEP_HASH   sha256 (default), or sha1 for SoftHSM 2.6. It must be the same for both commands
+set -eu
+
+fail() {
+  echo "pkcs11.sh: $1" >&2
+  exit 1
+}
+
+hash=${PKCS11_OAEP_HASH:-sha256}
+case $hash in
+  sha256) algorithm=SHA256 mask=MGF1-SHA256 ;;
+  sha1) algorithm=SHA-1 mask=MGF1-SHA1 ;;
+  *) fail 'PKCS11_OAEP_HASH must be sha256 or sha1' ;;
+esac
+
+wrap() {
+  openssl pkeyutl -encrypt -pubin -inkey "$1" \
+    -pkeyopt rsa_padding_mode:oaep -pkeyopt "rsa_oaep_md:$hash" -pkeyopt "rsa_mgf1_md:$hash"
+}
+
+unwrap() {
+  [ -n "${PKCS11_MODULE:-}" ] && [ -n "${PKCS11_PIN_FILE:-}" ] || fail 'set PKCS11_MODULE and PKCS11_PIN_FILE'
+  pin=$(cat "$PKCS11_PIN_FILE")
+  # crypto-kms is restarted every two seconds, and an HSM locks after a few wrong PINs. So a refusal is remembered.
+  folder=${KMS_STATE_DIR:-$HOME}
+  refused=$folder/.pkcs11-pin-refused
+  umask 077
+  mkdir -p "$folder"
+  [ -w "$folder" ] || fail "$folder must be writable, to remember a refused PIN"
+  [ ! -e "$refused" ] || fail "the HSM has refused a PIN. Correct $PKCS11_PIN_FILE, then delete $refused"
+  # The PIN is in the environment, because all users can see arguments. The key goes straight to standard output.
+  if { errors=$(PIN=$pin pkcs11-tool --module "$PKCS11_MODULE" --token-label "$1" --id "$2" --login --pin env:PIN \
+    --decrypt --mechanism RSA-PKCS-OAEP --hash-algorithm "$algorithm" --mgf "$mask" 2>&1 >&3); } 3>&1; then
+    return
+  fi
+  case $errors in *CKR_PIN_*) : >"$refused" ;; esac
+  fail "$errors"
+}
+
+case ${1:-}:$# in
+  wrap:2) wrap "$2" ;;
+  unwrap:3) unwrap "$2" "$3" ;;
+  *) fail 'usage: wrap PUBLIC_KEY.pem, or unwrap TOKEN KEY_ID' ;;
+esac

@@ -1,0 +1,79 @@
+// Wraps and unwraps the root key with the transit engine of OpenBao or Vault, from standard input to standard output.
+//   node transit.mjs wrap|unwrap MOUNT/KEY
+//
+//   BAO_ADDR         https://bao.example:8200. NODE_EXTRA_CA_CERTS names the file of a private CA
+//   BAO_TOKEN_FILE   a file with a token; or else:
+//   BAO_ROLE         signs in under this role with the token of the pod
+//   BAO_AUTH_PATH    where that method is mounted (default: kubernetes)
+//   BAO_JWT_FILE     the token of the pod (default: where "colonnade deploy files" projects it)
+//   BAO_NAMESPACE    optional
+import { readFile } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+
+const LIMIT_MS = 10_000;
+const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
+
+const {
+  BAO_ADDR = '',
+  BAO_TOKEN_FILE,
+  BAO_ROLE,
+  BAO_AUTH_PATH = 'kubernetes',
+  BAO_JWT_FILE = '/var/run/secrets/colonnade/token',
+  BAO_NAMESPACE,
+} = process.env;
+
+const readText = async (file) => (await readFile(file, 'utf8')).trim();
+
+function urlOf(where) {
+  if (!URL.canParse(BAO_ADDR)) throw new Error('set BAO_ADDR, such as https://bao.example:8200');
+  const url = new URL(`${BAO_ADDR.replace(/\/+$/u, '')}/v1/${where}`);
+  if (url.protocol === 'https:' || LOOPBACK.includes(url.hostname)) return url;
+  throw new Error('BAO_ADDR must begin with https://, because the root key travels there');
+}
+
+async function post(where, body, token) {
+  const headers = { 'content-type': 'application/json' };
+  if (token) headers['x-vault-token'] = token;
+  if (BAO_NAMESPACE) headers['x-vault-namespace'] = BAO_NAMESPACE;
+  const response = await fetch(urlOf(where), {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+    // A redirect would take the token and the key to another server.
+    redirect: 'error',
+    signal: AbortSignal.timeout(LIMIT_MS),
+  }).catch((thrown) => {
+    throw new Error(`${BAO_ADDR} did not answer: ${thrown.cause?.message ?? thrown.message}`);
+  });
+  if (response.ok) return await response.json();
+  throw new Error(`${where} answered ${response.status}: ${(await response.text()).trim().slice(0, 200)}`);
+}
+
+async function signIn() {
+  if (BAO_TOKEN_FILE) return await readText(BAO_TOKEN_FILE);
+  if (!BAO_ROLE) throw new Error('set BAO_TOKEN_FILE, or BAO_ROLE in Kubernetes');
+  const jwt = await readText(BAO_JWT_FILE);
+  const { auth } = await post(`auth/${BAO_AUTH_PATH}/login`, { role: BAO_ROLE, jwt });
+  return auth.client_token;
+}
+
+async function main([verb, place = '']) {
+  const [, mount, key] = /^(.+)\/([^/]+)$/u.exec(place) ?? [];
+  if (!['wrap', 'unwrap'].includes(verb) || key === undefined)
+    throw new Error('usage: wrap|unwrap MOUNT/KEY, such as transit/colonnade');
+  const token = await signIn();
+  const input = await buffer(process.stdin);
+  if (verb === 'wrap') {
+    const { data } = await post(`${mount}/encrypt/${key}`, { plaintext: input.toString('base64') }, token);
+    return data.ciphertext;
+  }
+  const { data } = await post(`${mount}/decrypt/${key}`, { ciphertext: String(input).trim() }, token);
+  return Buffer.from(data.plaintext, 'base64');
+}
+
+try {
+  process.stdout.write(await main(process.argv.slice(2)));
+} catch (thrown) {
+  process.stderr.write(`transit.mjs: ${thrown.message}\n`);
+  process.exitCode = 1;
+}

@@ -1,0 +1,83 @@
+// Software that stands in for what protects a root key. Each keeps its state in a folder of the test.
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { findOnPath, startChild } from '@colonnade/embedded/servers';
+import { waitFor } from './wait-for.ts';
+
+const PACKAGES = {
+  age: 'age',
+  swtpm: 'swtpm libtss2-dev',
+  'systemd-creds': 'systemd',
+  'softhsm2-util': 'softhsm2',
+  'pkcs11-tool': 'opensc',
+};
+
+export const RECIPES = path.join(import.meta.dirname, '..', '..', 'infra', 'root-key');
+
+/** Why a test with these programs cannot run here, or false. */
+export function skipWithoutPrograms(...programs: (keyof typeof PACKAGES)[]): false | string {
+  const missing = programs.find((program) => findOnPath(program, process.env).length === 0);
+  return missing !== undefined && `no ${missing}: apt-get install ${PACKAGES[missing]}`;
+}
+
+/** Runs a shell script in a folder, and returns its output. */
+export async function shIn(dir: string, script: string): Promise<string> {
+  return (await promisify(execFile)('sh', ['-ec', script], { cwd: dir })).stdout.trim();
+}
+
+/** Writes a recovery key. @returns its public key */
+export const makeRecoveryKey = (file: string): Promise<string> =>
+  shIn(path.dirname(file), `age-keygen -o '${file}'; age-keygen -y '${file}'`);
+
+/** The arguments of a swtpm that listens on `DIR/socket`. */
+export const swtpmArguments = (dir: string): string[] => [
+  'socket',
+  '--tpm2',
+  `--tpmstate=dir=${dir}`,
+  `--server=type=unixio,path=${dir}/socket`,
+  `--ctrl=type=unixio,path=${dir}/socket.ctrl`,
+  '--flags=not-need-init,startup-clear',
+];
+
+/** Makes systemd use that swtpm, and no TPM of the machine. */
+export const tpmVariable = (dir: string): string => `SYSTEMD_TPM2_DEVICE=swtpm:path=${dir}/socket`;
+
+/** A new TPM in a new folder. */
+export async function startSwtpm(dir: string): Promise<AsyncDisposable> {
+  await mkdir(dir);
+  const tpm = await startChild({ command: 'swtpm', args: swtpmArguments(dir), logFile: `${dir}.log` });
+  await waitFor('swtpm', async () => existsSync(`${dir}/socket.ctrl`) && existsSync(`${dir}/socket`));
+  return tpm;
+}
+
+/**
+ * A SoftHSM in `DIR/tokens` with the token `colonnade` and the RSA key 01. `DIR/public.pem` is its public key.
+ * @returns the variables for `pkcs11.sh`
+ */
+export async function makeSoftHsm(dir: string): Promise<Record<string, string>> {
+  const env = {
+    SOFTHSM2_CONF: path.join(dir, 'softhsm.conf'),
+    PKCS11_MODULE: '/usr/lib/softhsm/libsofthsm2.so',
+    PKCS11_PIN_FILE: path.join(dir, 'pin'),
+    PKCS11_OAEP_HASH: 'sha1',
+  };
+  await writeFile(env.SOFTHSM2_CONF, `directories.tokendir = ${dir}/tokens\n`);
+  const tool = `pkcs11-tool --module ${env.PKCS11_MODULE} --token-label colonnade --id 01`;
+  await shIn(
+    dir,
+    `${exportsOf(env)} mkdir tokens; echo 123456 >pin
+softhsm2-util --init-token --free --label colonnade --pin 123456 --so-pin 654321
+${tool} --login --pin 123456 --keypairgen --key-type rsa:2048 --usage-decrypt
+${tool} --read-object --type pubkey | openssl pkey -pubin -inform DER -out public.pem`,
+  );
+  return env;
+}
+
+/** The start of a script that sets these variables. */
+export const exportsOf = (env: Record<string, string>): string =>
+  Object.entries(env)
+    .map(([name, value]) => `export ${name}='${value}';`)
+    .join(' ');
