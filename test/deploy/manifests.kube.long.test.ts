@@ -6,6 +6,7 @@ import { parseAllDocuments } from 'yaml';
 import { installFromConda } from '../support/conda.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { startKube } from '../support/kube.ts';
+import { makeRecoveryKey, skipWithoutPrograms } from '../support/protectors.ts';
 import { checkout, createOperator } from './operator.ts';
 
 type Manifest = {
@@ -23,7 +24,7 @@ function urlOf({ apiVersion, kind, metadata }: Manifest): string {
 }
 
 test('kube-apiserver takes the kustomization, an upgrade of it, and its pods under the policy "restricted"', {
-  skip: await skipWithoutKube(),
+  skip: (await skipWithoutKube()) || skipWithoutPrograms('age'),
 }, async () => {
   await using operator = await createOperator();
   await using kube = await startKube();
@@ -34,20 +35,30 @@ test('kube-apiserver takes the kustomization, an upgrade of it, and its pods und
     const { status, value } = await send(one);
     assert.ok(status < 300, `${one.kind} ${one.metadata.name}: ${inspect(value, { depth: 5 })}`);
   };
-  const deploy = async (image: string) => {
+  const deploy = async (image: string, more: object = {}, options = '') => {
     await operator.describe({
       kubernetes: 'pillars',
       url: 'https://pillars.example',
       image,
       scale_on_backlog: true,
+      ...more,
     });
-    const text = await operator.run(`colonnade deploy files out >/dev/null; ${tools}/kustomize build out`);
+    const text = await operator.run(
+      `colonnade deploy files out ${options} >/dev/null; ${tools}/kustomize build out`,
+    );
     const manifests = parseAllDocuments(text).map((document) => document.toJS());
     for (const one of manifests) await apply(one);
     return manifests;
   };
   await deploy('colonnade:1');
-  const manifests = await deploy('colonnade:2');
+  await operator.run('{ cat secrets/root-key; tr -d "\\n" <secrets/root-key | base64; } >key');
+  const copies = () => operator.run('grep -rlFf key out secrets | sort');
+  assert.equal(await copies(), 'out/secrets.yaml\nsecrets/root-key\n');
+  await operator.refused('colonnade deploy files out --delete-plain-key', /needs "root_key"/u);
+  const recovery = [await makeRecoveryKey(operator.at('recovery'))];
+  const root_key = { recovery, wrap: 'age -r "$(age-keygen -y recovery)"', unwrap: 'never run' };
+  const manifests = await deploy('colonnade:2', { root_key }, '--recovery-key recovery --delete-plain-key');
+  assert.equal(await copies(), '');
 
   const named = (kind: string, name: string) => ({
     apiVersion: 'v1',
@@ -68,8 +79,4 @@ test('kube-apiserver takes the kustomization, an upgrade of it, and its pods und
 
   const [metric] = /colonnade_\w+/u.exec(await operator.run('cat out/pillar-merger.yaml')) ?? [];
   assert.ok((await readFile(`${checkout}/docs/reference/metrics.md`, 'utf8')).includes(`\`${metric}\``));
-  assert.equal(
-    await operator.run('tr -d "\\n" <secrets/root-key | base64 | grep -rlFf - -f secrets/root-key out'),
-    'out/secrets.yaml\n',
-  );
 });

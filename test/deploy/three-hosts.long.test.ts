@@ -8,9 +8,11 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
 import { onHosts } from '../examples/examples.ts';
+import { skipWithoutPrograms } from '../support/protectors.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Host, Hosts } from './hosts.ts';
 import { checkout, type Operator, signAgain } from './operator.ts';
+import { protectWithTpm } from './root-key.ts';
 import {
   auditOf,
   type Contents,
@@ -269,4 +271,8 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     untriedExamples.delete('doctor');
     for (const example of untriedExamples) await runExample(example);
   });
+
+  test('one apply moves the root key under a TPM', { skip: skipWithoutPrograms('age', 'swtpm') }, () =>
+    protectWithTpm(site, b),
+  );
 });

@@ -1,6 +1,6 @@
 import { dropHost } from './hosts/drop.ts';
 import { install, runtimeOf, STARTED, uninstall } from './hosts/install.ts';
-import type { Installed } from './hosts/installed.ts';
+import { findInstalled, type Installed } from './hosts/installed.ts';
 import { prepareHosts, prepareImages, prepareSecrets } from './hosts/prepare.ts';
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
@@ -10,6 +10,8 @@ import { type Part, SERVERS, SERVICES } from './parts.ts';
 import type { Plan } from './plan.ts';
 import { renewSecrets } from './renew.ts';
 import { retry } from './retry.ts';
+import { finishRootKeys, proveRootKeys } from './root-key/hosts.ts';
+import { hasRootKey } from './root-key/keys.ts';
 import { callApi, findApi } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
@@ -37,6 +39,7 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   await prepareImages(site);
   renewSecrets(site.secrets, plan.renewed);
   prepareSecrets(site);
+  await proveRootKeys(site, release);
   const notWiped: string[] = [];
   // Before the proxies forget them, because only the proxies' files name these hosts.
   for (const host of plan.dropped) {
@@ -63,6 +66,12 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   await startServices(site, release);
   return [
     ...notWiped,
+    ...(await finishRootKeys(site)),
+    ...(hasRootKey(site, 'old-root-key')
+      ? [
+          'The old root key still opens the state of crypto-kms. Move secrets/old-root-key* to a safe place, and apply again.',
+        ]
+      : []),
     ...(replaced.includes('admin-token')
       ? ['The old admin token stays valid. Find it with "colonnade token list", and delete it.']
       : []),
@@ -135,8 +144,7 @@ async function rollOut(
   await onceStarted?.();
   for (const instance of down) await untilReady(site, instance);
   for (const instance of all.filter((one) => !down.includes(one))) {
-    const found = installed.find(({ part, host }) => part === instance.part && host === instance.host);
-    const done = await install(site, instance, release, found);
+    const done = await install(site, instance, release, findInstalled(installed, instance));
     if (done === undefined) continue;
     await untilReady(site, instance);
     site.say(`${instance.host}: ${done} ${instance.part}`);

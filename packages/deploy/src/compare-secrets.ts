@@ -1,9 +1,10 @@
 // Compares the folder `secrets` with what the hosts hold.
 import { globSync } from 'node:fs';
 import { isOwnAuthority } from './certificates.ts';
-import { type Credential, credentialsIn, isAuthority } from './credentials.ts';
+import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
 import { hostsOf, type Installation } from './installation.ts';
+import { findKeyId, hasRootKey, isNewKeyAsked, isOfRootKey } from './root-key/keys.ts';
 
 /** Names of files in `secrets`. */
 export type Comparison = {
@@ -29,18 +30,20 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const { secrets } = site;
   const namesOf = (found: readonly Credential[]) => [...new Set(found.map(({ name }) => name))].sort();
   const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
-  // `checkMastersKept` knows which masters are deleted. The old root key is removed on purpose.
-  const mayGo = (name: string) =>
-    name.startsWith('masters/') || name === 'old-root-key' || isLeafCertificate(name);
+  // `checkMastersKept` knows which masters are deleted. A root key counts as one, whatever files it has.
+  const mayGo = (name: string) => name.startsWith('masters/') || isOfRootKey(name) || isLeafCertificate(name);
+  const keyIds = heldKeyIds(held);
+  const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isNewKeyAsked(site);
+  const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
   const differs = ({ name, fits }: Credential) =>
-    secrets.has(name) && !isLeafCertificate(name) && !fits(secrets.get(name));
+    secrets.has(name) && !isLeafCertificate(name) && !isOfRootKey(name) && !fits(secrets.get(name));
   const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
   const masters = globSync('masters/*/users.acl', { cwd: secrets.path('') }).map((file) =>
     String(file.split('/')[1]),
   );
   return {
-    lost: missing.filter((name) => !mayGo(name)),
-    changed: namesOf(held.filter(differs)),
+    lost: [...missing.filter((name) => !mayGo(name)), ...(isKeyLost ? ['root-key'] : [])],
+    changed: [...namesOf(held.filter(differs)), ...(isKeyChanged ? ['root-key'] : [])],
     notes: [
       ...missing.filter(isLeafCertificate).flatMap((name) => lacks(name, 'it is issued again')),
       ...lostAuthorityKeys(site, held).flatMap((name) =>

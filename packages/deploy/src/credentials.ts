@@ -2,7 +2,8 @@
 import { readUserNkey } from '@colonnade/bus';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
-import { type Files, sha256 } from './text.ts';
+import { ROOT_KEYS } from './root-key/keys.ts';
+import { digest, type Files, sha256 } from './text.ts';
 
 /** A file of `secrets`, as a process holds it. */
 export type Credential = {
@@ -14,12 +15,18 @@ export type Credential = {
 };
 
 const ADMIN_TOKEN = { 'bootstrap-token': 'admin-token' };
+const ROOT_KEY_FILES = Object.fromEntries(
+  ROOT_KEYS.flatMap((name) => [
+    [`kms-${name}`, name],
+    ...['age', 'wrapped', 'id'].map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
+  ]),
+);
 
 /** The files of each service, and their names among the secrets. */
 const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> = {
   'audit-sink': {},
   'hook-runner': {},
-  'crypto-kms': { ...ADMIN_TOKEN, 'kms-root-key': 'root-key', 'kms-old-root-key': 'old-root-key' },
+  'crypto-kms': { ...ADMIN_TOKEN, ...ROOT_KEY_FILES },
   'pillar-api': { ...ADMIN_TOKEN, 'exchange-key': 'exchange-key', 'store-password': 'mongodb-pillar-api' },
   'pillar-merger': { 'redis-password': 'redis-merger', 'store-password': 'mongodb-pillar-merger' },
 };
@@ -51,6 +58,14 @@ export function credentialsIn({ part, host }: Instance, files: Files): Credentia
     ...(part === 'nats' ? publicKeysIn(files['nats.conf'] ?? '') : []),
     ...(part === 'redis' ? redisUsersIn(files['users.acl'] ?? '') : []),
   ];
+}
+
+/** The digests of the root key that processes hold, plain or protected. During a change of the key, there are two. */
+export function heldKeyIds(held: readonly Credential[]): string[] {
+  return held.flatMap(({ name, text = '' }) => {
+    if (name === 'root-key') return digest(text);
+    return name === 'root-key.id' ? text : [];
+  });
 }
 
 function whole(name: string, text: string | undefined): Credential[] {

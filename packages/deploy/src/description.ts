@@ -25,6 +25,23 @@ const zPort = z
   .pipe(z.number().min(1).max(65_535));
 const zVariables = z.record(z.string().regex(/^[A-Za-z_]\w*$/u), z.string());
 
+const zRootKey = z
+  .strictObject({
+    recovery: z
+      .array(
+        z.string().regex(/^age1[0-9a-z]+$/u, 'must be a public key of age-keygen, which begins with age1'),
+        'must be a list of public keys of age-keygen, such as [age1…]',
+      )
+      .min(1, 'needs a key: without one, a broken TPM or HSM loses every secret'),
+    tpm: z.stringbool('must be true or false').default(false),
+    wrap: z.string().min(1).optional(),
+    unwrap: z.string().min(1).optional(),
+  })
+  .refine(
+    ({ tpm, wrap, unwrap }) => (tpm ? !wrap && !unwrap : wrap && unwrap),
+    'needs either "tpm: true", or both "wrap" and "unwrap"',
+  );
+
 const zFields = z.strictObject({
   hosts: z
     .array(zHost, 'must be a list, such as [a.example, b.example, c.example]')
@@ -53,6 +70,7 @@ const zFields = z.strictObject({
       volume_gib: z.coerce.number().int().min(1).optional(),
     })
     .prefault({}),
+  root_key: zRootKey.optional(),
   exchange: z.stringbool('must be true or false').default(false),
   scale_on_backlog: z.stringbool('must be true or false').default(false),
   settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
@@ -60,6 +78,10 @@ const zFields = z.strictObject({
 
 const zDescription = zFields
   .refine((d) => !d.hosts !== !d.kubernetes, 'needs either "hosts" or "kubernetes"')
+  .refine(
+    (d) => !(d.root_key?.tpm && d.image),
+    'root_key: "tpm" needs systemd. With containers, use "wrap" and "unwrap"',
+  )
   .refine((d) => !(d.release && d.image), 'takes "release" (systemd) or "image" (containers), not both')
   .refine(
     (d) => !d.kubernetes || Object.keys(d.ports).length === 0,

@@ -10,4 +10,5 @@ export type { Finding } from './look.ts';
 export { addMaster } from './masters.ts';
 export { listChanges, makePlan, questionOf } from './plan.ts';
 export { recoverSecrets } from './recover.ts';
+export { deletePlainKeys, plainKeysOf } from './root-key/protect.ts';
 export { writeFiles } from './write-files.ts';

@@ -10,6 +10,8 @@ type Caller = {
   signal: AbortSignal;
   /** Tells the operator what goes on. */
   say(text: string): void;
+  /** The file of `--recovery-key`. */
+  recoveryKey?: string | undefined;
 };
 
 /** A description, its secrets, and what follows from them. */
@@ -18,6 +20,8 @@ export type Installation = Caller & {
   /** Folder of the description. */
   dir: string;
   secrets: Secrets;
+  /** The root keys that this command has opened, by their names in `secrets`. They are only in memory. */
+  openedKeys: Map<string, string>;
   /** Empty with Kubernetes. */
   hosts: readonly string[];
   ports: Ports;
@@ -54,6 +58,7 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
     description,
     dir,
     secrets,
+    openedKeys: new Map(),
     hosts,
     ports,
     facts: new Map(),

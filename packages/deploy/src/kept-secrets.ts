@@ -4,6 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { isAuthority } from './credentials.ts';
 import type { Installation } from './installation.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
+import { hasRootKey, isNewKeyAsked } from './root-key/keys.ts';
 
 /** The names of the files, one in each line. */
 const LIST = '.used';
@@ -12,8 +13,10 @@ const LIST = '.used';
  * @param wasWritten whether the target folder is from an earlier run
  * @throws ColonnadeError `misconfigured` if an installation had a root key, and the folder has lost it
  */
-export function requireKeptRootKey({ secrets }: Installation, wasWritten: boolean): void {
-  if (secrets.has('root-key') || !(wasWritten || secrets.has('redis-merger'))) return;
+export function requireKeptRootKey(site: Installation, wasWritten: boolean): void {
+  const { secrets } = site;
+  if (hasRootKey(site, 'root-key') || isNewKeyAsked(site)) return;
+  if (!wasWritten && !secrets.has('redis-merger')) return;
   throw new ColonnadeError(
     'misconfigured',
     `nothing was written: ${secrets.path('root-key')} is missing, and a new one would open no secret. Bring the file. For a new installation, begin in an empty folder`,

@@ -5,12 +5,13 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/host-names.ts';
 import { wantedOf } from './hosts/install.ts';
-import { droppedHosts, type Installed, readInstalled } from './hosts/installed.ts';
+import { droppedHosts, findInstalled, type Installed, readInstalled } from './hosts/installed.ts';
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
 import { checkMastersKept } from './masters.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
+import { plainKeysOf } from './root-key/protect.ts';
 import { scratch } from './scratch.ts';
 import { openSecrets } from './secrets.ts';
 
@@ -88,7 +89,7 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
   prepareSecrets(site);
   const processes = instancesOf(site).flatMap((instance) => {
     const { part, host } = instance;
-    const found = plan.installed.find((one) => one.part === part && one.host === host);
+    const found = findInstalled(plan.installed, instance);
     const change = changeOf(wantedOf(site, instance, plan.release, found), found);
     return change === undefined ? [] : { where: host, what: part, change };
   });
@@ -107,6 +108,7 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
     })),
     ...unwanted.map(({ part, host }) => ({ where: host, what: part, change: 'stop; its data stays' })),
     ...processes,
+    ...plainKeysOf(real).map((what) => ({ where: 'secrets', what, change: 'delete' })),
   ];
 }
 

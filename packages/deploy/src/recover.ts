@@ -1,8 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { compareSecrets, heldCredentials, lostAuthorityKeys } from './compare-secrets.ts';
+import { heldKeyIds } from './credentials.ts';
 import { readInstalled } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
 import { requireHosts } from './plan.ts';
+import { keyIdsOf } from './root-key/keys.ts';
 
 /**
  * Writes the files of `secrets` that are missing and that the hosts hold. It changes no host, and no file that is there.
@@ -15,14 +17,14 @@ export async function recoverSecrets(
   requireHosts(site);
   const { secrets } = site;
   const held = heldCredentials(site, await readInstalled(site));
-  const rootKeys = held.filter(({ name }) => name === 'root-key');
-  if (rootKeys.length === 0)
+  const heldIds = heldKeyIds(held);
+  if (heldIds.length === 0)
     throw new ColonnadeError(
       'misconfigured',
       `crypto-kms is not installed on ${site.hosts.join(', ')}: there is nothing to recover`,
     );
-  const ownKeys = ['root-key', 'old-root-key'].flatMap((name) => secrets.find(name) ?? []);
-  if (ownKeys.length > 0 && !rootKeys.some(({ fits }) => ownKeys.some(fits)))
+  const ownIds = keyIdsOf(site);
+  if (ownIds.length > 0 && !heldIds.some((id) => ownIds.includes(id)))
     throw new ColonnadeError(
       'misconfigured',
       `${secrets.path('root-key')} is the key of another installation: use an empty folder`,
@@ -30,6 +32,8 @@ export async function recoverSecrets(
   const recovered: string[] = [];
   for (const { name, text } of held) {
     if (text === undefined || secrets.has(name)) continue;
+    // After an interrupted `apply`, some hosts still hold the plain file of a protected key.
+    if (secrets.has(`${name}.id`)) continue;
     secrets.put(name, text);
     recovered.push(name);
   }

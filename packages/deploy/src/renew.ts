@@ -2,6 +2,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { renewAuthority } from './certificates.ts';
 import { isAuthority } from './credentials.ts';
+import { isOfRootKey } from './root-key/keys.ts';
 import type { Secrets } from './secrets.ts';
 
 /**
@@ -15,8 +16,7 @@ export function requireRenewable(
 ): void {
   for (const name of renewed) {
     const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
-    if (name.endsWith('root-key'))
-      throw refuse('a new root key opens no secret. docs/keys.md says how to change it');
+    if (isOfRootKey(name)) throw refuse('a new root key opens no secret. docs/keys.md says how to change it');
     if (/^masters(?:\/|$)/u.test(name))
       throw refuse('"colonnade deploy master" writes the files of a master');
     if (isAuthority(name) && name.endsWith('.crt'))

@@ -17,8 +17,15 @@ export type Secrets = {
   remove(name: string): void;
   nkey(user: string): UserNkey;
   adminToken(): string;
+  /** The plain root key. A missing one is created, unless it is protected. @throws ColonnadeError `misconfigured` */
   rootKey(): string;
 };
+
+/** A new root key, as base64. */
+export const makeRootKey = (): string => randomBytes(32).toString('base64');
+
+/** A wrapped key can be any bytes, so its text is their base64. */
+const isBinary = (name: string) => name.endsWith('.wrapped');
 
 /** @param mayCreate false for commands that only use an installation: a new secret would open nothing */
 export function openSecrets(dir: string, mayCreate: boolean): Secrets {
@@ -26,7 +33,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
   const has = (name: string) => existsSync(at(name));
   const put = (name: string, text: string) => {
     writePrivate(at('.gitignore'), '*\n');
-    writePrivate(at(name), `${text.trim()}\n`);
+    writePrivate(at(name), isBinary(name) ? Buffer.from(text, 'base64') : `${text.trim()}\n`);
   };
   const get = (name: string, create = () => randomBytes(32).toString('hex')) => {
     if (!has(name) && !mayCreate) {
@@ -37,6 +44,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     }
     if (!has(name)) put(name, create());
     const bytes = readFileSync(at(name));
+    if (isBinary(name)) return bytes.toString('base64');
     if (name.endsWith('root-key') && bytes.length < 32)
       throw new ColonnadeError(
         'misconfigured',
@@ -58,12 +66,18 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
         'admin-token',
         () => `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`,
       ),
-    rootKey: () => get('root-key', () => randomBytes(32).toString('base64')),
+    rootKey() {
+      if (has('root-key') || !['root-key.id', 'root-key.age'].some(has)) return get('root-key', makeRootKey);
+      throw new ColonnadeError(
+        'misconfigured',
+        `${at('root-key')} is protected: run "colonnade deploy apply --recovery-key FILE"`,
+      );
+    },
   };
 }
 
 /** Writes a file whole or not at all, for its owner alone. */
-export function writePrivate(file: string, text: string): void {
+export function writePrivate(file: string, text: string | Uint8Array): void {
   mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
   replaceFileSync(file, text, { mode: 0o600 });
 }

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { filesOf } from './config/files.ts';
@@ -6,6 +6,8 @@ import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
 import { requireKeptRootKey, withKeptSecrets } from './kept-secrets.ts';
 import { configDir } from './parts.ts';
+import { rootKeyIdOf } from './root-key/keys.ts';
+import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
 import { kubernetesFiles } from './runtimes/kubernetes.ts';
 import { writePrivate } from './secrets.ts';
 import type { Files } from './text.ts';
@@ -26,14 +28,19 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   }
   const { kubernetes } = site.description;
   requireKeptRootKey(site, isOurs);
+  checkRootKeys(site);
   // First, so that a first run that fails does not look like a lost key.
-  site.secrets.rootKey();
+  protectRootKeys(site);
+  rootKeyIdOf(site);
   const files = withKeptSecrets(site, renewed, () => {
     // No file needs it, but `deploy provision` does.
     if (site.isCluster) site.secrets.get('mongodb-admin');
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
   writePrivate(mark, IGNORE);
+  // An earlier run may have left root keys that the hosts no longer get.
+  for (const name of globSync(`*${configDir('crypto-kms')}/{kms-,}{old-,}root-key{,.*}`, { cwd: dir }))
+    rmSync(path.join(dir, name));
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   return files.length;
 }

@@ -43,7 +43,11 @@ export async function replaceFile(
 }
 
 /** `replaceFile` for a command that cannot await. A service must not block on the disk. */
-export function replaceFileSync(file: string, content: string, { mode }: Pick<ReplaceOptions, 'mode'>): void {
+export function replaceFileSync(
+  file: string,
+  content: string | Uint8Array,
+  { mode }: Pick<ReplaceOptions, 'mode'>,
+): void {
   const draft = draftOf(file);
   try {
     writeFileSync(draft, content, { mode, flag: 'wx', flush: true });

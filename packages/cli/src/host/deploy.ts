@@ -1,4 +1,4 @@
-import { quantity } from '@colonnade/contracts';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
 import type { Finding } from '@colonnade/deploy';
 import { fromPlain } from '@colonnade/value';
 import manifest from '../../../../package.json' with { type: 'json' };
@@ -12,6 +12,9 @@ import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 const FILE = {
   file: { value: 'FILE', help: 'description of the installation (default: colonnade.yaml)' },
 } as const;
+const RECOVERY_KEY = {
+  'recovery-key': { value: 'FILE', help: 'private key of age, for a root key that "root_key" protects' },
+} as const;
 
 /** What works on a whole installation, from its description. */
 export const DEPLOY = [
@@ -20,9 +23,10 @@ export const DEPLOY = [
     group: 'a whole installation, from colonnade.yaml',
     summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
     details:
-      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Asks before it replaces a credential or drops a host. You can run it again at any point.',
+      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Asks before it replaces a credential or drops a host. You can run it again at any point. With --recovery-key, it protects the root key as "root_key" says, and deletes the plain copies. Later runs need that key only for a new host, TPM or HSM.',
     options: {
       ...FILE,
+      ...RECOVERY_KEY,
       'dry-run': { help: 'list what would change, and change nothing' },
       renew: {
         value: 'NAME',
@@ -36,7 +40,7 @@ export const DEPLOY = [
       ['deploy apply --dry-run', 'what would change'],
     ],
     async run(session, { options }) {
-      const opened = await open(session, options.file, { createSecrets: true });
+      const opened = await open(session, options, { createSecrets: true });
       if (!options['dry-run']) return await apply(session, opened, options.renew, options.yes);
       const { deploy, site } = opened;
       const changes = await deploy.listChanges(site, await deploy.makePlan(site, options.renew));
@@ -53,7 +57,7 @@ export const DEPLOY = [
     options: { ...FILE, ...YES_OPTION },
     examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
     async run(session, { options }) {
-      const opened = await open(session, options.file, { createSecrets: true });
+      const opened = await open(session, options, { createSecrets: true });
       const { recovered, lost, changed } = await opened.deploy.recoverSecrets(opened.site);
       session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
       // After an interruption, the new files are here and not yet on the hosts.
@@ -72,11 +76,24 @@ export const DEPLOY = [
     options: {
       ...FILE,
       renew: { value: 'NAME', repeat: true, help: 'make this file of "secrets" anew; repeatable' },
+      ...RECOVERY_KEY,
+      'delete-plain-key': { help: 'delete secrets/root-key, once crypto-kms runs with the protected key' },
     },
     examples: [['deploy files out', 'then: kubectl apply -k out']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options.file, { createSecrets: true });
+      const { deploy, site } = await open(session, options, { createSecrets: true });
+      const deletes = options['delete-plain-key'];
+      if (deletes && site.description.root_key === undefined)
+        throw new ColonnadeError(
+          'misconfigured',
+          '--delete-plain-key needs "root_key" in the description: the plain file is the only copy',
+        );
       await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir, options.renew) });
+      if (deletes) deploy.deletePlainKeys(site);
+      if (deploy.plainKeysOf(site).length > 0)
+        session.out.note(
+          'The plain root key is still in "secrets". Once crypto-kms runs with these files, run this again with --delete-plain-key.',
+        );
       session.out.note(
         `Delete ${args.dir} after use: it holds secrets. Keep the folder "secrets", which a restore needs.`,
       );
@@ -91,7 +108,7 @@ export const DEPLOY = [
     options: FILE,
     examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options.file);
+      const { deploy, site } = await open(session, options);
       await report(session, { folder: await deploy.addMaster(site, args.id) });
       session.out.note(
         'Copy the folder to /etc/salt/colonnade on the master, and its colonnade.conf to /etc/salt/master.d.',
@@ -108,7 +125,7 @@ export const DEPLOY = [
     },
     examples: [['deploy provision', 'after your own tools installed the files of "deploy files"']],
     async run(session, { options }) {
-      const { deploy, site } = await open(session, options.file);
+      const { deploy, site } = await open(session, options);
       await deploy.provision(site, options.shrink);
       await report(session, { provisioned: site.url });
     },
@@ -124,7 +141,7 @@ export const DEPLOY = [
     },
     examples: [['doctor', 'one line for each check, faults last']],
     async run(session, { options }) {
-      const { deploy, site } = await open(session, options.file);
+      const { deploy, site } = await open(session, options);
       const findings = await deploy.examine(
         site,
         Number(secondsIfGiven('timeout', options.timeout) ?? 15n) * 1000,
@@ -143,12 +160,12 @@ export const DEPLOY = [
     group: 'all data of that installation',
     summary: 'back up the estate, keys, streams, audit log and hooks at one moment',
     details:
-      'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup does not have the root key: keep the folder "secrets" apart from it. For Kubernetes, the command runs kubectl with its current context.',
+      'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup has no plain root key: keep the folder "secrets" apart from it. For Kubernetes, the command runs kubectl with its current context.',
     args: { dir: { help: 'a new folder' } },
     options: FILE,
     examples: [['backup create backups/monday', 'of the installation of colonnade.yaml']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options.file);
+      const { deploy, site } = await open(session, options);
       const { created_at } = await deploy.createBackup(site, args.dir);
       await report(session, { folder: args.dir, created_at });
     },
@@ -157,12 +174,12 @@ export const DEPLOY = [
     path: 'backup drill',
     summary: 'prove a backup by restoring it on this machine',
     details:
-      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged, and 2 if its backup.json cannot be read.',
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". It opens a protected root key with --recovery-key, or else with "unwrap". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged, and 2 if its backup.json cannot be read.',
     args: { dir: { help: 'folder of "backup create"' } },
-    options: FILE,
+    options: { ...FILE, ...RECOVERY_KEY },
     examples: [['backup drill backups/monday', 'the installation goes on undisturbed']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options.file);
+      const { deploy, site } = await open(session, options);
       await report(session, await deploy.drillBackup(site, args.dir));
     },
   }),
@@ -170,10 +187,11 @@ export const DEPLOY = [
     path: 'backup restore',
     summary: 'install colonnade.yaml with the data of a backup',
     details:
-      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The root key in the folder "secrets" is enough: the command makes the other files anew, and lists what each master needs. It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
+      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The root key in the folder "secrets" is enough, or with "root_key" a recovery key: the command makes the other files anew, and lists what each master needs. It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
     args: { dir: { help: 'folder of "backup create"' } },
     options: {
       ...FILE,
+      ...RECOVERY_KEY,
       replace: { help: 'stop what runs on the hosts, and move its data aside' },
       verify: { help: 'run "backup drill" first, and count the messages of each restored stream' },
       ...YES_OPTION,
@@ -183,7 +201,7 @@ export const DEPLOY = [
       ['backup restore backups/monday --replace', 'return an installation to the backup'],
     ],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options.file, { createSecrets: true });
+      const { deploy, site } = await open(session, options, { createSecrets: true });
       if (options.replace && site.hosts.length > 0)
         await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
       await report(session, { url: site.url, ...(await deploy.restoreBackup(site, args.dir, options)) });
@@ -219,13 +237,18 @@ async function apply(
   );
 }
 
-async function open({ signal, out }: Session, file = 'colonnade.yaml', { createSecrets = false } = {}) {
+async function open(
+  { signal, out }: Session,
+  options: { file?: string | undefined; 'recovery-key'?: string | undefined },
+  { createSecrets = false } = {},
+) {
   // It brings the clients of all servers, which other commands do not need.
   const deploy = await import('@colonnade/deploy');
-  const site = deploy.openInstallation(file, {
+  const site = deploy.openInstallation(options.file ?? 'colonnade.yaml', {
     version: manifest.version,
     signal,
     say: out.note,
+    recoveryKey: options['recovery-key'],
     createSecrets,
   });
   if (createSecrets) warnOfTypos(site.description.settings, deploy.SETTING_NAMES, out.note);

@@ -5,11 +5,13 @@ import { untilReady } from '../apply.ts';
 import { pause } from '../hosts/pause.ts';
 import { downloadFrom } from '../hosts/shell.ts';
 import { type Installation, instancesOf } from '../installation.ts';
+import { rootKeyIdOf } from '../root-key/keys.ts';
 import { listAllStreams, noteBackup } from '../servers/nats.ts';
-import { digest, messageOf } from '../text.ts';
+import { messageOf } from '../text.ts';
 import { saveEstate } from './estate.ts';
 import { reachCluster } from './kubernetes.ts';
 import { FOLDERS, foldersOf, LAST_BACKUP, type Manifest, PAUSED, writeManifest } from './manifest.ts';
+import { saveRootKeys } from './root-keys.ts';
 import type { Source } from './source.ts';
 import { saveStreams, streamsIn } from './streams.ts';
 
@@ -19,12 +21,13 @@ import { saveStreams, streamsIn } from './streams.ts';
  * @throws ColonnadeError `misconfigured` if the folder is not empty; `unavailable`
  */
 export async function createBackup(site: Installation, dir: string): Promise<Manifest> {
-  const rootKey = digest(site.secrets.rootKey());
+  const rootKey = rootKeyIdOf(site);
   await mkdir(dir, { recursive: true, mode: 0o700 });
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
   await using source = site.description.kubernetes ? await reachCluster(site) : reachHosts(site);
   const facts = { created_at: await save(site, source, dir), streams: await streamsIn(dir) };
+  saveRootKeys(site, dir);
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...facts });
   await source.remember(manifest.created_at);
   // The backup is whole, whether or not NATS answers now.

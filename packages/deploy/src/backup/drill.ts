@@ -2,8 +2,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { messageOf } from '../text.ts';
 import { remember, requireOwnCluster } from './kubernetes.ts';
-import { LAST_PROVEN, type Manifest, readManifest, requireRootKey, verifyFiles } from './manifest.ts';
+import { LAST_PROVEN, type Manifest, readManifest, verifyFiles } from './manifest.ts';
 import { type Proof, proveBackup } from './prove.ts';
+import { requireRootKey } from './root-keys.ts';
 
 /**
  * Proves a backup on this machine, and tells `doctor`. Nothing else changes.
@@ -11,7 +12,7 @@ import { type Proof, proveBackup } from './prove.ts';
  */
 export async function drillBackup(site: Installation, dir: string): Promise<Proof & { created_at: string }> {
   const manifest = await readManifest(dir);
-  requireRootKey(site, manifest);
+  await requireRootKey(site, dir, manifest);
   const proof = await proveOrRetract(site, dir, manifest);
   await rememberProven(site, manifest);
   return { created_at: manifest.created_at, ...proof };

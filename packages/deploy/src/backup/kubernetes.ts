@@ -6,9 +6,11 @@ import { hostsOf, type Installation } from '../installation.ts';
 import { type Part, SERVERS, SERVICES } from '../parts.ts';
 import { type Program, readOutput, saveOutput, startProgram } from '../program.ts';
 import { retry } from '../retry.ts';
+import { rootKeyIdOf } from '../root-key/keys.ts';
+import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
 import { claimOf, manifestsOf, workloadOf } from '../runtimes/kubernetes.ts';
 import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/pods.ts';
-import { messageOf } from '../text.ts';
+import { digest, messageOf } from '../text.ts';
 import { ESTATE, type Folder, foldersOf, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
 import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
 import type { Source } from './source.ts';
@@ -68,13 +70,15 @@ export async function restoreInCluster(
   manifest: Manifest,
   verify: boolean,
 ): Promise<void> {
-  const groups = manifestsOf(site);
+  checkRootKeys(site);
   if ((await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])) !== '') {
     throw new ColonnadeError(
       'misconfigured',
       `the namespace ${site.description.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
     );
   }
+  protectRootKeys(site);
+  const groups = manifestsOf(site);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   // The Job would create empty streams.
@@ -92,6 +96,7 @@ export async function restoreInCluster(
   site.say('starting the services');
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? [] : all)));
   await untilReady(site, SERVICES);
+  deletePlainKeys(site);
 }
 
 async function loadServers(
@@ -111,7 +116,8 @@ async function loadServers(
 /** kubectl may point at another cluster, whose backup these secrets would not open. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function requireOwnCluster(site: Installation): Promise<void> {
   const { data } = JSON.parse(await kubectl(site, ['get', 'secret', 'crypto-kms', '--output=json']));
-  if (Buffer.from(data['0.kms-root-key'] ?? '', 'base64').toString() === site.secrets.rootKey()) return;
+  const read = (file: string) => String(Buffer.from(data[`0.${file}`] ?? '', 'base64'));
+  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site)) return;
   throw new ColonnadeError(
     'misconfigured',
     `the namespace ${site.description.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,

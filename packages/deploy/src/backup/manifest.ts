@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { hashFile } from '../hash-file.ts';
 import { hostsOf, type Installation, stateDir } from '../installation.ts';
 import { writePrivate } from '../secrets.ts';
-import { digest, messageOf } from '../text.ts';
+import { messageOf } from '../text.ts';
 
 const MANIFEST = 'backup.json';
 export const ESTATE = 'estate.db';
@@ -67,17 +67,6 @@ export async function writeManifest(
   }
   writePrivate(path.join(dir, MANIFEST), `${JSON.stringify(manifest, null, 2)}\n`);
   return manifest;
-}
-
-/** @throws ColonnadeError `misconfigured` unless the secrets have the root key of a backup */
-export function requireRootKey({ secrets }: Installation, manifest: Manifest): void {
-  const keys = ['root-key', 'old-root-key'].filter(secrets.has).map((name) => secrets.get(name));
-  if (keys.some((key) => digest(key) === manifest.root_key)) return;
-  const fault = keys.length === 0 ? 'is missing' : 'is not the root key of this backup';
-  throw new ColonnadeError(
-    'misconfigured',
-    `${secrets.path('root-key')} ${fault}: bring the secrets of its installation`,
-  );
 }
 
 /** @throws ColonnadeError `misconfigured` if the folder is no complete backup */

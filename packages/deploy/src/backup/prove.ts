@@ -21,6 +21,7 @@ import { hasPackage } from '@colonnade/service-kit/programs';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { readOutput, startProgram } from '../program.ts';
+import { openRootKeys } from '../root-key/keys.ts';
 import { scratch } from '../scratch.ts';
 import { QUIET } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
@@ -49,8 +50,7 @@ const NAMED_SECRETS = 5;
  * `unavailable` if this machine could not finish a check
  */
 export async function proveBackup(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
-  const { secrets } = site;
-  const oldKey = secrets.find('old-root-key');
+  const { key, oldKey } = openRootKeys(site);
   await using work = await scratch();
   await using server = await startOwnNats(work.dir);
   const check = <T>(what: string, look: () => Promise<T>) => {
@@ -70,7 +70,7 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
   const decrypt = await check('the keys', async () => {
     if (!manifest.streams.includes(KMS_STATE_STREAM))
       throw damage(`the stream ${KMS_STATE_STREAM} is missing`);
-    return await openRestoredKeys(server.bus, work.dir, secrets.rootKey(), oldKey).catch(blameKeys);
+    return await openRestoredKeys(server.bus, work.dir, key, oldKey).catch(blameKeys);
   });
   const decrypted = await check('the secrets', () => decryptAll(path.join(work.dir, ESTATE), decrypt));
   let lines = 0;

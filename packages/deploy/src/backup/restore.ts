@@ -9,11 +9,13 @@ import { runOn } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
 import { listMastersToRenew } from '../masters.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
+import { finishRootKeys, proveRootKeys } from '../root-key/hosts.ts';
 import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate, mastersIn } from './estate.ts';
 import { restoreInCluster } from './kubernetes.ts';
-import { foldersOf, type Manifest, readManifest, requireRootKey, verifyFiles } from './manifest.ts';
+import { foldersOf, type Manifest, readManifest, verifyFiles } from './manifest.ts';
 import type { Proof } from './prove.ts';
+import { requireRootKey } from './root-keys.ts';
 import { isInbox, loadStreams } from './streams.ts';
 
 type Options = {
@@ -33,7 +35,7 @@ export async function restoreBackup(
   options: Options,
 ): Promise<{ restored: string } & Partial<Proof>> {
   const manifest = await readManifest(dir);
-  requireRootKey(site, manifest);
+  await requireRootKey(site, dir, manifest);
   if (manifest.streams.some(isInbox) && !site.description.exchange)
     throw new ColonnadeError(
       'misconfigured',
@@ -59,6 +61,7 @@ async function restoreOnHosts(
   if (!replace) await Promise.all(site.hosts.map((host) => requireEmpty(site, host)));
   await prepareImages(site);
   prepareSecrets(site);
+  await proveRootKeys(site, release);
   if (replace) {
     for (const host of droppedHosts(site, await readInstalled(site)))
       site.say(
@@ -74,6 +77,7 @@ async function restoreOnHosts(
   for (const { host, file, unpack } of foldersOf(site, manifest))
     await runOn(site, host, unpack, createReadStream(path.join(dir, file)));
   await startServices(site, release);
+  for (const news of await finishRootKeys(site)) site.say(news);
 }
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startService } from '@colonnade/embedded';
 import type { Installation } from '../installation.ts';
+import { openRootKeys } from '../root-key/keys.ts';
 import { openSecrets } from '../secrets.ts';
 import { ESTATE } from './manifest.ts';
 
@@ -22,17 +23,14 @@ export async function proveSignIn(
   nats: { url: string; seed: string },
 ): Promise<void> {
   const secrets = openSecrets(path.join(work, 'secrets'), true);
-  const fileOf = (name: string, text: string) => {
-    secrets.put(name, text);
-    return secrets.path(name);
-  };
+  secrets.put('nats.nk', nats.seed);
   const token = secrets.adminToken();
   const common = {
     NATS_URL: nats.url,
-    NATS_NKEY_SEED_FILE: fileOf('nats.nk', nats.seed),
+    NATS_NKEY_SEED_FILE: secrets.path('nats.nk'),
     BOOTSTRAP_TOKEN_FILE: secrets.path('admin-token'),
   };
-  const oldKey = site.secrets.find('old-root-key');
+  const { key, oldKey } = openRootKeys(site);
   const kmsState = path.join(work, 'crypto-kms');
   await mkdir(kmsState, { mode: 0o700 });
   await using _kms = await startService({
@@ -43,9 +41,9 @@ export async function proveSignIn(
       ...common,
       KMS_STATE: 'stream',
       KMS_STATE_DIR: kmsState,
-      // Not as a file beside the estate. crypto-kms takes an old root key only as a file.
-      KMS_ROOT_KEY_B64: site.secrets.rootKey(),
-      ...(oldKey !== undefined && { KMS_OLD_ROOT_KEY_FILE: fileOf('old-root-key', oldKey) }),
+      // Not as files beside the estate.
+      KMS_ROOT_KEY_B64: key,
+      ...(oldKey !== undefined && { OLD_KEY: oldKey, KMS_OLD_ROOT_KEY_COMMAND: 'echo "$OLD_KEY"' }),
     },
   });
   await using api = await startService({

@@ -7,6 +7,7 @@ import { type Files, quote } from '../text.ts';
 import { DATABASE, mongodbUrl } from './mongodb.ts';
 import { natsUrl } from './nats.ts';
 import { ownFiles, ownHooks } from './own-files.ts';
+import { protectedKeyFiles, rootKeySettings } from './root-key.ts';
 
 /** The value of a variable, or the text of the file that it names. */
 type Settings = Readonly<Record<string, string | { text: string }>>;
@@ -15,8 +16,14 @@ const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a r
 [ -e "$KMS_STATE_DIR/stream-copy.json" ] || node ${bundleOf('kms-state')} new 2>&1 | grep -v 'Start crypto-kms\\|holds another state' || true
 `;
 
-/** The files of a service: its settings, its secrets, and the operator's own from `files/SERVICE`. @throws ColonnadeError `misconfigured` */
-export function serviceFiles(site: Installation, service: Service, host: string): Files {
+const RESERVED = /^(?:(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
+
+/**
+ * The files of a service: its settings, its secrets, and the operator's own from `files/SERVICE`.
+ * @param instead a script that `start` runs with these settings, in place of the service
+ * @throws ColonnadeError `misconfigured`
+ */
+export function serviceFiles(site: Installation, service: Service, host: string, instead?: string): Files {
   const isFirst = hostsOf(site, service)[0] === host;
   const dir = configDir(service);
   const given = { ...site.description.settings.all, ...site.description.settings[service] };
@@ -30,7 +37,7 @@ export function serviceFiles(site: Installation, service: Service, host: string)
     ...ownSettings(site, service, isFirst),
   };
   // A store or log in another place would be missing from every backup.
-  const taken = Object.keys(given).find((name) => name in fixed || /^(OPS|HTTP)_(HOST|PORT)$/u.test(name));
+  const taken = Object.keys(given).find((name) => name in fixed || RESERVED.test(name));
   if (taken)
     throw new ColonnadeError(
       'misconfigured',
@@ -40,7 +47,11 @@ export function serviceFiles(site: Installation, service: Service, host: string)
     service === 'pillar-api' ? { TRUSTED_PROXIES: '127.0.0.1' } : { OPS_HOST: '0.0.0.0' };
   const settings: Settings = { ...defaults, ...fixed, ...given };
   const hooks = service === 'hook-runner' ? ownHooks(site) : undefined;
-  const files = { ...ownFiles(site, service), ...hooks?.files };
+  const files = {
+    ...ownFiles(site, service),
+    ...hooks?.files,
+    ...(service === 'crypto-kms' && protectedKeyFiles(site)),
+  };
   const lines = Object.entries(settings).map(([name, value]) => {
     if (typeof value === 'string') return `export ${name}=${quote(value)}\n`;
     const file = name
@@ -50,6 +61,7 @@ export function serviceFiles(site: Installation, service: Service, host: string)
     files[file] = value.text;
     return `export ${name}=${dir}/${file}\n`;
   });
+  if (instead !== undefined) return { ...files, start: lines.join('') + instead };
   if (hooks) lines.push(hooks.script);
   if (service === 'crypto-kms' && isFirst) lines.push(FIRST_KEYS);
   return { ...files, start: `${lines.join('')}exec node ${bundleOf(service)}\n` };
@@ -67,8 +79,7 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
       return {
         KMS_STATE: 'stream',
         KMS_STATE_DIR: state,
-        KMS_ROOT_KEY_FILE: { text: secrets.rootKey() },
-        ...(secrets.has('old-root-key') && { KMS_OLD_ROOT_KEY_FILE: { text: secrets.get('old-root-key') } }),
+        ...rootKeySettings(site),
         KMS_IDENTITY_ISSUER: site.url,
         BOOTSTRAP_TOKEN_FILE: { text: secrets.adminToken() },
       };

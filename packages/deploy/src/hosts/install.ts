@@ -4,7 +4,7 @@ import { filesOf } from '../config/files.ts';
 import { type Installation, type Instance, stateDir } from '../installation.ts';
 import { CONFIG_ROOT, configDir, type Part } from '../parts.ts';
 import { compose } from '../runtimes/compose.ts';
-import type { Runtime } from '../runtimes/runtime.ts';
+import { type Runtime, TRIAL_DIR } from '../runtimes/runtime.ts';
 import { systemd } from '../runtimes/systemd.ts';
 import { digest, type Files } from '../text.ts';
 import type { Installed } from './installed.ts';
@@ -59,14 +59,12 @@ export async function install(
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
   const { files, units, wanted, reloads } = wantedOf(site, instance, release, found);
-  const script = `${Object.entries(units)
-    .map(([file, text]) => writeFile(file, text))
-    .join('\n')}
+  const script = `${writeUnits(units)}
 ${runtime.load(part)}
 mkdir -p ${STARTED}
 ${writeConfig(runtime, part, files)}
 for old in ${configDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
-mkdir -p ${stateDir(site, part)}; chmod 700 ${stateDir(site, part)}; chown ${runtime.owner(part)} ${stateDir(site, part)}
+${makeStateDir(site, runtime, part)}
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
 if [ "$(cat ${STARTED}/${part} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(part)}; exit; fi
 : >${STARTED}/${part}
@@ -75,6 +73,34 @@ echo ${wanted} >${STARTED}/${part}
 echo changed`;
   if (!(await runPrivately(site, host, script)).endsWith('changed')) return undefined;
   return reloads ? 'reloaded' : 'restarted';
+}
+
+/**
+ * Runs the script `start` of other files once, as a process would be started. The installed process is left alone.
+ * @returns its standard output
+ * @throws ColonnadeError `unavailable` with the end of its standard error
+ */
+export function tryOut(
+  site: Installation,
+  { part, host }: Instance,
+  release: Release,
+  files: Files,
+): Promise<string> {
+  const runtime = runtimeOf(site, host);
+  const trial = runtime.trial(part, release.folder);
+  // To a restore, a host with a state folder is not empty.
+  const script = `clean() {
+  rm -rf ${TRIAL_DIR} ${Object.keys(trial.files).join(' ')}
+  [ -e ${STARTED}/${part} ] || rmdir --ignore-fail-on-non-empty ${stateDir(site, part)}
+}
+rm -rf ${TRIAL_DIR}; mkdir -p ${configDir(part)}
+${writeUnits(trial.files)}
+${trial.load}
+${makeStateDir(site, runtime, part)}
+trap clean EXIT
+${writeConfig(runtime, part, files, `${TRIAL_DIR}/config`)}
+${trial.run}`;
+  return runPrivately(site, host, script);
 }
 
 /** Stops a part for good, if it runs. Its data stays. */
@@ -103,12 +129,22 @@ export async function replaceFiles(
 const runPrivately = (site: Installation, host: string, script: string) =>
   runOn(site, host, 'sh -e', `{\n${script}\n} </dev/null\n`);
 
+const writeUnits = (units: Files) =>
+  Object.entries(units)
+    .map(([file, text]) => writeFile(file, text))
+    .join('\n');
+
+function makeStateDir(site: Installation, runtime: Runtime, part: Part): string {
+  const dir = stateDir(site, part);
+  return `mkdir -p ${dir}; chmod 700 ${dir}; chown ${runtime.owner(part)} ${dir}`;
+}
+
 /** The folder stays root's, so that no part can put a link where root writes. */
-function writeConfig(runtime: Runtime, part: Part, files: Files): string {
+function writeConfig(runtime: Runtime, part: Part, files: Files, dir = configDir(part)): string {
   const writes = Object.entries(files).map(([name, text]) =>
-    writeFile(`${configDir(part)}/${name}`, text, runtime.owner(part)),
+    writeFile(`${dir}/${name}`, text, runtime.owner(part)),
   );
-  return [`mkdir -p ${configDir(part)}`, 'umask 077', ...writes].join('\n');
+  return [`mkdir -p ${dir}`, 'umask 077', ...writes].join('\n');
 }
 
 function writeFile(file: string, text: string, owner = '0:0'): string {

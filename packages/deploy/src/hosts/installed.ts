@@ -12,6 +12,12 @@ export async function readInstalled(site: Installation, hosts = site.hosts): Pro
   return (await Promise.all(hosts.map((host) => readHost(site, host)))).flat();
 }
 
+/** What is installed of one process, if anything. */
+export const findInstalled = (
+  installed: readonly Installed[],
+  { part, host }: Instance,
+): Installed | undefined => installed.find((one) => one.part === part && one.host === host);
+
 async function readHost(site: Installation, host: string): Promise<Installed[]> {
   const script = `cd ${CONFIG_ROOT} 2>/dev/null || exit 0
 for file in */*; do [ ! -f "$file" ] || { printf '%s/' "$file"; base64 -w 0 "$file"; echo; }; done`;

@@ -3,12 +3,15 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { filesOf } from '../config/files.ts';
 import { hostsOf, type Installation, imageOf, instancesOf, partsOn } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, isService, LEAST_CLUSTER_NATS, PROGRAMS, STATE_ROOT } from '../parts.ts';
-import { digest, messageOf, quote } from '../text.ts';
+import { hasRootKey, isNewKeyAsked, keyIdsOf, rootKeyIdOf } from '../root-key/keys.ts';
+import { checkRootKeys, protectRootKeys } from '../root-key/protect.ts';
+import { messageOf, quote } from '../text.ts';
 import { type Release, readRelease, uploadRelease } from './release.ts';
 import { runOn } from './shell.ts';
 
 /** Says which installation a host belongs to: the digest of the root key, the runtime, and the hosts of the servers. */
 export const MARK = `${CONFIG_ROOT}/installation`;
+const WRITE_MARK = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
 
 /** The members of a cluster remember these ports of each other. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
@@ -26,6 +29,7 @@ function layoutOf(site: Installation): string {
  */
 export async function checkHosts(site: Installation, mayMove = false): Promise<Release> {
   const release = await readRelease(site);
+  checkRootKeys(site);
   const check = async (host: string) => [
     ...(await missingPrograms(site, host)),
     ...(await conflicts(site, host, mayMove)),
@@ -38,6 +42,7 @@ export async function checkHosts(site: Installation, mayMove = false): Promise<R
 
 /** Creates the missing secrets, before any part changes. @throws ColonnadeError `misconfigured` */
 export function prepareSecrets(site: Installation): void {
+  protectRootKeys(site);
   for (const instance of instancesOf(site)) filesOf(site, instance);
   // No file needs it, but provisioning does.
   if (site.isCluster) site.secrets.get('mongodb-admin');
@@ -50,10 +55,17 @@ export async function prepareImages(site: Installation): Promise<void> {
 
 /** Marks the hosts as this installation's, and gives them the release. */
 export async function prepareHosts(site: Installation, release: Release): Promise<void> {
-  const mark = `${digest(site.secrets.rootKey())}\n${layoutOf(site)}\n`;
-  const script = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
-  await Promise.all(site.hosts.map((host) => runOn(site, host, script, mark)));
+  await writeMarks(site, WRITE_MARK);
   await uploadRelease(site, release);
+}
+
+/** Marks only the hosts without a mark. The others keep theirs, so that the operator can still go back to the old root key. */
+export const markNewHosts = (site: Installation): Promise<void> =>
+  writeMarks(site, `[ -e ${MARK} ] || { ${WRITE_MARK}; }`);
+
+async function writeMarks(site: Installation, script: string): Promise<void> {
+  const text = `${rootKeyIdOf(site)}\n${layoutOf(site)}\n`;
+  await Promise.all(site.hosts.map((host) => runOn(site, host, script, text)));
 }
 
 async function pullImages(site: Installation, host: string): Promise<void> {
@@ -81,9 +93,10 @@ async function missingPrograms(site: Installation, host: string): Promise<string
       ? { ...PROGRAMS.nats, least: LEAST_CLUSTER_NATS }
       : PROGRAMS[part];
   });
+  const hasTpm = site.description.root_key?.tpm && parts.includes('crypto-kms');
   const needed = site.description.image
     ? [{ program: 'docker compose', least: '2' }]
-    : [{ program: 'systemctl', least: '247' }, { program: 'node', least: '24' }, ...servers];
+    : [{ program: 'systemctl', least: hasTpm ? '250' : '247' }, { program: 'node', least: '24' }, ...servers];
   const flags: Record<string, string> = { haproxy: '-v', 'docker compose': 'version' };
   const names = site.hosts.filter((one) => !isIP(one));
   const questions = [
@@ -125,10 +138,8 @@ export function refusesKernel(mongodb: string, kernel: string): boolean {
 }
 
 /** Whether a mark was written with the root key of these secrets. */
-export function isOwnMark({ secrets }: Installation, mark: string): boolean {
-  return ['root-key', 'old-root-key'].some(
-    (name) => secrets.has(name) && digest(secrets.get(name)) === mark.split('\n')[0],
-  );
+export function isOwnMark(site: Installation, mark: string): boolean {
+  return keyIdsOf(site).some((id) => id === mark.split('\n')[0]);
 }
 
 async function conflicts(site: Installation, host: string, mayMove: boolean): Promise<string[]> {
@@ -142,7 +153,7 @@ async function conflicts(site: Installation, host: string, mayMove: boolean): Pr
   if (layout === undefined)
     return [`${host} has a ${CONFIG_ROOT} that "colonnade deploy apply" did not write`];
   const { secrets } = site;
-  if (!secrets.has('root-key'))
+  if (!hasRootKey(site, 'root-key') && !isNewKeyAsked(site))
     return [
       `${host} is installed, and ${secrets.path('root-key')} is missing: bring the file, or run "colonnade deploy recover"`,
     ];

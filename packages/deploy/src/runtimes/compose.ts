@@ -2,10 +2,12 @@ import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
 import { accountOf, type Installation, imageOf, partsOn, stateDir, stopsByKill } from '../installation.ts';
 import { CONFIG_ROOT, configDir, DEFAULT_PORTS, isService, type Part } from '../parts.ts';
 import { toYaml } from '../text.ts';
-import type { Runtime } from './runtime.ts';
+import { type Runtime, TRIAL_DIR } from './runtime.ts';
 
 const FILE = `${CONFIG_ROOT}/compose.yaml`;
 const COMPOSE = `docker compose -f ${FILE}`;
+const TRIAL_FILE = `${TRIAL_DIR}/compose.yaml`;
+const TRIAL = `docker compose -f ${TRIAL_FILE}`;
 
 /** One Compose file for a host, with the same folders and ports as under systemd. */
 export function compose(site: Installation, host: string): Runtime {
@@ -15,7 +17,7 @@ export function compose(site: Installation, host: string): Runtime {
     const id = 30_000 + DEFAULT_PORTS[accountOf(site, part)];
     return `${id}:${id}`;
   };
-  const service = (part: Part) => ({
+  const service = (part: Part, config = configDir(part)) => ({
     image: imageOf(site, part),
     entrypoint: ['/bin/sh', '-e', `${configDir(part)}/start`],
     user: owner(part),
@@ -35,7 +37,7 @@ export function compose(site: Installation, host: string): Runtime {
     logging: { driver: 'local' },
     tmpfs: ['/tmp'],
     volumes: [
-      `${configDir(part)}:${configDir(part)}:ro`,
+      `${config}:${configDir(part)}:ro`,
       `${stateDir(site, part)}:${stateDir(site, part)}`,
       ...(HOSTS_FILE in hostNames(site, part, host)
         ? [`${configDir(part)}/${HOSTS_FILE}:/etc/hosts:ro`]
@@ -53,5 +55,13 @@ export function compose(site: Installation, host: string): Runtime {
     stop: (part) => `${COMPOSE} stop ${part}`,
     remove: (part) => `${COMPOSE} rm --stop --force ${part}`,
     log: (part) => `${COMPOSE} logs --tail 3 ${part}`,
+    trial(part) {
+      const once = { ...service(part, `${TRIAL_DIR}/config`), restart: 'no', depends_on: [] };
+      return {
+        files: { [TRIAL_FILE]: toYaml({ name: 'colonnade-trial', services: { [part]: once } }) },
+        load: `${TRIAL} config --quiet`,
+        run: `${TRIAL} run --rm -T ${part}`,
+      };
+    },
   };
 }

@@ -5,7 +5,7 @@ import { natsSpaceMib } from '../config/nats.ts';
 import { hostsOf, type Installation, type Instance, isStateless } from '../installation.ts';
 import { DEFAULT_PORTS, isNats, isService, PARTS, type Part, SERVICES } from '../parts.ts';
 import { digest, type Files, toYaml } from '../text.ts';
-import { commandPod, NAME_LABEL, operatorSecrets, partPod, selectorOf } from './pods.ts';
+import { commandPod, hasOwnAccount, NAME_LABEL, operatorSecrets, partPod, selectorOf } from './pods.ts';
 
 type Manifest = { apiVersion: string; kind: string; metadata: { name: string } };
 
@@ -89,6 +89,7 @@ function partManifests(site: Installation, part: Part): Manifest[] {
   const headless = !isStateless(part) && { clusterIP: 'None', publishNotReadyAddresses: true };
   return [
     secret(part, files),
+    ...(hasOwnAccount(site, part) ? [manifest('v1', 'ServiceAccount', part, {})] : []),
     manifest('v1', 'Service', part, {
       spec: { ...headless, selector: selector.matchLabels, ports: servicePorts(site, part) },
     }),

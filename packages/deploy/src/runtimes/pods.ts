@@ -31,6 +31,23 @@ const OPERATOR_SECRETS = [
   'mongodb-pillar-merger',
 ];
 
+/** The token with which `unwrap` signs in. Its audience keeps it from working at the kube-apiserver. */
+const UNWRAP_TOKEN = {
+  mount: { name: 'token', mountPath: '/var/run/secrets/colonnade', readOnly: true },
+  volume: {
+    name: 'token',
+    projected: {
+      sources: [
+        { serviceAccountToken: { path: 'token', audience: 'colonnade-root-key', expirationSeconds: 600 } },
+      ],
+    },
+  },
+};
+
+/** Whether a part has a service account of its name, which a protector of the root key can admit. */
+export const hasOwnAccount = ({ description }: Installation, part: Part): boolean =>
+  part === 'crypto-kms' && description.root_key !== undefined;
+
 const USER = 10001;
 const POD = {
   automountServiceAccountToken: false,
@@ -73,6 +90,7 @@ pod=${isStateless(part) ? '0' : `\${POD_NAME##*-}`}
 for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done
 mkdir -p ${stateDir(site, part)}
 exec sh -e ${dir}/start`;
+  const tokens = hasOwnAccount(site, part) ? [UNWRAP_TOKEN] : [];
   const container = {
     name: part,
     image: imageOf(site, part),
@@ -89,12 +107,14 @@ exec sh -e ${dir}/start`;
       { name: 'config', mountPath: dir },
       { name: 'state', mountPath: STATE_ROOT },
       { name: 'tmp', mountPath: '/tmp' },
+      ...tokens.map(({ mount }) => mount),
     ],
   };
   const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'ScheduleAnyway' };
   const inMemory = ['config', 'tmp', ...(isStateless(part) ? ['state'] : [])];
   return {
     ...POD,
+    ...(hasOwnAccount(site, part) && { serviceAccountName: part }),
     terminationGracePeriodSeconds: 45,
     // The pause container then reaps what hooks leave behind.
     shareProcessNamespace: part === 'hook-runner',
@@ -105,6 +125,7 @@ exec sh -e ${dir}/start`;
     volumes: [
       { name: 'secret', secret: { secretName: part, defaultMode: 0o440 } },
       ...inMemory.map((name) => ({ name, emptyDir: { medium: 'Memory' } })),
+      ...tokens.map(({ volume }) => volume),
     ],
   };
 }

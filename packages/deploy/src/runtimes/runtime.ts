@@ -1,6 +1,9 @@
 import type { Part } from '../parts.ts';
 import type { Files } from '../text.ts';
 
+/** A trial keeps its files here, in memory. The folder `config` takes the place of the part's own. */
+export const TRIAL_DIR = '/run/colonnade-trial';
+
 /** What starts the parts on a host. Most functions return commands for its shell. */
 export type Runtime = {
   /** The files that describe a part, by absolute path. `code` is the folder of the release. */
@@ -20,4 +23,6 @@ export type Runtime = {
   /** Stops the part for good. */
   remove(part: Part): string;
   log(part: Part): string;
+  /** Runs the `start` of a trial once, with the account and sandbox of a part. `run` prints its output, and fails with it. */
+  trial(part: Part, code: string): { files: Files; load: string; run: string };
 };

@@ -1,18 +1,36 @@
 import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
+import { TPM_DIR, tpmFilesOf } from '../config/root-key.ts';
 import { accountOf, type Installation, type Instance, stateDir, stopsByKill } from '../installation.ts';
 import { configDir, isService, type Part, SERVERS } from '../parts.ts';
-import type { Runtime } from './runtime.ts';
+import { type Runtime, TRIAL_DIR } from './runtime.ts';
 
 const unitOf = (part: Part) => `colonnade-${part}.service`;
 const fileOf = (part: Part) => `/etc/systemd/system/${unitOf(part)}`;
 
+const TRIAL_UNIT = 'colonnade-trial.service';
+/** Added to the unit of a part. Of two lines with one name, the later counts. */
+const trialSection = (part: Part) => `[Service]
+Type=oneshot
+Restart=no
+BindReadOnlyPaths=${TRIAL_DIR}/config:${configDir(part)}
+StandardOutput=file:${TRIAL_DIR}/output
+StandardError=file:${TRIAL_DIR}/errors
+`;
+/** If the script has said nothing, systemd could not start it. */
+const RUN_TRIAL = `if ! systemctl start ${TRIAL_UNIT} 2>/dev/null; then
+  grep -s . ${TRIAL_DIR}/errors >&2 || journalctl --no-pager -o cat -n 4 -u ${TRIAL_UNIT} >&2
+  systemctl reset-failed ${TRIAL_UNIT}; exit 1
+fi
+cat ${TRIAL_DIR}/output`;
+
 /** One unit and one account for each part. */
 export function systemd(site: Installation, host: string): Runtime {
   const user = (part: Part) => `colonnade-${accountOf(site, part)}`;
+  const account = (part: Part) => `u ${user(part)} - Colonnade ${stateDir(site, part)}`;
   return {
     files: (part, code) => ({
       [fileOf(part)]: unit(site, { part, host }, user(part), isService(part) ? code : '/'),
-      [`/etc/sysusers.d/${user(part)}.conf`]: `u ${user(part)} - Colonnade ${stateDir(site, part)}\n`,
+      [`/etc/sysusers.d/${user(part)}.conf`]: `${account(part)}\n`,
     }),
     owner: (part) => `${user(part)}:${user(part)}`,
     load: (part) => `systemd-sysusers ${user(part)}.conf`,
@@ -22,7 +40,23 @@ export function systemd(site: Installation, host: string): Runtime {
     stop: (part) => `systemctl stop ${unitOf(part)}`,
     remove: (part) => `systemctl disable --quiet --now ${unitOf(part)}`,
     log: (part) => `journalctl --no-pager -o cat -n 3 -t colonnade-${part}`,
+    trial: (part, code) => ({
+      files: {
+        [`/run/systemd/system/${TRIAL_UNIT}`]:
+          unit(site, { part, host }, user(part), code) + trialSection(part),
+      },
+      load: `echo '${account(part)}' | systemd-sysusers -; systemctl daemon-reload`,
+      run: RUN_TRIAL,
+    }),
   };
+}
+
+/** PrivateDevices=yes can hide the TPM from systemd's own decryption. */
+function devicesOf(site: Installation, part: Part): string {
+  const files = part === 'crypto-kms' ? tpmFilesOf(site) : [];
+  if (files.length === 0) return 'PrivateDevices=yes';
+  const loads = files.map((file) => `LoadCredentialEncrypted=${file}:${TPM_DIR}/${file}`);
+  return ['DevicePolicy=closed', 'DeviceAllow=/dev/tpmrm0 rw', ...loads].join('\n');
 }
 
 function unit(site: Installation, { part, host }: Instance, user: string, workdir: string): string {
@@ -63,7 +97,7 @@ ReadWritePaths=${state}
 ${names}CapabilityBoundingSet=${capabilities}
 LockPersonality=yes
 NoNewPrivileges=yes
-PrivateDevices=yes
+${devicesOf(site, part)}
 PrivateTmp=yes
 ProtectClock=yes
 ProtectControlGroups=yes

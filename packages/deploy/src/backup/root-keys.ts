@@ -1,0 +1,49 @@
+// The root keys of a backup. It holds them only encrypted for the recovery keys.
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Installation } from '../installation.ts';
+import { hasRootKey, keyIdsOf, openRootKey, ROOT_KEYS } from '../root-key/keys.ts';
+import { decryptWithRecovery } from '../root-key/programs.ts';
+import { writePrivate } from '../secrets.ts';
+import { type Manifest, verifyFiles } from './manifest.ts';
+
+/** Copies the age files into a backup, so that a recovery key alone restores it. */
+export function saveRootKeys({ secrets }: Installation, dir: string): void {
+  for (const file of ROOT_KEYS.map((name) => `${name}.age`).filter(secrets.has))
+    writePrivate(path.join(dir, file), `${secrets.get(file)}\n`);
+}
+
+/**
+ * Opens the root keys of the secrets. If those have none, a recovery key opens the backup's own.
+ * @throws ColonnadeError `misconfigured` unless one is the root key of the backup; as `verifyFiles`
+ */
+export async function requireRootKey(site: Installation, dir: string, manifest: Manifest): Promise<void> {
+  if (!ROOT_KEYS.some((name) => hasRootKey(site, name))) await openOwnKeys(site, dir, manifest);
+  for (const name of ROOT_KEYS) openRootKey(site, name);
+  const ids = keyIdsOf(site);
+  if (ids.includes(manifest.root_key)) return;
+  const fault = ids.length === 0 ? 'is missing' : 'is not the root key of this backup';
+  const other =
+    'root-key.age' in manifest.files ? ', or give --recovery-key FILE in a folder without secrets' : '';
+  throw new ColonnadeError(
+    'misconfigured',
+    `${site.secrets.path('root-key')} ${fault}: bring the secrets of its installation${other}`,
+  );
+}
+
+async function openOwnKeys(
+  { recoveryKey, openedKeys }: Installation,
+  dir: string,
+  manifest: Manifest,
+): Promise<void> {
+  if (recoveryKey === undefined) return;
+  for (const name of ROOT_KEYS) {
+    const hash = manifest.files[`${name}.age`];
+    if (hash === undefined) continue;
+    // Otherwise a damaged file would look like a wrong recovery key.
+    await verifyFiles(dir, { ...manifest, files: { [`${name}.age`]: hash } });
+    const file = path.join(dir, `${name}.age`);
+    openedKeys.set(name, decryptWithRecovery(recoveryKey, readFileSync(file, 'utf8'), file));
+  }
+}

@@ -1,0 +1,49 @@
+// How crypto-kms gets its root keys.
+import type { Installation } from '../installation.ts';
+import { CONFIG_ROOT, configDir } from '../parts.ts';
+import { findKeyId, type RootKeyName, rootKeysInUse } from '../root-key/keys.ts';
+import { RECIPES } from '../root-key/programs.ts';
+import { type Files, quote } from '../text.ts';
+
+/** What each host has encrypted for its TPM. It differs at each encryption, so it is not among the files of crypto-kms. */
+export const TPM_DIR = `${CONFIG_ROOT}/credentials`;
+
+const PREFIXES = { 'root-key': 'KMS_ROOT_KEY', 'old-root-key': 'KMS_OLD_ROOT_KEY' } as const;
+
+/** The setting that has the command for a protected key. */
+export const commandSettingOf = (name: RootKeyName): string => `${PREFIXES[name]}_COMMAND`;
+
+/** A key's file in `TPM_DIR`. It is named by the key's id, so it stays when the key becomes the old one. */
+export const tpmFileOf = (site: Installation, name: RootKeyName): string =>
+  `root-key-${findKeyId(site, name)}`;
+
+/** The files in `TPM_DIR` that crypto-kms needs. */
+export const tpmFilesOf = (site: Installation): string[] =>
+  site.description.root_key?.tpm ? rootKeysInUse(site).map((name) => tpmFileOf(site, name)) : [];
+
+/** Each a command, or the text of a plain file. Without `root_key`, a missing root key is created. */
+export function rootKeySettings(site: Installation): Record<string, string | { text: string }> {
+  const { secrets, description } = site;
+  const settings = rootKeysInUse(site).map((name) => {
+    if (description.root_key !== undefined) return [commandSettingOf(name), commandOf(site, name)];
+    return [`${PREFIXES[name]}_FILE`, { text: name === 'root-key' ? secrets.rootKey() : secrets.get(name) }];
+  });
+  return Object.fromEntries(settings);
+}
+
+function commandOf(site: Installation, name: RootKeyName): string {
+  const unwrap = site.description.root_key?.unwrap;
+  if (unwrap === undefined) return `cat "$CREDENTIALS_DIRECTORY/${tpmFileOf(site, name)}"`;
+  // Every runtime starts a service in the folder of its release.
+  return `base64 -d ${configDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${RECIPES}" sh -c ${quote(unwrap)}`;
+}
+
+/** The protected files that crypto-kms holds, under their names in `secrets`. A wrapped key is base64 here. */
+export function protectedKeyFiles(site: Installation): Files {
+  const { root_key, kubernetes } = site.description;
+  if (root_key === undefined) return {};
+  // Hosts hold the age file for `deploy recover`.
+  const endings = ['id', ...(root_key.tpm ? [] : ['wrapped']), ...(kubernetes ? [] : ['age'])];
+  const files = rootKeysInUse(site).flatMap((name) => endings.map((ending) => `${name}.${ending}`));
+  return Object.fromEntries(files.map((file) => [file, site.secrets.get(file)]));
+}

@@ -1,0 +1,84 @@
+// The steps of a protected root key on the hosts.
+import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { KEY_COMMAND_LIMIT_S, withoutKeys } from '@colonnade/keyring';
+import { commandSettingOf, TPM_DIR, tpmFileOf, tpmFilesOf } from '../config/root-key.ts';
+import { serviceFiles } from '../config/services.ts';
+import { tryOut } from '../hosts/install.ts';
+import { markNewHosts } from '../hosts/prepare.ts';
+import { type Release, uploadRelease } from '../hosts/release.ts';
+import { runOn } from '../hosts/shell.ts';
+import { hostsOf, type Installation } from '../installation.ts';
+import { messageOf } from '../text.ts';
+import { keyIdsOf, openRootKey, rootKeysInUse } from './keys.ts';
+import { RECIPES } from './programs.ts';
+import { deletePlainKeys, plainKeysOf } from './protect.ts';
+
+/**
+ * Proves that each host of crypto-kms opens the protected keys, before anything that runs is changed.
+ * With a recovery key, the TPMs get the keys first.
+ * @throws ColonnadeError `misconfigured` at the first host that does not
+ */
+export async function proveRootKeys(site: Installation, release: Release): Promise<void> {
+  const { root_key } = site.description;
+  if (root_key === undefined) return;
+  await markNewHosts(site);
+  // It has the recipes.
+  await uploadRelease(site, release);
+  // One after the other, because the wrong PINs of three hosts would lock an HSM.
+  for (const host of hostsOf(site, 'crypto-kms')) {
+    try {
+      if (root_key.tpm && site.recoveryKey !== undefined) await giveToTpm(site, host, release);
+      await proveOn(site, host, release);
+    } catch (thrown) {
+      site.signal.throwIfAborted();
+      const advice =
+        site.recoveryKey === undefined ? '. For a new host, TPM or HSM, add --recovery-key FILE' : '';
+      throw new ColonnadeError(
+        'misconfigured',
+        `nothing was restarted: a host does not open the root key. ${withoutKeys(messageOf(thrown))}${advice}`,
+      );
+    }
+    site.say(`${host}: opens the root key`);
+  }
+}
+
+async function giveToTpm(site: Installation, host: string, { folder }: Release): Promise<void> {
+  for (const name of rootKeysInUse(site)) {
+    const script = `sh ${folder}/${RECIPES}/tpm.sh ${TPM_DIR}/${tpmFileOf(site, name)}`;
+    await runOn(site, host, script, openRootKey(site, name));
+  }
+}
+
+/** Only the `digest` of each key leaves the sandbox. printf is part of the shell, so no argument shows the key. */
+async function proveOn(site: Installation, host: string, release: Release): Promise<void> {
+  const lines = rootKeysInUse(site).map(
+    (
+      name,
+    ) => `key=$(timeout ${KEY_COMMAND_LIMIT_S} sh -c "$${commandSettingOf(name)}") || { echo "(exit code $?)" >&2; exit 1; }
+printf '"%s"' "$key" | sha256sum | cut -c 1-12\n`,
+  );
+  const files = serviceFiles(site, 'crypto-kms', host, lines.join(''));
+  const printed = await tryOut(site, { part: 'crypto-kms', host }, release, files);
+  if (printed !== keyIdsOf(site).join('\n'))
+    throw new Error(
+      `${host}: it gets another key. root_key.unwrap must print exactly what root_key.wrap has read`,
+    );
+}
+
+/**
+ * Deletes what crypto-kms no longer needs once it runs: earlier keys of the TPMs, and last the operator's plain files.
+ * @returns what to tell the operator
+ */
+export async function finishRootKeys(site: Installation): Promise<string[]> {
+  if (site.description.root_key === undefined) return [];
+  const hosts = hostsOf(site, 'crypto-kms');
+  const kept = tpmFilesOf(site).map((file) => `! -name ${file}`);
+  const script = `[ ! -d ${TPM_DIR} ] || find ${TPM_DIR} -name 'root-key-*' ${kept.join(' ')} -delete`;
+  await Promise.all(hosts.map((host) => runOn(site, host, script)));
+  const isNews = site.recoveryKey !== undefined || plainKeysOf(site).length > 0;
+  deletePlainKeys(site);
+  if (!isNews) return [];
+  return [
+    `The recovery key and ${quantity(hosts.length, 'host')} open the root key. Plain copies are deleted.`,
+  ];
+}

@@ -1,0 +1,51 @@
+// The programs on this machine that a root key passes through. It goes by pipes, never by arguments or files.
+import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { explainKeyCommand, KEY_COMMAND_LIMIT_S } from '@colonnade/keyring';
+import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
+import type { Installation } from '../installation.ts';
+
+/** The folder of the recipes in a release. `wrap` and `unwrap` find it as `$RECIPES`. */
+export const RECIPES = 'infra/root-key';
+
+/** Encrypts a key for recovery keys, as text. @throws ColonnadeError `misconfigured` */
+export function encryptForRecovery(key: string, recipients: readonly string[]): string {
+  const args = ['--encrypt', '--armor', ...recipients.flatMap((one) => ['--recipient', one])];
+  return String(run('root_key.recovery: age', 'age', args, { input: `${key}\n` }));
+}
+
+/**
+ * Decrypts with a recovery key. There is no time limit, because age may ask for a passphrase or a touch.
+ * @param what names the encrypted text in errors
+ * @throws ColonnadeError `misconfigured`
+ */
+export function decryptWithRecovery(recoveryKey: string, encrypted: string, what: string): string {
+  const args = ['--decrypt', '--identity', path.resolve(recoveryKey)];
+  return String(run(`${recoveryKey} does not open ${what}: age`, 'age', args, { input: encrypted })).trim();
+}
+
+/** Runs `wrap` or `unwrap` in the folder of the description. @throws ColonnadeError `misconfigured` */
+export function runProtector(site: Installation, verb: 'wrap' | 'unwrap', input: Buffer): Buffer {
+  const output = run(`root_key.${verb}`, '/bin/sh', ['-c', site.description.root_key?.[verb] ?? ''], {
+    input,
+    cwd: site.dir,
+    env: { ...process.env, RECIPES: path.join(PACKAGE_ROOT, RECIPES) },
+    timeout: KEY_COMMAND_LIMIT_S * 1000,
+  });
+  if (output.length > 0) return output;
+  throw new ColonnadeError(
+    'misconfigured',
+    `root_key.${verb} printed nothing: it must write to standard output`,
+  );
+}
+
+function run(who: string, program: string, args: readonly string[], options: SpawnSyncOptions): Buffer {
+  const { error, status, signal, stdout, stderr } = spawnSync(program, args, options);
+  if (status === 0) return Buffer.from(stdout);
+  const code = (error as NodeJS.ErrnoException | undefined)?.code;
+  const fault = (why: string) => new ColonnadeError('misconfigured', `${who} ${why}`);
+  if (code === 'ENOENT') throw fault(`is not on the PATH of this machine: install the package "${program}"`);
+  if (code === 'ETIMEDOUT') throw fault(`did not end within ${KEY_COMMAND_LIMIT_S} s`);
+  throw fault(explainKeyCommand(status ?? signal, String(stderr ?? error?.message)));
+}

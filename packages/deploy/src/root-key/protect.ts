@@ -1,0 +1,98 @@
+// Writes the protected files of the root keys, and deletes the plain ones.
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Installation } from '../installation.ts';
+import { makeRootKey } from '../secrets.ts';
+import { digest } from '../text.ts';
+import { findKeyId, hasRootKey, openRootKey, ROOT_KEYS, type RootKeyName, rootKeysInUse } from './keys.ts';
+import { decryptWithRecovery, encryptForRecovery, runProtector } from './programs.ts';
+
+const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
+
+/**
+ * Checks that the description, the command's options and the files of the root keys fit together. It writes nothing.
+ * @throws ColonnadeError `misconfigured`
+ */
+export function checkRootKeys(site: Installation): void {
+  const isProtected = site.description.root_key !== undefined;
+  if (!isProtected && site.recoveryKey !== undefined)
+    throw refuse('--recovery-key needs "root_key" in the description: see docs/root-key.md');
+  for (const name of rootKeysInUse(site)) {
+    findKeyId(site, name);
+    if (!isProtected) requirePlain(site, name);
+    else if (site.recoveryKey === undefined) requireProtected(site, name);
+    else openRootKey(site, name);
+  }
+}
+
+function requirePlain(site: Installation, name: RootKeyName): void {
+  if (site.secrets.has(name) || !hasRootKey(site, name)) return;
+  throw refuse(
+    `${site.secrets.path(name)} is protected, and the description has no "root_key". Put that back, or decrypt ${name}.age into ${name}`,
+  );
+}
+
+function requireProtected(site: Installation, name: RootKeyName): void {
+  const { secrets, description } = site;
+  const endings = description.root_key?.tpm ? ['age', 'id'] : ['age', 'wrapped', 'id'];
+  const missing = endings.map((ending) => `${name}.${ending}`).find((file) => !secrets.has(file));
+  if (missing !== undefined)
+    throw refuse(
+      `${secrets.path(missing)} is missing. To protect the root key, add --recovery-key FILE. If the file is lost, run "colonnade deploy recover"`,
+    );
+  // An age file does not say for whom it is. Unnoticed, a recovery key that was removed would still open it.
+  if ((secrets.find(`${name}.recipients`) ?? recipientsOf(site)) !== recipientsOf(site))
+    throw refuse('root_key.recovery has changed: add --recovery-key FILE');
+}
+
+const recipientsOf = ({ description }: Installation) =>
+  (description.root_key?.recovery ?? []).toSorted().join('\n');
+
+/**
+ * With a recovery key, writes the protected files anew, and makes a missing root key. Without one, it does nothing.
+ * @throws ColonnadeError `misconfigured`
+ */
+export function protectRootKeys(site: Installation): void {
+  const { recoveryKey, description } = site;
+  if (recoveryKey === undefined || description.root_key === undefined) return;
+  // All programs run first, so that one that fails leaves the folder as it is.
+  const files = rootKeysInUse(site).flatMap((name) => protectedFiles(site, name, recoveryKey));
+  for (const [file, text] of files) site.secrets.put(file, text);
+  if (description.root_key.tpm) for (const name of ROOT_KEYS) site.secrets.remove(`${name}.wrapped`);
+}
+
+/** In the order of writing. After an interruption, the next run needs only the first. */
+function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
+  const { secrets, description } = site;
+  const key = openRootKey(site, name) ?? makeRootKey();
+  const age = `${name}.age`;
+  const opens = (encrypted: string, what: string) =>
+    decryptWithRecovery(recoveryKey, encrypted, what) === key;
+  // Without an id, nothing else says that the file about to be replaced is of the same key.
+  if (secrets.has(age) && !secrets.has(`${name}.id`) && !opens(secrets.get(age), secrets.path(age)))
+    throw refuse(`${secrets.path(name)} and ${age} are two different keys: move the wrong one away`);
+  const encrypted = encryptForRecovery(key, description.root_key?.recovery ?? []);
+  if (!opens(encrypted, 'what is encrypted for the keys in root_key.recovery'))
+    throw refuse('age did not give the root key back');
+  const files: [string, string][] = [[age, encrypted]];
+  if (!description.root_key?.tpm) files.push([`${name}.wrapped`, wrap(site, key)]);
+  return [...files, [`${name}.recipients`, recipientsOf(site)], [`${name}.id`, digest(key)]];
+}
+
+function wrap(site: Installation, key: string): string {
+  const wrapped = runProtector(site, 'wrap', Buffer.from(key));
+  if (!wrapped.includes(key)) return wrapped.toString('base64');
+  throw refuse('root_key.wrap printed the root key itself: it must encrypt its input');
+}
+
+/** The plain files that `deletePlainKeys` deletes. */
+export const plainKeysOf = ({ description, secrets }: Installation): RootKeyName[] =>
+  description.root_key === undefined ? [] : ROOT_KEYS.filter(secrets.has);
+
+/** The last step, once crypto-kms runs with the protected key. @throws ColonnadeError `misconfigured` */
+export function deletePlainKeys(site: Installation): void {
+  for (const name of plainKeysOf(site)) {
+    requireProtected(site, name);
+    findKeyId(site, name);
+    site.secrets.remove(name);
+  }
+}

@@ -1,0 +1,206 @@
+// A protected root key in the folder `secrets` and in the files of each runtime. test/deploy has real hosts.
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { parse, parseAllDocuments, stringify } from 'yaml';
+import { makeRecoveryKey, shIn, skipWithoutPrograms } from '../../../test/support/protectors.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { writeManifest } from '../src/backup/manifest.ts';
+import { requireRootKey, saveRootKeys } from '../src/backup/root-keys.ts';
+import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
+import { serviceFiles } from '../src/config/services.ts';
+import { runtimeOf } from '../src/hosts/install.ts';
+import { deletePlainKeys, type Installation, openInstallation, writeFiles } from '../src/index.ts';
+import { openRootKey, rootKeyIdOf } from '../src/root-key/keys.ts';
+import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
+import { digest } from '../src/text.ts';
+
+const SYSTEMD = { hosts: ['a'] };
+const COMPOSE = { hosts: ['a'], image: 'i' };
+const KUBERNETES = { kubernetes: 'n', image: 'i', url: 'https://a.example' };
+/** Its output is no text. */
+const CIPHER = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
+
+async function prepare(t: TestContext) {
+  const temp = await tempDir('root-key');
+  t.after(() => temp[Symbol.asyncDispose]());
+  const at = (name: string) => path.join(temp.path, name);
+  const recovery = [await makeRecoveryKey(at('recovery'))];
+  const commands = { recovery, wrap: CIPHER, unwrap: `${CIPHER} -d` };
+  const open = (description: object, recoveryKey?: string) => {
+    writeFileSync(at('colonnade.yaml'), stringify(description));
+    return openInstallation(at('colonnade.yaml'), {
+      version: '1',
+      signal: t.signal,
+      say() {},
+      createSecrets: true,
+      recoveryKey: recoveryKey && at(recoveryKey),
+    });
+  };
+  const openProtected = (recoveryKey?: string, changes: object = {}) =>
+    open({ ...SYSTEMD, root_key: { ...commands, ...changes } }, recoveryKey);
+  const sh = (script: string) => shIn(temp.path, script);
+  return { at, recovery, commands, open, openProtected, sh };
+}
+
+function protect(site: Installation): void {
+  checkRootKeys(site);
+  protectRootKeys(site);
+}
+
+function heldBy(site: Installation) {
+  const files = serviceFiles(site, 'crypto-kms', 'a');
+  return heldCredentials(site, [{ part: 'crypto-kms', host: 'a', files, started: '' }]);
+}
+
+describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
+  for (const [runtime, description] of Object.entries({ SYSTEMD, KUBERNETES })) {
+    test(`${runtime}: no file holds a key that was plain, and age alone gives it back`, async (t) => {
+      const { at, commands, open, sh } = await prepare(t);
+      const plain = open(description);
+      writeFiles(plain, at('out'));
+      const key = plain.secrets.rootKey();
+      const copies = () => sh(`grep -rlF -e ${key} -e ${btoa(key)} . || [ $? = 1 ]`);
+      const described = { ...description, root_key: commands };
+      assert.throws(() => writeFiles(open(described), at('out')), /add --recovery-key FILE/u);
+      writeFiles(open(described, 'recovery'), at('out'));
+      assert.equal(await copies(), './secrets/root-key');
+      deletePlainKeys(open(described));
+      writeFiles(open(described), at('out'));
+      assert.equal(await copies(), '');
+      assert.equal(await sh('age -d -i recovery secrets/root-key.age'), key);
+      assert.equal(await sh(`${commands.unwrap} <secrets/root-key.wrapped`), key);
+      assert.equal(rootKeyIdOf(open(described)), digest(key));
+      assert.throws(
+        () => writeFiles(open(description), at('out')),
+        /is protected, and the description has no/u,
+      );
+      assert.throws(plain.secrets.rootKey, /is protected/u);
+      if (runtime === 'KUBERNETES') assertOwnAccount(readFileSync(at('out/crypto-kms.yaml'), 'utf8'));
+    });
+  }
+
+  function assertOwnAccount(text: string): void {
+    const manifests = parseAllDocuments(text).map((document) => document.toJS());
+    const of = (kind: string) => manifests.find((one) => one.kind === kind);
+    const pod = of('StatefulSet').spec.template.spec;
+    assert.equal(pod.serviceAccountName, of('ServiceAccount').metadata.name);
+    assert.equal(pod.automountServiceAccountToken, false);
+    assert.equal(pod.volumes.at(-1).projected.sources[0].serviceAccountToken.audience, 'colonnade-root-key');
+  }
+
+  test('a trial in Compose differs from the service only in its files and its life', async (t) => {
+    const { commands, open } = await prepare(t);
+    const runtime = runtimeOf(open({ ...COMPOSE, root_key: commands }), 'a');
+    const serviceIn = (files: object) => parse(Object.values(files)[0]).services['crypto-kms'];
+    const real = serviceIn(runtime.files('crypto-kms', '/'));
+    assert.deepEqual(serviceIn(runtime.trial('crypto-kms', '/').files), {
+      ...real,
+      restart: 'no',
+      depends_on: [],
+      volumes: ['/run/colonnade-trial/config:/etc/colonnade/crypto-kms:ro', ...real.volumes.slice(1)],
+    });
+  });
+
+  test('a wrong description is refused', async (t) => {
+    const { recovery, open, openProtected } = await prepare(t);
+    assert.throws(() => openProtected(undefined, { recovery: [] }), /recovery: needs a key/u);
+    assert.throws(
+      () => openProtected(undefined, { recovery: ['AGE-SECRET-KEY-1X'] }),
+      /must be a public key/u,
+    );
+    assert.throws(() => openProtected(undefined, { unwrap: undefined }), /either "tpm: true", or both/u);
+    assert.throws(() => openProtected(undefined, { tpm: true }), /either "tpm: true", or both/u);
+    assert.throws(() => open({ ...COMPOSE, root_key: { recovery, tpm: true } }), /"tpm" needs systemd/u);
+    assert.throws(() => protect(open(SYSTEMD, 'recovery')), /--recovery-key needs "root_key"/u);
+  });
+
+  test('a wrong recovery key or a failing wrap writes nothing', async (t) => {
+    const { at, open, openProtected } = await prepare(t);
+    open(SYSTEMD).secrets.rootKey();
+    await makeRecoveryKey(at('other'));
+    assert.throws(() => protect(openProtected('other')), /other does not open .*root_key\.recovery/u);
+    const wraps = {
+      cat: /printed the root key itself/u,
+      'cat >/dev/null': /printed nothing/u,
+      'cat >&2; exit 4': /root_key\.wrap failed with exit code 4: \[key\]$/u,
+    };
+    for (const [wrap, message] of Object.entries(wraps))
+      assert.throws(() => protect(openProtected('recovery', { wrap })), message);
+    assert.deepEqual(readdirSync(at('secrets')), ['.gitignore', 'root-key']);
+  });
+
+  test('after an interruption at any file, the next run protects the same key', async (t) => {
+    const { openProtected, sh } = await prepare(t);
+    for (let written = 1; written < 4; written++) {
+      await sh('rm -rf secrets');
+      const site = openProtected('recovery');
+      const { put } = site.secrets;
+      let left = written;
+      site.secrets.put = (name, text) => (left-- > 0 ? put(name, text) : assert.fail('interrupted'));
+      assert.throws(() => protect(site), /interrupted/u);
+      const key = await sh('age -d -i recovery secrets/root-key.age');
+      assert.throws(() => protect(openProtected()), /is missing/u);
+      protect(openProtected('recovery'));
+      assert.equal(openRootKey(openProtected(), 'root-key'), key);
+    }
+  });
+
+  test('a plain file of another key replaces no protected key', async (t) => {
+    const { openProtected, sh } = await prepare(t);
+    protect(openProtected('recovery'));
+    await sh('openssl rand -base64 32 >secrets/root-key');
+    assert.throws(() => deletePlainKeys(openProtected()), /two different keys/u);
+    assert.throws(() => protect(openProtected('recovery')), /two different keys/u);
+    await sh('rm secrets/root-key.id');
+    assert.throws(() => protect(openProtected('recovery')), /two different keys/u);
+  });
+
+  test('other recovery keys need a run with one, and then the removed key opens nothing', async (t) => {
+    const { at, openProtected, sh } = await prepare(t);
+    protect(openProtected('recovery'));
+    const changes = { recovery: [await makeRecoveryKey(at('next'))] };
+    assert.throws(() => protect(openProtected(undefined, changes)), /recovery has changed/u);
+    await sh('cat recovery next >both');
+    protect(openProtected('both', changes));
+    await sh('age -d -i next secrets/root-key.age; ! age -d -i recovery secrets/root-key.age');
+  });
+
+  test('protecting a key replaces no credential of the hosts, and renaming its files does', async (t) => {
+    const { open, openProtected, sh } = await prepare(t);
+    const whilePlain = heldBy(open(SYSTEMD));
+    const compare = (site: Installation, held: typeof whilePlain) => {
+      const { lost, changed } = compareSecrets(site, held);
+      return [lost, changed];
+    };
+    protect(openProtected('recovery'));
+    deletePlainKeys(openProtected());
+    const whileProtected = heldBy(openProtected());
+    assert.deepEqual(compare(openProtected(), whilePlain), [[], []]);
+    await sh('cd secrets; for file in root-key.*; do mv $file old-$file; done');
+    assert.deepEqual(compare(openProtected(), whileProtected), [['root-key'], []]);
+    assert.deepEqual(compare(openProtected('recovery'), whileProtected), [[], ['root-key']]);
+    protect(openProtected('recovery'));
+    const site = openProtected();
+    assert.notEqual(openRootKey(site, 'root-key'), openRootKey(site, 'old-root-key'));
+    assert.match(String(serviceFiles(site, 'crypto-kms', 'a').start), /^export KMS_OLD_ROOT_KEY_COMMAND=/mu);
+  });
+
+  test('a backup opens through unwrap, or with a recovery key and no secrets', async (t) => {
+    const { at, openProtected, sh } = await prepare(t);
+    const site = openProtected('recovery');
+    protect(site);
+    saveRootKeys(site, at('backup'));
+    const facts = { version: '1', created_at: '', root_key: rootKeyIdOf(site), streams: [] };
+    const manifest = await writeManifest(at('backup'), facts);
+    const opens = (one: Installation) => requireRootKey(one, at('backup'), manifest);
+    await opens(openProtected());
+    await assert.rejects(opens(openProtected(undefined, { unwrap: 'false' })), /add --recovery-key FILE/u);
+    await sh('rm -r secrets');
+    await assert.rejects(opens(openProtected()), /is missing.*--recovery-key/u);
+    await opens(openProtected('recovery'));
+    await sh('echo >>backup/root-key.age');
+    await assert.rejects(opens(openProtected('recovery')), { code: 'unprocessable' });
+  });
+});

@@ -1,0 +1,123 @@
+// The life of a protected root key on real hosts. Each test goes on from the one before.
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { after, before, describe, test } from 'node:test';
+import { skipWithoutPrograms } from '../support/protectors.ts';
+import type { Hosts } from './hosts.ts';
+import type { Operator } from './operator.ts';
+import { assertNoCopy, giveTpm, protectWithTpm } from './root-key.ts';
+import { type Site, skipWithoutSite, startSite } from './site.ts';
+
+const skip = (await skipWithoutSite()) || skipWithoutPrograms('age', 'swtpm');
+const APPLY = 'colonnade deploy apply --recovery-key recovery --yes';
+const RENAME = 'cd secrets; for file in root-key.*; do mv $file old-$file; done';
+
+/** An ssh that kills the command after call number $LAST. */
+const INTERRUPTING_SSH = `#!/bin/sh
+PATH=\${PATH#*:} ssh "$@"; code=$?
+echo >>calls; [ "$(wc -l <calls)" != "$LAST" ] || kill -KILL $PPID
+exit $code`;
+
+describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
+  let site: Site;
+  let operator: Operator;
+  let [a, b] = [] as unknown as Hosts['all'];
+  const keyNow = async () => (await operator.run('age -d -i recovery secrets/root-key.age')).trim();
+  const assertReveals = async () =>
+    assert.match(await site.untilRuns('colonnade pillar reveal password --root'), /first/u);
+
+  before(async () => {
+    site = await startSite();
+    ({ operator } = site);
+    [a, b] = site.hosts.all;
+    await site.describeAs({ hosts: [a.address], url: undefined });
+    await operator.run('colonnade deploy apply');
+    await operator.run('printf first | colonnade pillar create password --root --secret');
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  test('one apply moves it under the TPM, and the next needs no key', async () => {
+    await protectWithTpm(site, a);
+    assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
+    assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /restarted/u);
+  });
+
+  test('after the loss of the TPM, apply restarts nothing until it has the recovery key', async () => {
+    await giveTpm(a);
+    await operator.refused('colonnade deploy apply', /nothing was restarted.*add --recovery-key/u);
+    await assertReveals();
+    await operator.run(APPLY);
+    await assertReveals();
+  });
+
+  test('it changes, and the TPM forgets the old one', async () => {
+    const old = await keyNow();
+    await operator.run(`colonnade backup create before; ${RENAME}`);
+    await operator.refused('colonnade deploy apply --recovery-key recovery', /replace root-key.*--yes/su);
+    assert.match(await operator.run(`${APPLY} 2>&1`), /old root key still opens/u);
+    await operator.run('colonnade backup drill before --recovery-key recovery');
+    await operator.run('rm secrets/old-root-key.*; colonnade deploy apply');
+    assert.notEqual(await keyNow(), old);
+    const id = await operator.run('cat secrets/root-key.id');
+    assert.equal(await a.sh('ls /etc/colonnade/credentials'), `root-key-${id}`);
+    await assertReveals();
+  });
+
+  test('from a plain key again, an apply that is killed after any step loses nothing', async () => {
+    const key = await keyNow();
+    await operator.run(`cp colonnade.yaml protected.yaml; sed -i /^root_key/d colonnade.yaml
+age -d -i recovery secrets/root-key.age >secrets/root-key; rm secrets/root-key.*
+colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
+    await writeFile(operator.at('path/ssh'), INTERRUPTING_SSH, { mode: 0o755 });
+    let last = 0;
+    for (let isKilled = true; isKilled; ) {
+      last += 1;
+      const { code, stderr } = await operator.attempt(
+        `: >calls; export LAST=${last} PATH=$PWD/path:$PATH; ${APPLY}`,
+      );
+      isKilled = code !== 0;
+      assert.ok(!isKilled || code === 137, stderr);
+      if (isKilled)
+        assert.equal((await operator.run('cat secrets/root-key')).trim(), key, 'it is deleted last');
+      await assertReveals();
+    }
+    assert.ok(last > 10);
+    assert.equal(await keyNow(), key);
+    await assertNoCopy(site, a, key);
+  });
+
+  test('a backup and the recovery key restore onto a host with wrap and unwrap', async () => {
+    const key = await keyNow();
+    await operator.run('colonnade backup create last; mv secrets lost; mkdir -p files/crypto-kms');
+    await a.destroy();
+    // OpenSSL plays the HSM. The way to the recipes and to the operator's own files is what counts here.
+    const cipher = 'openssl enc -aes-256-cbc -pbkdf2 -pass "file:$PASS_FILE"';
+    const describeWith = async (unwrap: string) =>
+      site.describeAs({
+        hosts: [b.address],
+        url: undefined,
+        settings: { 'crypto-kms': { PASS_FILE: '/etc/colonnade/crypto-kms/pass' } },
+        root_key: { recovery: [(await operator.run('age-keygen -y recovery')).trim()], wrap: cipher, unwrap },
+      });
+    const withPass = 'export PASS_FILE=files/crypto-kms/pass;';
+    const restore = `${withPass} colonnade backup restore last --recovery-key recovery`;
+    await operator.run('openssl rand -hex 16 >files/crypto-kms/pass');
+    await describeWith('echo other');
+    await operator.refused(restore, /gets another key/u);
+    await describeWith(`test -f "$RECIPES/transit.mjs" && ${cipher} -d`);
+    await operator.run(restore);
+    await assertReveals();
+    await operator.run(`${withPass} colonnade backup drill last`);
+    await operator.run('mkdir unpacked; for file in last/*.tar.gz; do tar -xzf $file -C unpacked; done');
+    await assertNoCopy(site, b, key, 'last unpacked');
+  });
+
+  test('recover brings the protected files back', async () => {
+    await operator.run('rm -r lost; mv secrets lost; colonnade deploy recover --yes');
+    await operator.run(
+      'for ending in age wrapped id; do cmp lost/root-key.$ending secrets/root-key.$ending; done',
+    );
+    await assertNoCopy(site, b, await keyNow());
+    await assertReveals();
+  });
+});

@@ -1,0 +1,49 @@
+// A root key under the TPM of a simulated host.
+import assert from 'node:assert/strict';
+import { appendFile } from 'node:fs/promises';
+import { makeRecoveryKey, swtpmArguments, tpmVariable } from '../support/protectors.ts';
+import { waitFor } from '../support/wait-for.ts';
+import type { Host } from './hosts.ts';
+import { PATIENTLY, type Site } from './site.ts';
+
+const TPM = '/var/lib/swtpm';
+
+/** Gives a host a new software TPM, for systemd and for commands over SSH. An earlier one is destroyed. */
+export async function giveTpm(host: Host): Promise<void> {
+  await host.sh(`set -e
+[ ! -d ${TPM} ] || systemctl stop swtpm
+rm -rf ${TPM}; mkdir -p ${TPM}
+printf '[Service]\\nExecStart=/usr/bin/swtpm ${swtpmArguments(TPM).join(' ')}\\n' >/etc/systemd/system/swtpm.service
+printf '[Manager]\\nManagerEnvironment=${tpmVariable(TPM)}\\n' >/etc/systemd/system.conf
+systemctl daemon-reload; systemctl start swtpm
+grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(TPM)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
+  await waitFor('the TPM', () => host.sh(`[ -S ${TPM}/socket ] && printenv SYSTEMD_TPM2_DEVICE`), PATIENTLY);
+}
+
+/** Adds `root_key` with a TPM to the description. The recovery key is the file `recovery`. */
+export async function describeTpm({ operator }: Site): Promise<void> {
+  const recovery = await makeRecoveryKey(operator.at('recovery'));
+  await appendFile(operator.at('colonnade.yaml'), `root_key: {recovery: [${recovery}], tpm: true}\n`);
+}
+
+/** Looks in the secrets, in other folders of the operator, and in the files and the journal of a host. */
+export async function assertNoCopy({ operator }: Site, host: Host, key: string, folders = ''): Promise<void> {
+  const search = (places: string) => `grep -rlF -D skip -e ${key} ${places} || [ $? = 1 ]`;
+  assert.equal(await operator.run(search(`secrets ${folders}`)), '');
+  assert.equal(await host.sh(search('/etc/colonnade /etc/systemd /var/lib/colonnade/crypto-kms')), '');
+  assert.ok(!(await host.sh('journalctl --no-pager -o verbose')).includes(key));
+}
+
+/** Moves the plain root key of an installation on one host under its TPM. The secret `password` must stay readable. */
+export async function protectWithTpm(site: Site, host: Host): Promise<void> {
+  const { operator } = site;
+  const key = (await operator.run('cat secrets/root-key')).trim();
+  await giveTpm(host);
+  await describeTpm(site);
+  const told = await operator.run('colonnade deploy apply --recovery-key recovery 2>&1');
+  assert.match(told, /The recovery key and 1 host open the root key\. Plain copies are deleted\./u);
+  assert.ok(!told.includes(key));
+  await assertNoCopy(site, host, key);
+  await site.untilRuns('colonnade pillar reveal password --root');
+  assert.equal((await operator.run('age -d -i recovery secrets/root-key.age')).trim(), key);
+}
