@@ -21,7 +21,7 @@ grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(TPM)}' >>/etc/ss
 }
 
 /** Adds `root_key` with a TPM to the description. The recovery key is the file `recovery`. */
-export async function describeTpm({ operator }: Site): Promise<void> {
+async function describeTpm({ operator }: Site): Promise<void> {
   const recovery = await makeRecoveryKey(operator.at('recovery'));
   await appendFile(operator.at('colonnade.yaml'), `root_key: {recovery: [${recovery}], tpm: true}\n`);
 }
