@@ -7,17 +7,43 @@ import type { Host } from './hosts.ts';
 import { PATIENTLY, type Site } from './site.ts';
 
 const TPM = '/var/lib/swtpm';
+/** Clients connect here. Its `socket` is that of the swtpm, and its `socket.ctrl` is the manager's. */
+const FRONT = `${TPM}/front`;
+
+/**
+ * systemd leaves its sessions open, and a TPM has room for three. On a real host, the kernel's /dev/tpmrm0 closes them.
+ * Here, each client begins on the control socket, and TPM2_FlushContext closes them then.
+ */
+const MANAGER = `const { connect, createServer } = require('node:net');
+createServer((client) => {
+  const tpm = connect('${TPM}/socket');
+  const handles = ['02', '03', '80'].flatMap((kind) => ['0', '1', '2'].map((slot) => kind + '00000' + slot));
+  tpm.on('close', () => client.pipe(connect('${TPM}/socket.ctrl')).pipe(client));
+  (function flush() {
+    if (handles.length === 0) return tpm.destroy();
+    tpm.once('data', flush).write(Buffer.from('80010000000e00000165' + handles.pop(), 'hex'));
+  })();
+}).listen('${FRONT}/socket.ctrl');
+`;
 
 /** Gives a host a new software TPM, for systemd and for commands over SSH. An earlier one is destroyed. */
 export async function giveTpm(host: Host): Promise<void> {
   await host.sh(`set -e
-[ ! -d ${TPM} ] || systemctl stop swtpm
-rm -rf ${TPM}; mkdir -p ${TPM}
-printf '[Service]\\nExecStart=/usr/bin/swtpm ${swtpmArguments(TPM).join(' ')}\\n' >/etc/systemd/system/swtpm.service
-printf '[Manager]\\nManagerEnvironment=${tpmVariable(TPM)}\\n' >/etc/systemd/system.conf
-systemctl daemon-reload; systemctl start swtpm
-grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(TPM)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
-  await waitFor('the TPM', () => host.sh(`[ -S ${TPM}/socket ] && printenv SYSTEMD_TPM2_DEVICE`), PATIENTLY);
+[ ! -d ${TPM} ] || systemctl stop swtpm tpm-manager
+rm -rf ${TPM}; mkdir -p ${FRONT}; ln -s ../socket ${FRONT}/socket
+echo ${btoa(MANAGER)} | base64 -d >${TPM}/manager.cjs
+cd /etc/systemd
+printf '[Service]\\nExecStart=/usr/bin/swtpm ${swtpmArguments(TPM).join(' ')}\\n' >system/swtpm.service
+printf '[Service]\\nExecStart=/usr/local/bin/node ${TPM}/manager.cjs\\n' >system/tpm-manager.service
+printf '[Manager]\\nManagerEnvironment=${tpmVariable(FRONT)}\\n' >system.conf
+systemctl daemon-reload; systemctl start swtpm tpm-manager
+grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(FRONT)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
+  const sockets = [TPM, FRONT].flatMap((dir) => [`[ -S ${dir}/socket ]`, `[ -S ${dir}/socket.ctrl ]`]);
+  await waitFor(
+    'the TPM',
+    () => host.sh([...sockets, 'printenv SYSTEMD_TPM2_DEVICE'].join(' && ')),
+    PATIENTLY,
+  );
 }
 
 /** Adds `root_key` with a TPM to the description. The recovery key is the file `recovery`. */

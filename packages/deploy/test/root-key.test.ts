@@ -157,6 +157,14 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.throws(() => protect(openProtected('recovery')), /two different keys/u);
   });
 
+  test('a plain file that was not renamed does not pass for a new key', async (t) => {
+    const { open, openProtected, sh } = await prepare(t);
+    open(SYSTEMD).secrets.rootKey();
+    protect(openProtected('recovery'));
+    await sh('cd secrets; for file in root-key.*; do mv $file old-$file; done');
+    assert.throws(() => protect(openProtected('recovery')), /are the same key/u);
+  });
+
   test('other recovery keys need a run with one, and then the removed key opens nothing', async (t) => {
     const { at, openProtected, sh } = await prepare(t);
     protect(openProtected('recovery'));

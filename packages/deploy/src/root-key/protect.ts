@@ -3,7 +3,15 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { makeRootKey } from '../secrets.ts';
 import { digest } from '../text.ts';
-import { findKeyId, hasRootKey, openRootKey, ROOT_KEYS, type RootKeyName, rootKeysInUse } from './keys.ts';
+import {
+  findKeyId,
+  hasRootKey,
+  keyIdsOf,
+  openRootKey,
+  ROOT_KEYS,
+  type RootKeyName,
+  rootKeysInUse,
+} from './keys.ts';
 import { decryptWithRecovery, encryptForRecovery, runProtector } from './programs.ts';
 
 const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
@@ -22,6 +30,12 @@ export function checkRootKeys(site: Installation): void {
     else if (site.recoveryKey === undefined) requireProtected(site, name);
     else openRootKey(site, name);
   }
+  const [id, oldId] = keyIdsOf(site);
+  // The operator has renamed the protected files, and a plain one was still there.
+  if (isProtected && oldId !== undefined && id === oldId)
+    throw refuse(
+      `${site.secrets.path('root-key')} and old-root-key are the same key. To change the key, rename all files that begin with root-key`,
+    );
 }
 
 function requirePlain(site: Installation, name: RootKeyName): void {
