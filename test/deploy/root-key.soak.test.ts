@@ -10,7 +10,7 @@ import { type Site, skipWithoutSite, startSite } from './site.ts';
 
 const skip = (await skipWithoutSite()) || skipWithoutPrograms('age', 'swtpm');
 const APPLY = 'colonnade deploy apply --recovery-key recovery --yes';
-const RENAME = 'cd secrets; for file in root-key.*; do mv $file old-$file; done';
+const RENAME = 'cd secrets; [ -e old-root-key.id ] || for file in root-key.*; do mv $file old-$file; done';
 
 /** An ssh that kills the command after call number $LAST. */
 const INTERRUPTING_SSH = `#!/bin/sh

@@ -15,6 +15,7 @@ const FRONT = `${TPM}/front`;
  * Here, each client begins on the control socket, and TPM2_FlushContext closes them then.
  */
 const MANAGER = `const { connect, createServer } = require('node:net');
+process.on('uncaughtException', console.error);
 createServer((client) => {
   const tpm = connect('${TPM}/socket');
   const handles = ['02', '03', '80'].flatMap((kind) => ['0', '1', '2'].map((slot) => kind + '00000' + slot));

@@ -32,7 +32,11 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
   // `checkMastersKept` knows which masters are deleted. A root key counts as one, whatever files it has.
   // The client secret is removed on purpose.
-  const mayGo = (name: string) => name.startsWith('masters/') || isOfRootKey(name) || name === 'oidc-client-secret' || isLeafCertificate(name);
+  const mayGo = (name: string) =>
+    name.startsWith('masters/') ||
+    isOfRootKey(name) ||
+    name === 'oidc-client-secret' ||
+    isLeafCertificate(name);
   const keyIds = heldKeyIds(held);
   const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isNewKeyAsked(site);
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));

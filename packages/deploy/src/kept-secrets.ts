@@ -15,7 +15,9 @@ const LIST = '.used';
  */
 export function requireKeptRootKey(site: Installation, wasWritten: boolean): void {
   const { secrets } = site;
-  if (hasRootKey(site, 'root-key') || isNewKeyAsked(site)) return;
+  // If the last run had an old key already, the root key was lost, not renamed.
+  const hadOldKey = secrets.find(LIST)?.split('\n').includes('old-root-key.id');
+  if (hasRootKey(site, 'root-key') || (isNewKeyAsked(site) && !hadOldKey)) return;
   if (!wasWritten && !secrets.has('redis-merger')) return;
   throw new ColonnadeError(
     'misconfigured',

@@ -16,7 +16,10 @@ export async function recoverSecrets(
 ): Promise<{ recovered: string[]; lost: string[]; changed: string[] }> {
   requireHosts(site);
   const { secrets } = site;
-  const held = heldCredentials(site, await readInstalled(site));
+  // During a change of the root key, only a host with both keys has the new one.
+  const hasBoth = (files: object) => Number('old-root-key.id' in files || 'kms-old-root-key' in files);
+  const installed = (await readInstalled(site)).toSorted((a, b) => hasBoth(b.files) - hasBoth(a.files));
+  const held = heldCredentials(site, installed);
   const heldIds = heldKeyIds(held);
   if (heldIds.length === 0)
     throw new ColonnadeError(
