@@ -66,6 +66,8 @@ export const LIMITS = {
   signInsPerMinute: 120,
   /** Sign-ins of one person, CI rule or API token at a time. */
   signInsPerName: 100,
+  /** Sign-ins of one person that have not expired, with those that were ended. */
+  signInsKeptPerName: 300,
   /** Sign-ins that crypto-kms holds. That of a person counts until it expires, also after its end. */
   signIns: 3000,
   /** Life of the sign-in for which the console trades an API token. */
@@ -226,4 +228,8 @@ export const LIMITS = {
   importChangeBytes: 2 * 1024,
   /** Changes of an import that are staged at a time. */
   importStageRows: 200,
+  /** Bytes of the records of one plan. Their number is limited as in an import. */
+  planBytes: 128 * 1024 * 1024,
+  /** Scopes that one repository names, and CI rules that it trusts. */
+  repositoryEntries: 100,
 } as const;

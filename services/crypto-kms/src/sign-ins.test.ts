@@ -40,3 +40,12 @@ test('sign-ins are limited for each name and in all, and expired ones make room'
   await signIns.add(signInOf('ci/a', 20), 10);
   assert.equal(entries.size, 1);
 });
+
+test('one person who signs in and out cannot take the room of all others', async () => {
+  const ended = Array.from({ length: LIMITS.signInsKeptPerName }, (_, i) => {
+    return [`sign-ins/${i}`, { ...signInOf('ann', 10), ended: true }] as const;
+  });
+  const signIns = openSignIns(stateInMemory(new Map(ended)), { find: async () => undefined });
+  await assert.rejects(signIns.add(signInOf('ann', 10), 0), { message: /has signed in 300 times/u });
+  await signIns.add(signInOf('bob', 10), 0);
+});

@@ -91,6 +91,11 @@ async function makeRoom(state: State, sub: string, nowMs: number): Promise<void>
       `${why}: end one with "colonnade logout", or wait until one expires`,
     );
   }
+  // Otherwise one person could fill the state by signing in and out, and keep everybody out.
+  if (kept.filter((one) => one.sub === sub).length >= LIMITS.signInsKeptPerName) {
+    const why = `this name has signed in ${LIMITS.signInsKeptPerName} times`;
+    throw new ColonnadeError('rate_limited', `${why}: wait until one of these sign-ins expires`);
+  }
   if (kept.length >= LIMITS.signIns) {
     const why = `crypto-kms holds ${LIMITS.signIns} sign-ins`;
     throw new ColonnadeError('rate_limited', `${why}: wait until some expire, and lower life_s`);
