@@ -7,7 +7,7 @@ import { offsetOf, parseDocumentOf } from './yaml-document.ts';
  * @throws ValueError for a text that is no YAML
  */
 export function createKeyFinder(text: string): (path: readonly string[]) => number | undefined {
-  const { contents } = parseDocumentOf(text);
+  const { contents } = parseDocumentOf(text, true);
   return (path) => {
     let node: unknown = contents;
     let key: unknown;

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { fc } from '../../../test/support/property.ts';
+import { orderedText } from './canonical.ts';
+import { objectOf } from './order.ts';
+import type { Value, ValueObject } from './value.ts';
+import { editOutlineYaml } from './yaml-edit.ts';
+import { asOutlineYaml } from './yaml-read.ts';
+import { outlineToFlowYaml, outlineToYaml } from './yaml-write.ts';
+
+const read = (text: string) => asOutlineYaml(text).value as ValueObject;
+
+/** Each text must become the second one, when only that one's value is known. */
+const EDITS: Readonly<Record<string, readonly [string, string]>> = {
+  'a scalar keeps its comment': [
+    '# top\na:\n    b: 8   # why\n    c: yes\n',
+    '# top\na:\n    b: 16   # why\n    c: yes\n',
+  ],
+  'a new key stands at its place': [
+    'a: 1 # one\n# about c\nc: 3\n',
+    'a: 1 # one\nb:\n  x: 2\n# about c\nc: 3\n',
+  ],
+  'a new first key': ['k:\n  - b: 1\n', 'k:\n  - a: 0\n    b: 1\n'],
+  'a removed key takes its lines': ['a: 1\nb:\n  x: 1 # x\n  y: 2\n\nc: 3\n', 'a: 1\n\nc: 3\n'],
+  'a list loses and gains items': [
+    'l:\n- a # first\n- b\n- c # last\n',
+    'l:\n- a # first\n- x\n- z\n- c # last\n',
+  ],
+  'a list loses its middle': ['l:\n  - a\n  # b\n  - b\n  - c # last\n', 'l:\n  - a\n  # b\n  - c # last\n'],
+  'brackets stay': ['l: [a,  b] # two\nm: {x: 1}\n', 'l: [a,  c] # two\nm: {x: 1, z: [2]}\n'],
+  'a scalar becomes a secret': ['a: plain # pw\nb: 1\n', 'a: !secret # pw\nb: 1\n'],
+  'a secret becomes a scalar': ['a: !secret  # pw\nb: 1\n', 'a: plain  # pw\nb: 1\n'],
+  'a comment stays out of a block': ['a: x # why\nb: 1\n', 'a: | # why\n  one\n  two\nb: 1\n'],
+  'a block becomes a scalar': ['a: | # why\n  one\n  two\n\n# b\nb: 1\n', 'a: x # why\n\n# b\nb: 1\n'],
+  'an anchor stays': ['a: &x 1\nb: 2\n', 'a: &x 3\nb: 2\n'],
+  'a merge key stays': [
+    'd: &d {u: 1}\ne:\n  <<: *d\n  v: 2\n',
+    'd: &d {u: 1}\ne:\n  <<: *d\n  v: 3\n  w: 4\n',
+  ],
+  'CRLF stays': ['a: 1\r\nb: 2 # two\r\n', 'a: 1\r\nb: 3 # two\r\nc:\r\n  - 4\r\n'],
+  'number keys and bytes': ['p:\n  80: a\n', 'p:\n  80: a\n  443: !!binary AAE=\n'],
+  'an empty mapping is filled': ['# c\npillars: {}\n', '# c\npillars:\n  a: 1\n'],
+  'the last line has no end': ['a: 1', 'a: 1\nb: 2\n'],
+};
+
+for (const [what, [before, after]] of Object.entries(EDITS))
+  test(what, () => assert.equal(editOutlineYaml(before, read(after)), after));
+
+const scalar = fc.constantFrom<Value>(
+  ...[null, 1n, 2n, true, 'x', '- y', '', 'one\n\n- two\n', 'a: b\n#c'],
+  objectOf([['!secret', null]]),
+  objectOf([['!ref', 'a:b']]),
+  objectOf([['!generate', objectOf([['type', 'password']])]]),
+);
+const { mapping } = fc.letrec<{ mapping: ValueObject; value: Value }>((tie) => ({
+  value: fc.oneof({ maxDepth: 3 }, scalar, fc.array(tie('value'), { maxLength: 3 }), tie('mapping')),
+  mapping: fc
+    .tuple(fc.subarray(['a', 'b', 'c: d', '!int 7']), fc.array(tie('value'), { minLength: 4, maxLength: 4 }))
+    .map(([keys, values]) => objectOf(keys.map((key, i) => [key, values[i] as Value]))),
+}));
+
+test('an edited text says the wanted value, however it was written', () => {
+  const commented = (value: Value) =>
+    outlineToYaml(value).replaceAll(/(: (?:\d|x|null|!secret))\s*$/gmu, '$1 # c');
+  const styles = [
+    outlineToYaml,
+    commented,
+    (value: Value) => commented(value).replaceAll('\n', '\r\n'),
+    (value: Value) =>
+      outlineToYaml(value)
+        .replaceAll(/: null$/gmu, ':')
+        .replaceAll(/- null$/gmu, '-'),
+    (value: Value) => `${outlineToFlowYaml(value)}\n`,
+  ];
+  fc.assert(
+    fc.property(mapping, mapping, fc.constantFrom(...styles), (before, after, write) => {
+      const edited = editOutlineYaml(write(before), after);
+      assert.equal(orderedText(read(edited)), orderedText(after), `${write(before)}\nbecame\n${edited}`);
+    }),
+    { numRuns: generatedCases(20_000) },
+  );
+});

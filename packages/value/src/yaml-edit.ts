@@ -1,0 +1,238 @@
+import { isCollection, isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
+import { entriesOf, keysOf, objectOf, valuesIdentical } from './order.ts';
+import { isMarker } from './outline/markers.ts';
+import { isMapping, type Value, type ValueObject } from './value.ts';
+import { offsetOf, parseDocumentOf } from './yaml-document.ts';
+import { asOutlineYaml } from './yaml-read.ts';
+import { outlineToFlowYaml, outlineToYaml } from './yaml-write.ts';
+
+/** Replaces a range of the text. Its lines end with LF. */
+type Edit = { from: number; to: number; text: string };
+
+/** Where a node stands: behind the `:` of its key, or behind the `-` of its item. */
+type Slot = { node: Node | null; from: number; indicator: ':' | '-'; indent: number };
+
+/**
+ * Changes a YAML mapping so that it says another outline. It replaces the smallest nodes that differ, and leaves all
+ * other bytes alone. An alias of a changed node changes with it, so callers read the result again.
+ * @throws ValueError for a text that is no YAML
+ */
+export function editOutlineYaml(text: string, after: ValueObject): string {
+  const before = asOutlineYaml(text).value;
+  if (valuesIdentical(before, after)) return text;
+  const root = parseDocumentOf(text, true).contents as Node | null;
+  const edits = editCollection(text, root, before, after) ?? [
+    { from: offsetOf(root), to: lineEndOf(text, endOf(text, root)), text: outlineToYaml(after).trimEnd() },
+  ];
+  const lineEnd = text.includes('\r\n') ? '\r\n' : '\n';
+  const pieces: string[] = [];
+  let at = 0;
+  for (const edit of edits) {
+    pieces.push(text.slice(at, edit.from), edit.text.replaceAll('\n', lineEnd));
+    at = edit.to;
+  }
+  const edited = pieces.join('') + text.slice(at);
+  // A block of text at the very end would lose its last line break.
+  return edited.endsWith('\n') ? edited : edited + lineEnd;
+}
+
+function editSlot(text: string, slot: Slot, before: Value, after: Value): Edit[] {
+  if (valuesIdentical(before, after)) return [];
+  return editCollection(text, slot.node, before, after) ?? [replaceSlot(text, slot, after)];
+}
+
+/** Undefined: the node must be replaced whole. */
+function editCollection(text: string, node: Node | null, before: Value, after: Value): Edit[] | undefined {
+  if (!isCollection(node) || node.tag !== undefined || isMarker(after)) return undefined;
+  if (node.flow) return editBrackets(node, before, after);
+  if (isMap(node) && isMapping(before) && isMapping(after)) return editMap(text, node, before, after);
+  if (isSeq(node) && Array.isArray(before) && Array.isArray(after))
+    return editList(text, node, before, after);
+  return undefined;
+}
+
+function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueObject): Edit[] | undefined {
+  const keys = keysOf(before);
+  const stayed = keys.filter((key) => after[key] !== undefined);
+  const now = keysOf(after).filter((key) => before[key] !== undefined);
+  if (stayed.length === 0 || stayed.some((key, i) => key !== now[i])) return undefined;
+  // What a merge key (<<) brings comes first, and has no pair of its own.
+  const pairs = (map.items as Pair<Node, Node | null>[]).filter(({ key }) => !isMergeKey(key));
+  const merged = keys.slice(0, keys.length - pairs.length);
+  const own = new Map(keys.slice(merged.length).map((key, i) => [key, pairs[i] as Pair<Node, Node | null>]));
+  const isKept = (key: string, i: number) =>
+    keysOf(after)[i] === key && valuesIdentical(before[key] as Value, after[key] as Value);
+  if (stayed.length <= merged.length || !merged.every(isKept)) return undefined;
+
+  const first = offsetOf((map.items[0] as Pair).key);
+  const indent = first - lineStartOf(text, first);
+  const added = groupAdded(before, after);
+  const edits: Edit[] = [];
+  const leading = added.get(merged.at(-1));
+  for (const [key, { key: keyNode, value: node }] of own) {
+    const from = text.indexOf(':', endOf(text, keyNode)) + 1;
+    const end = lineEndOf(text, Math.max(from, endOf(text, node)));
+    const value = after[key];
+    if (value === undefined) {
+      if (!beginsLine(text, offsetOf(keyNode))) return undefined;
+      edits.push(removeLines(text, offsetOf(keyNode), end));
+      continue;
+    }
+    if (leading !== undefined && key === stayed[merged.length])
+      edits.push(insertBefore(offsetOf(keyNode), leading, indent));
+    edits.push(...editSlot(text, { node, from, indicator: ':', indent }, before[key] as Value, value));
+    const following = added.get(key);
+    if (following !== undefined) edits.push(insertAfter(end, following, indent));
+  }
+  return edits;
+}
+
+function isMergeKey(key: Node): boolean {
+  return isScalar(key) && key.type === 'PLAIN' && key.tag === undefined && key.source === '<<';
+}
+
+/** The new members, by the old key that they follow. */
+function groupAdded(before: ValueObject, after: ValueObject): Map<string | undefined, ValueObject> {
+  let last: string | undefined;
+  const groups = Map.groupBy(entriesOf(after), ([key]) => {
+    if (before[key] === undefined) return last;
+    last = key;
+    return null;
+  });
+  groups.delete(null);
+  return new Map([...groups].map(([key, members]) => [key ?? undefined, objectOf(members)]));
+}
+
+/** Items that both lists begin or end with stay. Of the others, as many as both have count as changed. */
+function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] | undefined {
+  if (after.length === 0) return undefined;
+  const shorter = Math.min(before.length, after.length);
+  const isSame = (i: number) => valuesIdentical(before.at(i) as Value, after.at(i) as Value);
+  let head = 0;
+  while (head < shorter && isSame(head)) head += 1;
+  let tail = 0;
+  while (head + tail < shorter && isSame(-1 - tail)) tail += 1;
+  const paired = shorter - tail;
+
+  const start = offsetOf(list);
+  const indent = start - lineStartOf(text, start);
+  const added = after.slice(paired, after.length - tail);
+  const edits = paired === 0 && added.length > 0 ? [insertBefore(start, added, indent)] : [];
+  let dash = start;
+  for (const [i, node] of (list.items as (Node | null)[]).slice(0, before.length - tail).entries()) {
+    const end = lineEndOf(text, Math.max(dash + 1, endOf(text, node)));
+    if (i < paired) {
+      const slot = { node, from: dash + 1, indicator: '-', indent } as const;
+      edits.push(...editSlot(text, slot, before[i] as Value, after[i] as Value));
+    } else if (beginsLine(text, dash)) edits.push(removeLines(text, dash, end));
+    else return undefined;
+    if (i === paired - 1 && added.length > 0) edits.push(insertAfter(end, added, indent));
+    NEXT_DASH.lastIndex = end;
+    dash = NEXT_DASH.test(text) ? NEXT_DASH.lastIndex - 1 : end;
+  }
+  return edits;
+}
+
+const NEXT_DASH = /^ *-/gmu;
+
+/** In brackets, only members change by themselves. With other keys or another length, all is written again. */
+function editBrackets(node: Node | null, before: Value, after: Value): Edit[] | undefined {
+  if (valuesIdentical(before, after)) return [];
+  if (node === null || node.tag !== undefined) return undefined;
+  if (!isCollection(node)) {
+    const [from = 0, to = 0] = node.range ?? [];
+    const isScalarValue = typeof after !== 'object' || after === null;
+    return from === to || !isScalarValue
+      ? undefined
+      : [{ from, to, text: outlineToFlowYaml([after]).slice(1, -1) }];
+  }
+  if (typeof after !== 'object' || after === null || Array.isArray(after) !== isSeq(node)) return undefined;
+  const keys = keysOf(before as ValueObject);
+  const hasSameKeys = JSON.stringify(keys) === JSON.stringify(keysOf(after));
+  const members = isMap(node)
+    ? node.items.filter(({ key }) => !isMergeKey(key as Node)).map(({ value }) => value)
+    : node.items;
+  if (!hasSameKeys || members.length !== keys.length) return undefined;
+  const edits = keys.map((key, i) =>
+    editBrackets(
+      members[i] as Node | null,
+      (before as ValueObject)[key] as Value,
+      (after as ValueObject)[key] as Value,
+    ),
+  );
+  return edits.includes(undefined) ? undefined : (edits as Edit[][]).flat();
+}
+
+/** The node keeps its anchor, its brackets, and the comment on its first line. */
+function replaceSlot(text: string, { node, from, indicator, indent }: Slot, after: Value): Edit {
+  const end = Math.max(from, endOf(text, node));
+  const to = lineEndOf(text, end);
+  const isOneLine = to === lineEndOf(text, from);
+  const opening = /^(?:[ \t]+[&!|>]\S*)*([ \t]+#.*)$/u.exec(text.slice(from, lineEndOf(text, from)))?.[1];
+  const comment = isOneLine ? text.slice(end, to).trimEnd() : (opening ?? '');
+  const anchor = node?.anchor === undefined ? '' : ` &${node.anchor}`;
+  const isInBrackets = isCollection(node) && node.flow && node.tag === undefined && node.items.length > 0;
+  const [first = '', ...rest] = writeSlot(after, indicator, isInBrackets === true).split('\n');
+  const isCompact =
+    anchor !== '' && indicator === '-' && typeof after === 'object' && !isInBrackets && !isMarker(after);
+  // An anchor before the first key of an item would belong to that key.
+  const lines = isCompact ? [comment, ` ${first}`, ...rest] : [first + comment, ...rest];
+  return { from, to, text: anchor + indented(lines.join('\n'), indent) };
+}
+
+/** The text of a value behind its `:` or `-`. */
+function writeSlot(value: Value, indicator: Slot['indicator'], inBrackets: boolean): string {
+  if (inBrackets && typeof value === 'object' && !isMarker(value)) return ` ${outlineToFlowYaml(value)}`;
+  const whole = outlineToYaml(indicator === '-' ? [value] : objectOf([['k', value]]));
+  return whole.slice(whole.indexOf(indicator) + 1).trimEnd();
+}
+
+function insertBefore(at: number, members: Value, indent: number): Edit {
+  return { from: at, to: at, text: `${writeMembers(members, indent)}\n${' '.repeat(indent)}` };
+}
+
+function insertAfter(lineEnd: number, members: Value, indent: number): Edit {
+  return { from: lineEnd, to: lineEnd, text: `\n${' '.repeat(indent)}${writeMembers(members, indent)}` };
+}
+
+function writeMembers(members: Value, indent: number): string {
+  return indented(outlineToYaml(members).trimEnd(), indent);
+}
+
+/** Indents all lines but the first, and but empty ones. */
+function indented(lines: string, indent: number): string {
+  return lines.replaceAll(/\n(?=.)/gu, `\n${' '.repeat(indent)}`);
+}
+
+/** From a node that begins its line up to the next one. Comments above it stay. */
+function removeLines(text: string, start: number, lineEnd: number): Edit {
+  const next = text.indexOf('\n', lineEnd);
+  return { from: lineStartOf(text, start), to: next < 0 ? text.length : next + 1, text: '' };
+}
+
+/** Where the last character of a node's own text ends. The library counts comments and line ends in. */
+function endOf(text: string, node: unknown): number {
+  if (isCollection(node) && !node.flow) {
+    const last = node.items.at(-1);
+    if (isSeq(node)) return endOf(text, last);
+    const { key, value } = last as Pair;
+    return Math.max(text.indexOf(':', endOf(text, key)) + 1, endOf(text, value));
+  }
+  let end = (node as Node | null)?.range?.[1] ?? 0;
+  while (end > 0 && ' \t\r\n'.includes(text.charAt(end - 1))) end -= 1;
+  return end;
+}
+
+function lineStartOf(text: string, at: number): number {
+  return at === 0 ? 0 : text.lastIndexOf('\n', at - 1) + 1;
+}
+
+function lineEndOf(text: string, at: number): number {
+  const next = text.indexOf('\n', at);
+  if (next < 0) return text.length;
+  return text[next - 1] === '\r' ? next - 1 : next;
+}
+
+function beginsLine(text: string, at: number): boolean {
+  return text.slice(lineStartOf(text, at), at).trim() === '';
+}
