@@ -18,6 +18,7 @@ import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
 import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
 import type { z } from 'zod';
+import { ABILITIES } from './abilities.ts';
 import { type BusOptions, openConnection } from './connect.ts';
 import { findUnreachable } from './copies.ts';
 import { readDeployNotes } from './deploy-notes.ts';
@@ -35,6 +36,8 @@ export type ServiceInstance = {
   version: string;
   description: string;
   started: string;
+  /** Whether it opens an estate with reviews. */
+  knowsReviews: boolean;
   /** Round trip of the PING it was first heard by, milliseconds. */
   rttMs: number;
   requests: number;
@@ -171,6 +174,7 @@ async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promi
       version,
       started,
       description: infoOf.get(id)?.description ?? '',
+      knowsReviews: infoOf.get(id)?.metadata?.review === ABILITIES.review,
       rttMs: heard.get(id) ?? waitMs,
       requests: endpoints.reduce((sum, one) => sum + one.num_requests, 0),
       endpoints: endpoints.map((one) => ({

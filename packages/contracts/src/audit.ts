@@ -44,6 +44,10 @@ export const AUDIT_MINION = 'colonnade/minion';
 export const AUDIT_DRY_RUN = 'colonnade/dry-run';
 /** On the end of a request: the reason that its caller gave. */
 export const AUDIT_REASON = 'colonnade/reason';
+/** On the end of a pull, a plan or an apply: the repository, the commit, and the digest of the plan. */
+export const AUDIT_REPOSITORY = 'colonnade/repository';
+export const AUDIT_COMMIT = 'colonnade/commit';
+export const AUDIT_DIGEST = 'colonnade/digest';
 /** On the end of a reveal: the clock of the version that was shown. */
 export const AUDIT_REVEALED_CLOCK = 'colonnade/revealed-clock';
 /** On the end of a reveal: the ids of the fields that were shown, separated by spaces. Without it, all count as shown. */

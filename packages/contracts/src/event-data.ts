@@ -93,7 +93,7 @@ export const ESTATE_EVENTS = {
     part: int(),
     parts: int(),
     scopes: zTexts,
-    pillars: z.object({ created: int(), updated: int() }),
+    pillars: z.object({ created: int(), updated: int(), deleted: int().optional() }),
   }),
 };
 

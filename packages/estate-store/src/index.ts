@@ -6,6 +6,7 @@ export type { MongoStoreOptions } from './mongo/store.ts';
 export type { WriteBatch, WriteResult } from './mutations/batch.ts';
 export type { ImportChange } from './mutations/import.ts';
 export type { Mutation } from './mutations/mutations.ts';
+export type { RepositoryDraft } from './mutations/reviews.ts';
 export type { TaskCopy, TaskDraft } from './mutations/tasks.ts';
 export type { Expect, PillarDraft } from './mutations/tx.ts';
 export { type EstatePlace, openEstateReader, openEstateStore, parsePlace } from './place.ts';

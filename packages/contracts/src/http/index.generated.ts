@@ -2,6 +2,7 @@
 import { AUTHORITY_OPERATIONS } from './authorities.ts';
 import { COLLECTION_OPERATIONS } from './collections.ts';
 import { REFERENCE_OPERATIONS } from './effects.ts';
+import { ESTATE_FILE_OPERATIONS } from './estate-files.ts';
 import { EXPLAIN_OPERATIONS } from './explain.ts';
 import { EXPOSURE_OPERATIONS } from './exposure.ts';
 import { HISTORY_OPERATIONS } from './history.ts';
@@ -14,6 +15,7 @@ import { MASTER_OPERATIONS } from './masters.ts';
 import { MINION_OPERATIONS } from './minions.ts';
 import { OVERVIEW_OPERATIONS } from './overview.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
+import { REPOSITORY_OPERATIONS } from './repositories.ts';
 import { ROTATION_OPERATIONS } from './rotation.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
@@ -29,6 +31,7 @@ export * from './authorities.ts';
 export * from './collections.ts';
 export * from './common.ts';
 export * from './effects.ts';
+export * from './estate-files.ts';
 export * from './explain.ts';
 export * from './exposure.ts';
 export * from './field-texts.ts';
@@ -43,6 +46,7 @@ export * from './minions.ts';
 export * from './operation.ts';
 export * from './overview.ts';
 export * from './pillars.ts';
+export * from './repositories.ts';
 export * from './roles.ts';
 export * from './rotation.ts';
 export * from './search.ts';
@@ -80,7 +84,9 @@ export const OPERATIONS = [
   ...HOOK_OPERATIONS,
   ...AUTHORITY_OPERATIONS,
   ...REFERENCE_OPERATIONS,
+  ...ESTATE_FILE_OPERATIONS,
   ...EXPOSURE_OPERATIONS,
+  ...REPOSITORY_OPERATIONS,
   ...ROTATION_OPERATIONS,
   ...SIGN_IN_OPERATIONS,
 ] as const;

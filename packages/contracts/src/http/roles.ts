@@ -18,6 +18,7 @@ export const PERMISSIONS = [
   'token:read',
   'token:write',
   'key:write',
+  'review:write',
   'hook:run',
 ] as const;
 /** What only workloads may, by their own identity; no role has any of these. */

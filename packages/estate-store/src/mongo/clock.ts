@@ -2,6 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/traces.ts';
 import type { ReadClock as AnyClock } from '../rules/clock.ts';
+import { checkNotNewer } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';
@@ -28,7 +29,7 @@ export async function readNewestClock({ tables, limit }: Connection): Promise<Re
 function toClock(found: unknown): ReadClock {
   if (found === null) throw new ColonnadeError('unavailable', 'the database holds no estate yet');
   const document = found as ClockDocument;
-  checkNotNewer(document.schema_version);
+  checkNotNewer(document.schema_version, SCHEMA_VERSION);
   if (document.schema_version < SCHEMA_VERSION) {
     throw new ColonnadeError(
       'unavailable',
@@ -41,18 +42,6 @@ function toClock(found: unknown): ReadClock {
     changesFloor: toNumber(document.changes_floor),
     closedKids: document.closed_kids ?? [],
   };
-}
-
-/**
- * The next schema may only add to this one, so that this program can run beside the next release.
- * @throws ColonnadeError `misconfigured` for a schema after the next
- */
-export function checkNotNewer(version: number): void {
-  if (version <= SCHEMA_VERSION + 1) return;
-  throw new ColonnadeError(
-    'misconfigured',
-    `the estate has schema ${version}, this program knows up to ${SCHEMA_VERSION + 1}: run the newer program`,
-  );
 }
 
 /** Whether a moment holds all that another one does, as far as clocks tell. */

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { Long } from 'mongodb';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
-import { checkNotNewer } from './clock.ts';
+import { checkNotNewer } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
 import { addCollections, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
@@ -56,7 +56,7 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
   }
   const clock = found.find(({ _id }) => _id === 'clock') as ClockDocument | undefined;
   if (clock !== undefined) {
-    checkNotNewer(clock.schema_version);
+    checkNotNewer(clock.schema_version, SCHEMA_VERSION);
     return clock.schema_version;
   }
   const foreign = options.overForeignPillars

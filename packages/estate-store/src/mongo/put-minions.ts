@@ -1,5 +1,5 @@
 import type { Document } from 'mongodb';
-import type { MinionPut } from '../mutations/import.ts';
+import type { MinionChange } from '../mutations/import.ts';
 import { applyMutation } from '../mutations/mutations.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { Table } from '../records/records.ts';
@@ -10,20 +10,22 @@ import { INDEX } from './schema.ts';
 import type { Group } from './transaction.ts';
 
 /**
- * Applies `minion.put` to many minions, with a few queries for all: its reads come first, and its writes last.
- * @throws what `minion.put` throws
+ * Changes many minions, with a few queries for all: the reads come first, and the writes last.
+ * @throws what the changes throw
  */
 export async function putMinions(
   { tables, within }: Group,
   tx: Tx,
-  puts: readonly MinionPut[],
+  changes: readonly MinionChange[],
 ): Promise<void> {
-  const keys = puts.map(({ record }) => minionCursor(record));
-  const masters = await tx.rows.getAll('masters', [...new Set(puts.map(({ record }) => record.master))]);
+  const records = changes.map((change) => (change.kind === 'minion.put' ? change.record : change));
+  const keys = records.map(minionCursor);
+  const masters = await tx.rows.getAll('masters', [...new Set(records.map(({ master }) => master))]);
   const minions = await tx.rows.getAll('minions', keys);
   const memberships = new Set([
-    ...puts.flatMap(({ record, byRule = [] }) => [...record.collections, ...byRule]),
-    ...[...minions.values()].flatMap((minion) => minion?.byRule ?? []),
+    ...records.flatMap(({ collections }) => collections),
+    ...changes.flatMap((change) => (change.kind === 'minion.put' && change.byRule) || []),
+    ...[...minions.values()].flatMap((minion) => minion?.collections ?? []),
   ]);
   const collections = await tx.rows.getAll('collections', [...memberships]);
   const notAccepted: Document = { _id: { $in: keys }, accepted: false };
@@ -56,7 +58,7 @@ export async function putMinions(
       if (!isNeedless) await tx.rows.set(table, key, change, where);
     },
   };
-  for (const put of puts) await applyMutation({ ...tx, rows }, put);
+  for (const change of changes) await applyMutation({ ...tx, rows }, change);
   const writes = documents.map((replacement) => ({
     replaceOne: { filter: { _id: replacement._id }, replacement, upsert: true },
   }));

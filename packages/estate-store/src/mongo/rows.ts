@@ -14,9 +14,10 @@ import type { Query, Range, Rows, Where } from '../records/rows.ts';
 import { readText } from '../records/text.ts';
 import type { ChangeKey } from '../records/traces.ts';
 import { minionCursor, readMinionCursor } from '../rules/page.ts';
+import { REVIEW_STEP } from '../rules/schema-number.ts';
 import type { Connection, HistoryDocument, Tables } from './connection.ts';
 import { fromPillar, toNumber, toPillar, toVersion } from './documents.ts';
-import { INDEX } from './schema.ts';
+import { INDEX, SCHEMA_VERSION } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
 
 /** Versions looked at for one page of pids: as many as each pillar has in that scope. */
@@ -262,6 +263,14 @@ export function createRows(tables: Tables, within: object) {
       const found = await tables.changes.find({ tick: { $gt: Long.fromNumber(since) } }, within).toArray();
       const keys = new Set(found.flatMap((change) => change.keys));
       return keys.size > max ? undefined : ([...keys] as ChangeKey[]);
+    },
+    async hasReviews() {
+      const raised = { _id: 'clock', schema_version: { $gte: SCHEMA_VERSION + REVIEW_STEP } } as const;
+      return (await tables.meta.findOne(raised, within)) !== null;
+    },
+    async switchReviews(isOn) {
+      const step = { $inc: { schema_version: isOn ? REVIEW_STEP : -REVIEW_STEP } };
+      await tables.meta.updateOne({ _id: 'clock' }, step, within);
     },
     async readHistoryFloor() {
       const found = (await tables.meta.findOne({ _id: 'history' }, within)) as HistoryDocument | null;

@@ -8,22 +8,25 @@ import { keepReason } from './former.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
 import type { Packed, Tx } from './tx.ts';
 
+type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
+/** Only the files of a repository make these. */
+type OfRepository =
+  | ('pillar.delete' | 'collection.delete' | 'minion.ruled')
+  | ('scope.requireUnchanged' | 'repository.applied');
+
 /** What an import may change. */
 export type ImportChange = Exclude<
-  Extract<
-    Mutation,
-    { kind: 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put` }
-  >,
-  { kind: 'token.put' }
+  Extract<Mutation, { kind: Additions | OfRepository }>,
+  { kind: 'token.put' | 'repository.put' }
 >;
 
 export type PackedChange = Packed<ImportChange>;
 
-export type MinionPut = Extract<PackedMutation, { kind: 'minion.put' }>;
+export type MinionChange = Extract<PackedMutation, { kind: 'minion.put' | 'minion.ruled' }>;
 
 /** A minion with a quota must count those before it, so it is put alone. */
-const isPlainMinionPut = (change: PackedMutation): change is MinionPut =>
-  change.kind === 'minion.put' && change.maxOfMaster === undefined;
+const isPlainMinionChange = (change: PackedMutation): change is MinionChange =>
+  change.kind === 'minion.ruled' || (change.kind === 'minion.put' && change.maxOfMaster === undefined);
 
 /** The staged changes of one import, as an adapter keeps them. */
 export type Staged = {
@@ -31,10 +34,10 @@ export type Staged = {
   count(): Await<number | undefined>;
   /** One of these keys, under which it brings a value in. */
   findKid(kids: readonly string[]): Await<string | undefined>;
-  /** All but those of pillars, in their order. */
+  /** All but the new and the changed pillars, in their order. */
   readOthers(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
   /** Has the effect of applying each, with fewer queries. */
-  putMinions?(tx: Tx, puts: readonly MinionPut[]): Promise<void>;
+  putMinions?(tx: Tx, changes: readonly MinionChange[]): Promise<void>;
   /** Creates and changes the pillars, many at a time. @throws what tells that a pillar is not as expected any more */
   movePillars(tx: Tx): Promise<void>;
   /** From then on there is no such import. */
@@ -52,7 +55,7 @@ export function packChanges(
   return changes.map((change) => packMutation(change, packValue) as PackedChange);
 }
 
-/** Applies the import. Pillars come last, after their targets. */
+/** Applies the import. New and changed pillars come last, after their targets. */
 export async function applyImport(
   transaction: Transaction,
   staged: Staged,
@@ -66,7 +69,7 @@ export async function applyImport(
   return await transaction.makeTick(batch, async (tx) => {
     try {
       for await (const changes of staged.readOthers()) {
-        const minions = changes.filter(isPlainMinionPut);
+        const minions = changes.filter(isPlainMinionChange);
         if (staged.putMinions && minions.length === changes.length) await staged.putMinions(tx, minions);
         else for (const change of changes) await applyMutation(tx, change);
       }

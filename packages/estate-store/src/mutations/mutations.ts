@@ -4,10 +4,11 @@ import { packFields } from '../records/text.ts';
 import { type CollectionMutation, collectionMutations } from './collections.ts';
 import { type FleetMutation, fleetMutations } from './fleet.ts';
 import { type PillarMutation, pillarMutations } from './pillars.ts';
+import { type ReviewMutation, reviewMutations } from './reviews.ts';
 import { type TaskMutation, taskMutations } from './tasks.ts';
 import type { Handlers, Packed, Tx } from './tx.ts';
 
-export type Mutation = PillarMutation | CollectionMutation | FleetMutation | TaskMutation;
+export type Mutation = PillarMutation | CollectionMutation | FleetMutation | TaskMutation | ReviewMutation;
 export type PackedMutation = Packed<Mutation>;
 
 const HANDLERS: Handlers<Mutation> = {
@@ -15,6 +16,7 @@ const HANDLERS: Handlers<Mutation> = {
   ...collectionMutations,
   ...fleetMutations,
   ...taskMutations,
+  ...reviewMutations,
 };
 
 /** @throws ColonnadeError what the mutation says of itself; what it has changed by then is for the caller to undo */

@@ -50,6 +50,9 @@ export function createRecordReads(read: Read) {
     listTasks: (filter: TaskFilter, ask: PageAsk) => page('tasks', filter, ask),
     getService: (id: string) => read((rows) => rows.get('services', id)),
     listServices: (ask: PageAsk) => page('services', {}, ask),
+    hasReviews: () => read((rows) => rows.hasReviews()),
+    getRepository: (id: string) => read((rows) => rows.get('repositories', id)),
+    listRepositories: () => read((rows) => rows.find('repositories')),
   };
 }
 

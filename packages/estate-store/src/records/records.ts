@@ -1,4 +1,4 @@
-import type { ScopedRole, SignInIdentity } from '@colonnade/contracts';
+import type { RepositoryScope, RepositoryTrust, ScopedRole, SignInIdentity } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { FormerRow, NoteRow } from './former.ts';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
@@ -134,6 +134,23 @@ export type ServiceRecord = {
   tick: number;
 };
 
+/** A folder in git whose files say what some scopes hold. */
+export type RepositoryRecord = {
+  id: string;
+  /** The user who owns the trees of collections that its files create. */
+  owner: string;
+  owns: readonly RepositoryScope[];
+  trusts: readonly RepositoryTrust[];
+  /** The tick at which it got the scopes that it has now. Files that were pulled earlier may lack some. */
+  ownsSince: number;
+  /** The last applied commit. The two ticks come with it. */
+  appliedCommit?: string;
+  /** The clock of the estate with which that commit was compared. */
+  comparedTick?: number;
+  appliedTick?: number;
+  tick: number;
+};
+
 /** What is kept alike: by a key, whole, with the tick of its last change. */
 export type Records = {
   collections: CollectionRecord;
@@ -144,6 +161,7 @@ export type Records = {
   tasks: TaskRecord;
   inventories: InventoryRecord;
   services: ServiceRecord;
+  repositories: RepositoryRecord;
   former: FormerRow;
   notes: NoteRow;
 };
@@ -245,6 +263,17 @@ const TABLES = {
     tick: 'number',
   },
   services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
+  repositories: {
+    id: 'text',
+    owner: 'text',
+    owns: 'plain',
+    trusts: 'plain',
+    ownsSince: 'number',
+    appliedCommit: 'text??',
+    comparedTick: 'number??',
+    appliedTick: 'number??',
+    tick: 'number',
+  },
   former: {
     id: 'text',
     was: 'text',

@@ -58,6 +58,10 @@ export type Rows = {
   readScopes(pillarenvs: readonly string[]): Await<Map<string, PillarRecord[]>>;
   /** What changed after a tick; `undefined`: more than `max` keys. */
   readChanges(since: number, max: number): Await<readonly ChangeKey[] | undefined>;
+  /** Whether reviews are enabled. The schema number says so: see `REVIEW_STEP`. */
+  hasReviews(): Await<boolean>;
+  /** Call it only to change that. */
+  switchReviews(isOn: boolean): Await<void>;
   readHistoryFloor(): Await<HistoryFloor>;
   raiseHistoryFloor(floor: HistoryFloor): Await<void>;
   /**

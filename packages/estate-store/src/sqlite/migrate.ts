@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { RECORD_TABLES } from '../records/records.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
+import { checkNotNewer } from '../rules/schema-number.ts';
 import type { Db } from './connection.ts';
 import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
 
@@ -77,20 +78,8 @@ export function readSchemaVersion(db: Db): number {
   if (!tables.some(({ name }) => name === 'meta')) throw notAnEstate();
   const row = db.get<{ schema_version: number }>('SELECT schema_version FROM meta WHERE id = 1');
   if (row === undefined) throw notAnEstate();
-  checkNotNewer(row.schema_version);
+  checkNotNewer(row.schema_version, SCHEMA_VERSION);
   return row.schema_version;
-}
-
-/**
- * The next schema may only add to this one, so that this program can run beside the next release.
- * @throws ColonnadeError `misconfigured` for a schema after the next
- */
-export function checkNotNewer(version: number): void {
-  if (version <= SCHEMA_VERSION + 1) return;
-  throw new ColonnadeError(
-    'misconfigured',
-    `the estate file has schema ${version}, this program knows up to ${SCHEMA_VERSION + 1}: run the newer program`,
-  );
 }
 
 function notAnEstate(): ColonnadeError {

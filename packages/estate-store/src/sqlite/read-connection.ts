@@ -2,9 +2,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Await } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 import { checkForward, type ReadClock } from '../rules/clock.ts';
+import { checkNotNewer } from '../rules/schema-number.ts';
 import { type Db, openConnection } from './connection.ts';
 import { toStoreError } from './errors.ts';
-import { checkNotNewer, readSchemaVersion } from './migrate.ts';
+import { readSchemaVersion } from './migrate.ts';
 import { createRows, type SqliteRows } from './rows.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
@@ -150,6 +151,6 @@ export function readClock(db: Db): ReadClock {
     'SELECT schema_version, incarnation, tick, changes_floor FROM meta',
   );
   if (row === undefined) throw new ColonnadeError('unavailable', 'the estate has no clock');
-  checkNotNewer(row.schema_version);
+  checkNotNewer(row.schema_version, SCHEMA_VERSION);
   return { incarnation: row.incarnation, tick: row.tick, changesFloor: row.changes_floor };
 }

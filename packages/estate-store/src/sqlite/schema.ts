@@ -298,6 +298,17 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   ) STRICT, WITHOUT ROWID`,
   notes:
     'CREATE TABLE notes (id TEXT NOT NULL PRIMARY KEY, reason TEXT NOT NULL, tick INTEGER NOT NULL) STRICT',
+  repositories: `CREATE TABLE repositories (
+    id TEXT NOT NULL PRIMARY KEY,
+    owner TEXT NOT NULL,
+    owns TEXT NOT NULL,
+    trusts TEXT NOT NULL,
+    owns_since INTEGER NOT NULL,
+    applied_commit TEXT,
+    compared_tick INTEGER,
+    applied_tick INTEGER,
+    tick INTEGER NOT NULL
+  ) STRICT`,
   // 1 for an outline that a user wrote: see hasWrittenOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (

@@ -8,6 +8,7 @@ import { openConnection } from '../connection.ts';
 import { fromPillar, type PillarDocument, type VersionDocument } from '../documents.ts';
 import { createTransaction } from '../make-tick.ts';
 import { migrate } from '../migrate.ts';
+import { createRows } from '../rows.ts';
 import { packStoredValue } from '../stored-value.ts';
 import type { Group } from '../transaction.ts';
 import { createWriteQueue, type WriteQueue } from '../write-queue.ts';
@@ -45,6 +46,11 @@ export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport>
   const { plan, confirmed } = await connection.use(() => makePlan(connection, place));
   checkPlan(plan, options);
   await connection.use(() => migrate(connection, { overForeignPillars: place.inPlace }));
+  if (await connection.use(() => createRows(connection.tables, connection.limit).hasReviews()))
+    throw new ColonnadeError(
+      'conflict',
+      'this estate has reviews, so only pillar-api may write to it; adopt with --from',
+    );
   const queue = createWriteQueue(connection, {
     changeTicksKept: CHANGE_TICKS_KEPT,
     writeTimeoutMs: WRITE_TIMEOUT_MS,

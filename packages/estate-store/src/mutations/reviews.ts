@@ -1,0 +1,50 @@
+import { isDeepStrictEqual } from 'node:util';
+import { ColonnadeError } from '@colonnade/contracts/basics';
+import type { RepositoryRecord } from '../records/records.ts';
+import { checkExpect } from '../rules/expect.ts';
+import type { Expect, Handlers } from './tx.ts';
+
+export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts'>;
+
+export type ReviewMutation =
+  /** Switching them off is refused (conflict) while there is a repository. */
+  | { kind: 'reviews.switch'; isOn: boolean }
+  /** What it has applied stays. Refused (conflict) while reviews are off. */
+  | { kind: 'repository.put'; expect: Expect; record: RepositoryDraft }
+  | { kind: 'repository.applied'; id: string; expect: number; commit: string; comparedTick: number }
+  | { kind: 'repository.delete'; id: string; expect: number | undefined };
+
+export const reviewMutations: Handlers<ReviewMutation> = {
+  /** @throws ColonnadeError conflict */
+  async 'reviews.switch'({ rows }, { isOn }) {
+    if (!isOn && (await rows.has('repositories', {})))
+      throw new ColonnadeError('conflict', 'there are repositories; delete them first');
+    if ((await rows.hasReviews()) !== isOn) await rows.switchReviews(isOn);
+  },
+
+  /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
+  async 'repository.put'({ rows, tick }, { expect, record }) {
+    if (!(await rows.hasReviews()))
+      throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
+    const found = await rows.get('repositories', record.id);
+    checkExpect('repository', found, expect);
+    const ownsSince = found && isDeepStrictEqual(keysOf(found), keysOf(record)) ? found.ownsSince : tick;
+    await rows.put('repositories', { ...found, ...record, ownsSince, tick });
+  },
+
+  /** @throws ColonnadeError not_found | precondition_failed */
+  async 'repository.applied'({ rows, tick }, { id, expect, commit: appliedCommit, comparedTick }) {
+    checkExpect('repository', await rows.getTick('repositories', id), expect);
+    await rows.set('repositories', id, { appliedCommit, comparedTick, appliedTick: tick, tick });
+  },
+
+  /** @throws ColonnadeError not_found | precondition_failed */
+  async 'repository.delete'({ rows }, { id, expect }) {
+    checkExpect('repository', await rows.getTick('repositories', id), expect);
+    await rows.delete('repositories', id);
+  },
+};
+
+function keysOf({ owns }: Pick<RepositoryRecord, 'owns'>): Set<string> {
+  return new Set(owns.map((scope) => `${scope.kind} ${'id' in scope ? scope.id : ''}`));
+}
