@@ -79,6 +79,9 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /audit': ['auditor', 'admin'],
   'GET /exposure': ['auditor', 'admin'],
   'POST /explain/preview': ROLES,
+  // The rights depend on the repository that the body names: test/review checks them.
+  'POST /estate-files/plan': ROLES,
+  'POST /estate-files/apply': ROLES,
 };
 
 const OPEN = ['GET /sign-in', 'POST /sign-in', 'POST /sign-in/device'];

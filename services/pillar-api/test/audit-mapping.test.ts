@@ -17,12 +17,17 @@ test('every route is a request for a resource, but for those that concern nobody
 });
 
 /** Questions with a body: they change nothing. */
-const QUESTIONS = ['POST /pillars/list', 'POST /pillars/search', 'POST /explain/preview'];
+const QUESTIONS = [
+  'POST /pillars/list',
+  'POST /pillars/search',
+  'POST /explain/preview',
+  'POST /estate-files/plan',
+];
 /** A subscriber reads its own inbox. */
 const PULLS = ['POST /events/next', 'POST /events/ack'];
 /** What reads, and shows a secret, a credential, who has one, or the whole estate. */
 const READS_WITH_FLOOR = [
-  ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /audit', 'GET /exposure'],
+  ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /estate-files', 'GET /audit', 'GET /exposure'],
   ...['GET /identity/pillars', 'GET /identity/minions/:id/pillars'],
 ];
 

@@ -112,10 +112,11 @@ describe('the document, served', () => {
     const { method } = step.operation;
     const { text, body } = step.example;
     if (text !== undefined) {
-      const type = { 'content-type': text.type };
-      const response = await stack.api.stream(method, urlOf(step), {
-        body: new Blob([text.body]).stream(),
-        headers: { ...headers, ...type },
+      const { api, secrets } = stack.stack;
+      const response = await fetch(new URL(urlOf(step), api.url), {
+        method,
+        body: text.body,
+        headers: { authorization: `Bearer ${secrets.adminToken}`, ...headers, 'content-type': text.type },
       });
       return { status: response.status, headers: response.headers, value: fromPlain(await response.json()) };
     }

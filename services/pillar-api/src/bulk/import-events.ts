@@ -5,6 +5,12 @@ import type { Planned } from './planned.ts';
 /** The most scopes in one event. Even with the longest names, they fit a hook's parameter. */
 const SCOPES_PER_EVENT = 150;
 
+const COUNTED = {
+  'pillar.create': 'created',
+  'pillar.update': 'updated',
+  'pillar.delete': 'deleted',
+} as const;
+
 /**
  * The events of an import: one for each record that is no pillar, and `estate.imported` for all pillars together, which
  * names the changed scopes in parts. A hundred thousand events of pillars would keep every reader busy for minutes. A
@@ -16,7 +22,7 @@ export function createImportEvents(importId: string): {
 } {
   const scopes = new Set<string>();
   const others: OutboxDraft[] = [];
-  const pillars = { created: 0n, updated: 0n };
+  const pillars = { created: 0n, updated: 0n, deleted: 0n };
   return {
     add({ change, scope, event }) {
       if (event !== undefined) others.push(event);
@@ -33,12 +39,14 @@ export function createImportEvents(importId: string): {
           return;
         case 'pillar.create':
         case 'pillar.update':
-          pillars[change.kind === 'pillar.create' ? 'created' : 'updated'] += 1n;
+        case 'pillar.delete':
+          pillars[COUNTED[change.kind]] += 1n;
           if (scope !== undefined) scopes.add(scope);
       }
     },
     drafts() {
       const all = [...scopes];
+      const { deleted, ...written } = pillars;
       const parts = Math.ceil(all.length / SCOPES_PER_EVENT);
       const told = Array.from({ length: parts }, (_, part) => {
         const some = all.slice(part * SCOPES_PER_EVENT, (part + 1) * SCOPES_PER_EVENT);
@@ -47,7 +55,7 @@ export function createImportEvents(importId: string): {
           part: BigInt(part + 1),
           parts: BigInt(parts),
           scopes: some,
-          pillars: { ...pillars },
+          pillars: deleted === 0n ? written : { ...pillars },
         });
       });
       return [...others, ...told];

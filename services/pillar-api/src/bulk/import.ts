@@ -1,28 +1,23 @@
-import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import type { Changed } from '@colonnade/audit';
-import { type BulkFormat, type Call, ColonnadeError, type ImportReport, LIMITS } from '@colonnade/contracts';
+import {
+  type BulkFormat,
+  type Call,
+  ColonnadeError,
+  type ImportReport,
+  zBulkRecord,
+} from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
-import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { noteChange } from '../estate/audit-changes.ts';
-import { withTrace } from '../estate/outbox-trace.ts';
-import { presentReason } from '../estate/reasons.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Events } from '../telemetry.ts';
-import { createImportEvents } from './import-events.ts';
 import { atLine, identityOf, planRecord } from './plan.ts';
 import { createLookup, type Planned, type Step } from './planned.ts';
 import { createWholeness, readRecords } from './read-records.ts';
-import { auditedChange, checkConfirmed, createReporting, type Reporting } from './report.ts';
-import { sealPlanned } from './seal-batch.ts';
+import { checkConfirmed, createReporting, type Reporting } from './report.ts';
+import { createStaging, forEachBatch } from './staging.ts';
 import { findTypeChanges, warningsOf } from './warnings.ts';
-
-const MIB = 1024 * 1024;
-/** Bytes of changes that are held before they are staged. */
-const STAGE_BYTES = 2 * MIB;
 
 export type ImportAsk = {
   stream: AsyncIterable<Uint8Array>;
@@ -66,42 +61,24 @@ export async function importEstate(
 ): Promise<ImportReport> {
   const { principal, dryRun } = ask;
   const { clock: compared } = await store.snapshot(NOTHING);
-  const id = randomUUID();
   const reporting = createReporting(ask.replaceSecrets);
-  const events = createImportEvents(id);
-  let changes = 0;
-  const audited: Changed[] = [];
-  const stage = async (steps: readonly Step[]) => {
-    const some = steps.filter(({ planned }) => planned.change !== undefined);
-    if (some.length === 0 || dryRun) return;
-    await sealPlanned(kms, principal, some, newCall);
-    const staged = some.map(({ planned }) => planned.change as ImportChange);
-    await store.stageImport(id, staged);
-    for (const { planned } of some) events.add(planned);
-    changes += staged.length;
-    audited.push(...some.map(({ planned }) => auditedChange(planned)));
-  };
+  const staging = createStaging({ store, kms, newCall }, principal);
   try {
     await forEachBatch(plan(store, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
       for (const { line, planned } of steps) reporting.add(line, planned);
       for (const { planned } of steps)
         if (planned.change) ask.onChange?.(withoutPlaintext(planned.change, planned));
       reporting.warn(await findTypeChanges(kms, steps, newCall()));
-      await stage(steps);
+      if (!dryRun) await staging.add(steps);
       // Yields, so that a closed connection is noticed.
       await setImmediate();
       ask.signal.throwIfAborted();
     });
     if (dryRun) return reporting.report({ dry_run: true, clock: compared.tick });
     checkConfirmed(ask.confirm, reporting);
-    if (changes === 0) return reporting.report({ dry_run: false, clock: compared.tick });
-    const batch = { changes, by: principal.sub, atMs: Date.now(), events: withTrace(events.drafts()) };
-    const { clock } = await store.applyImport(id, { ...batch, reason: presentReason() });
-    for (const change of audited) noteChange(change);
-    return reporting.report({ dry_run: false, clock: clock.tick });
+    return reporting.report({ dry_run: false, clock: (await staging.apply()) ?? compared.tick });
   } catch (thrown) {
-    // What cannot be dropped now is swept later.
-    if (!dryRun) await store.dropImport(id).catch(() => undefined);
+    if (!dryRun) await staging.drop();
     throw thrown;
   }
 }
@@ -128,7 +105,7 @@ async function* plan(
     refuse(line, thrown);
   };
   let line = 1;
-  for await (const read of readRecords(stream, format)) {
+  for await (const read of readRecords(stream, format, zBulkRecord)) {
     ({ line } = read);
     try {
       const record = 'fault' in read ? read.fault : read.record;
@@ -154,47 +131,6 @@ async function* plan(
   } catch (thrown) {
     settle(line, thrown);
   }
-}
-
-async function forEachBatch(
-  steps: AsyncIterable<Step>,
-  maxMib: number | undefined,
-  take: (steps: Step[]) => Promise<void>,
-): Promise<void> {
-  let batch: Step[] = [];
-  let bytes = 0;
-  let total = 0;
-  for await (const step of steps) {
-    const size = sizeOf(step.planned);
-    total += size;
-    if (maxMib !== undefined && total > maxMib * MIB) throw tooLarge(step.line, maxMib);
-    batch.push(step);
-    bytes += size;
-    if (batch.length < LIMITS.importStageRows && bytes < STAGE_BYTES) continue;
-    await take(batch);
-    batch = [];
-    bytes = 0;
-  }
-  if (batch.length > 0) await take(batch);
-}
-
-/** Bytes that a record adds to the transaction. */
-function sizeOf({ change }: Planned): number {
-  if (change === undefined) return 0;
-  return LIMITS.importChangeBytes + canonicalBytes(contentOf(change)).length;
-}
-
-/** The part of a change that can be large. */
-function contentOf(change: ImportChange): Value {
-  if (change.kind === 'pillar.create') return change.record.value;
-  if (change.kind === 'pillar.update') return change.value;
-  return change.kind === 'inventory.put' ? change.record.facts : null;
-}
-
-function tooLarge(line: number, maxMib: number): ColonnadeError {
-  const why = `the import is too large for one transaction of MongoDB: its changes pass ${maxMib} MiB in line ${line}`;
-  const fix = "split the file before that line, or raise MongoDB's cache and MONGODB_IMPORT_MAX_MIB";
-  return new ColonnadeError('too_large', `${why}. Nothing was imported: ${fix}`);
 }
 
 /** An import that got no new record for this many milliseconds has lost its process. */

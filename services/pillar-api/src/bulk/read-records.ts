@@ -7,7 +7,6 @@ import {
   decodeTree,
   LIMITS,
   quantity,
-  zBulkRecord,
 } from '@colonnade/contracts';
 import {
   asJson,
@@ -24,12 +23,16 @@ import {
   ValueError,
 } from '@colonnade/value';
 import { plainOf, showPath } from '@colonnade/value/outline';
+import type { z } from 'zod';
 
 /** What the reader found in one record, with the lines of the whole file. */
 export type Findings = Partial<Pick<Typed, 'respellings' | 'omissions'>>;
 
 /** A record, or what is wrong with it; `line` is where it begins, from 1. */
-export type ReadRecord = { line: number } & (({ record: BulkRecord } & Findings) | { fault: ColonnadeError });
+export type ReadRecord<R = BulkRecord> = { line: number } & (
+  | ({ record: R } & Findings)
+  | { fault: ColonnadeError }
+);
 
 /** Reading for so long without a break would keep others waiting. Milliseconds. */
 const TURN_MS = 10;
@@ -39,15 +42,16 @@ const TURN_MS = 10;
  * a list of records. What is wrong with one record is given in its place, and the next is read.
  * @throws ColonnadeError `too_large` | `bad_request` (not UTF-8): the rest cannot be read
  */
-export async function* readRecords(
+export async function* readRecords<R>(
   stream: AsyncIterable<Uint8Array>,
   format: BulkFormat,
-): AsyncGenerator<ReadRecord> {
+  schema: z.ZodType<R>,
+): AsyncGenerator<ReadRecord<R>> {
   let turnStartMs = performance.now();
   let count = 0;
   for await (const { text, line } of format === 'yaml' ? documentsOf(linesOf(stream)) : linesOf(stream)) {
     if (text.trim() === '') continue;
-    for (const read of readText(text, line, format)) {
+    for (const read of readText(text, line, format, schema)) {
       count += 1;
       if (count > LIMITS.importRecords) throw tooLarge(`it has more than ${LIMITS.importRecords} records`);
       yield read;
@@ -106,7 +110,12 @@ async function* documentsOf(lines: AsyncIterable<Piece>): AsyncGenerator<Piece> 
   yield { text: document.join('\n'), line: first };
 }
 
-function* readText(text: string, line: number, format: BulkFormat): Generator<ReadRecord> {
+function* readText<R>(
+  text: string,
+  line: number,
+  format: BulkFormat,
+  schema: z.ZodType<R>,
+): Generator<ReadRecord<R>> {
   let typed: Typed;
   try {
     const limits = { maxDepth: LIMITS.messageDepth, maxBytes: LIMITS.importRecordBytes };
@@ -134,7 +143,7 @@ function* readText(text: string, line: number, format: BulkFormat): Generator<Re
     typed.omissions?.filter((one) => fieldOf(one) === 'value' || fieldOf(one) === 'outline') ?? [],
   );
   for (const [index, one] of (isList ? tree : [tree]).entries()) {
-    const read = decodeRecord(one, line, format);
+    const read = decodeRecord(one, line, format, schema);
     yield 'fault' in read
       ? read
       : { ...read, respellings: respelled.get(index) ?? [], omissions: omitted.get(index) ?? [] };
@@ -155,9 +164,9 @@ function fromYaml(record: Value): Value {
   );
 }
 
-function decodeRecord(tree: Value, line: number, format: BulkFormat): ReadRecord {
+function decodeRecord<R>(tree: Value, line: number, format: BulkFormat, schema: z.ZodType<R>): ReadRecord<R> {
   try {
-    return { line, record: decodeTree(zBulkRecord, format === 'yaml' ? fromYaml(tree) : tree) };
+    return { line, record: decodeTree(schema, format === 'yaml' ? fromYaml(tree) : tree) };
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     const { message, field } = thrown;

@@ -74,7 +74,7 @@ function replace(value: Value, by: (part: Value) => Value | undefined): Value {
 }
 
 /** A JSON pointer does not tell list positions from keys, but the value does. */
-function stepsOf(pointer: string, whole: Value | undefined): Step[] {
+export function stepsOf(pointer: string, whole: Value | undefined): Step[] {
   let at = whole;
   const steps: Step[] = [];
   for (const part of pointer.split('/').slice(1)) {

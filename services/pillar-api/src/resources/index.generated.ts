@@ -4,6 +4,7 @@ import type { Parts } from './parts.ts';
 import { authorityRoutes } from './authorities.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
+import { estateFileRoutes } from './estate-files.ts';
 import { eventRoutes } from './events.ts';
 import { explainRoutes } from './explain.ts';
 import { exposureRoutes } from './exposure.ts';
@@ -19,6 +20,7 @@ import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
 import { referenceRoutes } from './references.ts';
 import { relocateRoutes } from './relocate.ts';
+import { repositoryRoutes } from './repositories.ts';
 import { revocationRoutes } from './revocations.ts';
 import { rotateRoutes } from './rotate.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
@@ -38,6 +40,7 @@ export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...authorityRoutes(parts),
   ...bulkRoutes(parts),
   ...collectionRoutes(parts),
+  ...estateFileRoutes(parts),
   ...eventRoutes(parts),
   ...explainRoutes(parts),
   ...exposureRoutes(parts),
@@ -54,6 +57,7 @@ export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...secrecyRoutes(parts),
   ...referenceRoutes(parts),
   ...relocateRoutes(parts),
+  ...repositoryRoutes(parts),
   ...revocationRoutes(parts),
   ...rotateRoutes(parts),
   ...scopeRestoreRoutes(parts),

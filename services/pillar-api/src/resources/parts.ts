@@ -25,7 +25,7 @@ export type Parts = SignInSetup & {
   kms: Kms;
   bus: Pick<
     Bus,
-    'request' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
+    'request' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds' | 'survey'
   >;
   /** Limits the events of each service. */
   eventRates: RateLimiter;

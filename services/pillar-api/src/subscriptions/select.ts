@@ -31,7 +31,7 @@ const zId = EVENT_DATA['minion.updated'].pick({ id: true }).partial();
 
 /** Events that change many pillars at once, each without an event of its own. A subscriber of pillars gets these too. */
 const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
-  'estate.imported': ['pillar.created', 'pillar.updated'],
+  'estate.imported': ['pillar.created', 'pillar.updated', 'pillar.deleted'],
   // Only if the collection enters or leaves the subscriber's scope.
   'collection.updated': ['pillar.created', 'pillar.deleted', 'pillar.moved'],
 };

@@ -11,6 +11,7 @@ import {
   type InventoryRecord,
   type MinionRecord,
   namedCollections,
+  type OutboxDraft,
 } from '@colonnade/estate-store';
 import { type Estate, everyRow } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
@@ -89,7 +90,12 @@ async function findChanges(store: Store): Promise<Change[]> {
 }
 
 async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling> {
-  const ruled = (await store.listCollections()).filter(({ rule }) => rule !== undefined);
+  return rulingOf(await store.listCollections());
+}
+
+/** @param collections in the order of their ids */
+export function rulingOf(collections: readonly CollectionRecord[]): Ruling {
+  const ruled = collections.filter(({ rule }) => rule !== undefined);
   return { rules: ruled.map(parseRule), mark: ruled.map(({ id, tick }) => `${id}@${tick}`).join() };
 }
 
@@ -102,7 +108,8 @@ function heldBy(candidate: Candidate, { rules }: Ruling): readonly string[] {
   return rules.filter(({ rule }) => ruleHolds(rule, candidate)).map(({ id }) => id);
 }
 
-function changeOf(
+/** The memberships by rule that a minion should have. Undefined: it has them. */
+export function changeOf(
   minion: MinionRecord,
   inventory: InventoryRecord | undefined,
   ruling: Ruling,
@@ -117,6 +124,11 @@ function changeOf(
   return { minion, facts, collections };
 }
 
+export function ruledEvent({ minion, facts, collections }: Change): OutboxDraft {
+  const now = { ...minion, collections: [...collections, ...namedCollections(minion)] };
+  return minionEvent('minion.updated', now, facts);
+}
+
 /** @returns false: one of them has changed since it was read */
 async function write(estate: Estate, changes: readonly Change[], by: string): Promise<boolean> {
   try {
@@ -125,10 +137,7 @@ async function write(estate: Estate, changes: readonly Change[], by: string): Pr
       mutations: changes.map(({ minion: { master, id, tick: expect }, collections }) => {
         return { kind: 'minion.ruled', master, id, expect, collections };
       }),
-      events: changes.map(({ minion, facts, collections }) => {
-        const now = { ...minion, collections: [...collections, ...namedCollections(minion)] };
-        return minionEvent('minion.updated', now, facts);
-      }),
+      events: changes.map(ruledEvent),
     });
     return true;
   } catch (thrown) {

@@ -82,7 +82,11 @@ export async function sealFields(
 }
 
 /** A recipe with an unknown CA would fail the merges of all its minions. @throws ColonnadeError `unprocessable` */
-async function requireAuthorities(kms: Pick<Kms, 'listAuthorities'>, names: readonly string[], call: Call) {
+export async function requireAuthorities(
+  kms: Pick<Kms, 'listAuthorities'>,
+  names: readonly string[],
+  call: Call,
+) {
   const known = names.length === 0 ? [] : (await kms.listAuthorities(call)).map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return;

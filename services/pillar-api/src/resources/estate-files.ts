@@ -1,0 +1,99 @@
+import { Readable } from 'node:stream';
+import {
+  AUDIT_COMMIT,
+  AUDIT_DIGEST,
+  AUDIT_REPOSITORY,
+  BULK_MEDIA_TYPES,
+  type Call,
+  ColonnadeError,
+  restartCall,
+} from '@colonnade/contracts';
+import type { RepositoryRecord } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import { annotate } from '../estate/reasons.ts';
+import type { Route } from '../http/route.ts';
+import { implementStreamed } from '../http/streamed-route.ts';
+import { settleAll } from '../minions/membership/settle.ts';
+import { applyFiles } from '../review/apply.ts';
+import { type PlanParts, planFiles } from '../review/plan.ts';
+import { pullFiles } from '../review/pull.ts';
+import { openFiles } from '../review/read-files.ts';
+import { asApplier, asPlanner, requireReading } from '../review/rights.ts';
+import { createTurns } from '../review/turns.ts';
+import type { Parts } from './parts.ts';
+
+type Body = { stream: Readable; left: AbortSignal } | undefined;
+
+/** The estate as files in git: pull, plan and apply. */
+export function estateFileRoutes(parts: Parts): readonly Route[] {
+  const { estate, kms, schemas, subscriptions, references, config, generator } = parts;
+  const inTurn = createTurns();
+  // A plan outlasts the budget of a request, so each call to another service gets its own.
+  const planParts = (call: Call): PlanParts => {
+    const newCall = () => restartCall(config.requestBudgetMs, call);
+    return { store: estate.store, kms, schemas, subscriptions, references, newCall };
+  };
+
+  /** Only a caller with the right learns that a repository is missing. */
+  async function admit<T>(id: string | undefined, check: (found: RepositoryRecord | undefined) => T) {
+    const repository = id === undefined ? undefined : await estate.store.getRepository(id);
+    const checked = check(repository);
+    if (id === undefined) return { repository, checked };
+    annotate({ [AUDIT_REPOSITORY]: id });
+    if (repository === undefined) throw new ColonnadeError('not_found', `there is no repository ${id}`);
+    return { repository, checked };
+  }
+
+  async function receive(body: Body, caller: Principal, actAs: typeof asPlanner) {
+    if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
+    // Not destroyed when the rest is not read: the answer goes over the same connection.
+    const { head, readRest } = await openFiles(body.stream.iterator({ destroyOnReturn: false }));
+    const { repository, checked: principal } = await admit(head.repository, (found) => actAs(caller, found));
+    if (head.commit !== undefined) annotate({ [AUDIT_COMMIT]: head.commit });
+    return { readRest, ask: { head, repository, principal, signal: body.left } };
+  }
+
+  return [
+    implementStreamed('GET /estate-files', async ({ principal, query }) => {
+      const { repository } = await admit(query.repository, (found) => requireReading(principal, found));
+      const seen = query.seen === undefined ? undefined : Number(query.seen);
+      const lines = await inTurn(() => pullFiles(estate.store, repository, seen));
+      return {
+        mediaType: `${BULK_MEDIA_TYPES.json}; charset=utf-8`,
+        stream: Readable.from(lines, { objectMode: false }),
+      };
+    }),
+    implementStreamed('POST /estate-files/plan', async ({ principal, body, call }) => {
+      const { readRest, ask } = await receive(body, principal, asPlanner);
+      const { report } = await inTurn(async () =>
+        planFiles(planParts(call), { ...ask, records: await readRest() }),
+      );
+      annotate({ [AUDIT_DIGEST]: report.digest });
+      return { body: report };
+    }),
+    implementStreamed('POST /estate-files/apply', async ({ principal, query: { confirm }, body, call }) => {
+      const { readRest, ask } = await receive(body, principal, asApplier);
+      const {
+        repository,
+        head: { commit },
+      } = ask;
+      if (repository === undefined || commit === undefined)
+        throw new ColonnadeError('unprocessable', 'the head of an apply needs a repository and a commit');
+      const maxMib = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib : undefined;
+      const { report, changesRules } = await inTurn(async () =>
+        applyFiles(planParts(call), {
+          ...ask,
+          records: await readRest(),
+          repository,
+          commit,
+          confirm,
+          maxMib,
+        }),
+      );
+      generator.ask();
+      // A minion may have registered under the old rules meanwhile.
+      if (changesRules) await settleAll(estate, principal.sub);
+      return { body: report };
+    }),
+  ];
+}

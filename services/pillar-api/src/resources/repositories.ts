@@ -1,0 +1,115 @@
+import { ColonnadeError, quantity, type zRepositoryView } from '@colonnade/contracts';
+import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
+import type { z } from 'zod';
+import { etagOf } from '../http/etag.ts';
+import { cutPage } from '../http/pages.ts';
+import { recordsOf } from '../http/records.ts';
+import { implement, type Route } from '../http/route.ts';
+import { refuseOverlap } from '../review/ownership.ts';
+import { requireReading } from '../review/rights.ts';
+import type { Parts } from './parts.ts';
+
+/** The services that open the store. */
+const OF_THE_STORE = ['pillar-api', 'pillar-merger'];
+
+/** The switch for reviews, and the repositories whose files own scopes. */
+export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
+  const repositories = recordsOf(estate, {
+    what: 'repository',
+    find: ({ id }: { id: string }) => estate.store.getRepository(id),
+    view: viewRepository,
+  });
+  const check = async (record: RepositoryDraft) => {
+    if (new Set(record.trusts.map(({ ci }) => ci)).size < record.trusts.length)
+      throw new ColonnadeError('unprocessable', 'trusts: a CI rule is named twice', { field: 'trusts' });
+    refuseOverlap(record, await estate.store.listRepositories(), await estate.store.listCollections());
+  };
+  return [
+    implement('GET /review', async () => ({ body: { enabled: await estate.store.hasReviews() } })),
+    implement('PUT /review', async ({ principal, body: { enabled } }) => {
+      if (enabled === (await estate.store.hasReviews())) return { body: { enabled } };
+      if (enabled) await requireUpgraded(bus);
+      await estate.write({
+        by: principal.sub,
+        mutations: [{ kind: 'reviews.switch', isOn: enabled }],
+        events: [],
+      });
+      return { body: { enabled } };
+    }),
+    implement('POST /repositories', async ({ principal, body: { id, owns, trusts = [] } }) => {
+      const record = { id, owner: principal.sub, owns, trusts };
+      await check(record);
+      const mutations = [{ kind: 'repository.put', expect: 'absent', record }] as const;
+      const { clock } = await estate.write({ by: principal.sub, mutations, events: [] });
+      return {
+        body: viewRepository({ ...record, tick: clock.tick }, clock.incarnation),
+        location: `/repositories/${id}`,
+      };
+    }),
+    implement(
+      'GET /repositories',
+      repositories.list(async (page) => cutPage(await estate.store.listRepositories(), page, ({ id }) => id)),
+    ),
+    implement('GET /repositories/:id', async (input) => {
+      requireReading(input.principal, await estate.store.getRepository(input.params.id));
+      return await repositories.get(input);
+    }),
+    implement(
+      'PUT /repositories/:id',
+      repositories.change(async ({ tick: expect, ...before }, { body }) => {
+        const record = {
+          id: before.id,
+          owner: before.owner,
+          owns: body.owns,
+          trusts: body.trusts ?? before.trusts,
+        };
+        await check(record);
+        return {
+          record: { ...before, ...record },
+          mutations: [{ kind: 'repository.put', expect, record }],
+          events: [],
+        };
+      }),
+    ),
+    implement(
+      'DELETE /repositories/:id',
+      repositories.remove(async ({ id, tick: expect }) => ({
+        mutations: [{ kind: 'repository.delete', id, expect }],
+        events: [],
+      })),
+    ),
+  ];
+}
+
+/** An earlier process would stop serving at once. @throws ColonnadeError `conflict` | `bus_unavailable` */
+async function requireUpgraded(bus: Parts['bus']): Promise<void> {
+  const { services } = await bus.survey();
+  const earlier = services.filter(({ name, knowsReviews }) => OF_THE_STORE.includes(name) && !knowsReviews);
+  if (earlier.length === 0) return;
+  const names = [...new Set(earlier.map(({ name }) => name))].join(' and ');
+  const why = `${quantity(earlier.length, 'process', 'processes')} of an earlier release would refuse the estate: ${names}`;
+  throw new ColonnadeError('conflict', `${why}. Upgrade all services first`);
+}
+
+function viewRepository(
+  {
+    id,
+    owner,
+    owns,
+    trusts,
+    appliedCommit: commit,
+    appliedTick: clock = 0,
+    tick,
+  }: Omit<RepositoryRecord, 'ownsSince'>,
+  incarnation: string,
+): z.output<typeof zRepositoryView> {
+  return {
+    id,
+    owner,
+    owns: [...owns],
+    trusts: [...trusts],
+    applied: commit === undefined ? null : { commit, clock },
+    clock: tick,
+    etag: etagOf(id, incarnation, tick),
+  };
+}

@@ -1,0 +1,100 @@
+import { AUDIT_DIGEST, ColonnadeError, collectionEnv, type ErrorCode, type Plan } from '@colonnade/contracts';
+import type { ImportChange, RepositoryRecord } from '@colonnade/estate-store';
+import { createStaging, forEachBatch } from '../bulk/staging.ts';
+import { annotate } from '../estate/reasons.ts';
+import type { OwnedEstate } from './owned-estate.ts';
+import { type FilesPlan, type PlanAsk, type PlanParts, planFiles } from './plan.ts';
+
+type ApplyAsk = Omit<PlanAsk, 'repository'> & {
+  repository: RepositoryRecord;
+  commit: string;
+  confirm: string | undefined;
+  /** What one transaction of the store takes, MiB. Undefined: any size. */
+  maxMib: number | undefined;
+};
+
+const TRIES = 3;
+
+/** The store says these when somebody wrote between the plan and the switch. */
+const RACED: readonly ErrorCode[] = ['precondition_failed', 'not_found', 'conflict'];
+
+const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = {
+  invalid: 'unprocessable',
+  forbidden: 'forbidden',
+  stale: 'precondition_failed',
+  drift: 'conflict',
+  deletions: 'unprocessable',
+  generated: 'unprocessable',
+  broken: 'unprocessable',
+};
+
+/**
+ * Plans, and makes the changes and the commit count in one transaction. If the estate changes in between, it plans again.
+ * @throws ColonnadeError for the plan's first problem; `precondition_failed` if it is not the confirmed plan
+ */
+export async function applyFiles(
+  parts: PlanParts,
+  ask: ApplyAsk,
+): Promise<Pick<FilesPlan, 'report' | 'changesRules'>> {
+  for (let tried = 1; ; tried += 1) {
+    const plan = await planFiles(parts, ask);
+    annotate({ [AUDIT_DIGEST]: plan.report.digest });
+    checkPlan(plan.report, ask.confirm);
+    if (plan.steps.length === 0 && ask.commit === ask.repository.appliedCommit) return plan;
+    try {
+      return { ...plan, report: { ...plan.report, clock: await write(parts, plan, ask) } };
+    } catch (thrown) {
+      if (!(thrown instanceof ColonnadeError) || !RACED.includes(thrown.code)) throw thrown;
+      // The caller's rights and the files' ancestry were checked for the repository as it was.
+      if ((await parts.store.getRepository(ask.repository.id))?.tick !== ask.repository.tick)
+        throw refuse('precondition_failed', 'the repository has changed meanwhile, perhaps by another apply');
+      if (tried === TRIES)
+        throw refuse('precondition_failed', `the estate kept changing (${thrown.message})`);
+    }
+  }
+}
+
+function checkPlan({ problems: [first], digest }: Plan, confirm: string | undefined): void {
+  if (first !== undefined) throw refuse(REFUSALS[first.code], first.detail);
+  if (confirm !== undefined && confirm !== digest)
+    throw refuse('precondition_failed', 'the files or the estate have changed since the confirmed plan');
+}
+
+function refuse(code: ErrorCode, why: string): ColonnadeError {
+  return new ColonnadeError(code, `${why}; nothing was applied`);
+}
+
+/** @returns the clock after the write */
+async function write(parts: PlanParts, { estate, steps }: FilesPlan, ask: ApplyAsk): Promise<number> {
+  const { repository, commit, signal } = ask;
+  const comparedTick = estate.clock.tick;
+  const staging = createStaging(parts, ask.principal);
+  try {
+    const applied = {
+      kind: 'repository.applied',
+      id: repository.id,
+      expect: repository.tick,
+      commit,
+      comparedTick,
+    } as const;
+    await staging.addQuiet([applied, ...(steps.length === 0 ? [] : unchangedScopes(estate))]);
+    await forEachBatch(steps, ask.maxMib, async (some) => {
+      await staging.add(some);
+      signal.throwIfAborted();
+    });
+    return (await staging.apply()) ?? comparedTick;
+  } catch (thrown) {
+    await staging.drop();
+    throw thrown;
+  }
+}
+
+/** The effects of the plan depend on the scopes that minions share. */
+function unchangedScopes({ clock, masters, collections }: OwnedEstate): ImportChange[] {
+  const scopes = new Set([
+    'base',
+    ...[...masters.values()].flatMap(({ envs }) => envs),
+    ...[...collections.values()].map(({ id, owner }) => collectionEnv(id, owner)),
+  ]);
+  return [...scopes].map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }));
+}

@@ -1,0 +1,144 @@
+import { LIMITS } from '@colonnade/contracts';
+import type { CollectionRecord, EstateStore } from '@colonnade/estate-store';
+import { objectOf, parseValue, type Value } from '@colonnade/value';
+import { planCollection } from '../bulk/plan-fleet.ts';
+import { may, PLANNED } from '../bulk/planned.ts';
+import { everyRow } from '../estate/estate.ts';
+import { collectionEvent } from '../estate/estate-events.ts';
+import { ruleText } from '../minions/membership/rule.ts';
+import { keyOf } from '../minions/reach.ts';
+import { attempt, type Comparison, invalid, notOwned } from './comparison.ts';
+import type { FileOf } from './file-form.ts';
+import { branchOf, namedIn, ownsAll, type Parents, parentsOf } from './ownership.ts';
+import type { Lined } from './read-files.ts';
+
+type File = FileOf<'collection'>;
+/** The collections of others, and those of the files. */
+export type Tree = ReadonlyMap<string, CollectionRecord>;
+
+/**
+ * Plans new and changed collections, parents first.
+ * @param owner of new trees
+ * @returns the collections after the apply
+ */
+export async function compareCollections(
+  comparison: Comparison,
+  files: readonly Lined<File>[],
+  owner: string,
+): Promise<Tree> {
+  const { estate } = comparison;
+  const tree = new Map([...estate.collections].filter(([id]) => !estate.isOwned({ kind: 'collection', id })));
+  const parents = parentsOf(tree.values());
+  for (const { record } of files) parents.set(record.id, record.parent);
+  const levels = new Map(files.map(({ record }) => [record.id, branchOf(parents, record.id).length]));
+  const levelOf = ({ record }: Lined<File>) => levels.get(record.id) ?? 0;
+  for (const { line, record } of files.toSorted((a, b) => levelOf(a) - levelOf(b))) {
+    const scope = { kind: 'collection', id: record.id } as const;
+    const found = estate.collections.get(record.id);
+    const next = recordOf(record, found?.owner ?? tree.get(record.parent ?? '')?.owner ?? owner);
+    // Also a refused one exists for the later records, so that one fault gives one problem.
+    if (found === undefined || estate.isOwned(scope)) tree.set(record.id, next);
+    await attempt(comparison, { line, scope }, async () => {
+      checkPlace(parents, next);
+      checkOwned(comparison, found, next, branchOf(parents, record.id));
+      if (found !== undefined && next.owner !== (tree.get(record.parent ?? '')?.owner ?? next.owner))
+        throw invalid('parent: a collection cannot move into the tree of another owner');
+      const { id, name, parent: parent_id, rule = null } = record;
+      const asked = { kind: 'collection', id, name, parent_id, owner: next.owner, rule } as const;
+      const planned = await planCollection(comparison.planning, asked);
+      if (planned.change !== undefined)
+        comparison.differences.push({
+          scope,
+          line,
+          planned,
+          before: found && formOf(found),
+          after: formOf(next),
+        });
+    });
+    comparison.planning.lookup.note({ kind: 'collection.put', expect: undefined, record: next });
+  }
+  return tree;
+}
+
+function recordOf({ id, name, parent, rule }: File, owner: string): CollectionRecord {
+  const ruled = rule === undefined ? {} : { rule: ruleText(rule) };
+  return { id, name, parentId: parent, owner, tick: PLANNED, ...ruled };
+}
+
+function formOf({ name, parentId, rule }: CollectionRecord): Value {
+  const fields = { name, parent: parentId, rule: rule === undefined ? undefined : parseValue(rule) };
+  return objectOf(Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined));
+}
+
+function checkPlace(parents: Parents, { id, parentId }: CollectionRecord): void {
+  if (parentId !== undefined && !parents.has(parentId))
+    throw invalid(`parent: no file has the collection ${parentId}`);
+  const branch = branchOf(parents, id);
+  if (new Set(branch).size < branch.length) throw invalid('parent: the parents form a circle');
+  if (branch.length > LIMITS.collectionDepth)
+    throw invalid(`parent: a tree has at most ${LIMITS.collectionDepth} levels`);
+}
+
+/** A foreign parent would give its secrets to the members, and a rule can choose any minion. */
+function checkOwned(
+  { estate }: Comparison,
+  found: CollectionRecord | undefined,
+  next: CollectionRecord,
+  [id = '', ...above]: readonly string[],
+): void {
+  if (ownsAll(estate.owns)) return;
+  if (found !== undefined && !estate.isOwned({ kind: 'collection', id })) throw notOwned();
+  const tops = namedIn(estate.owns, 'collection');
+  const isBelowTop = above.some((one) => tops.includes(one));
+  if (!isBelowTop && !tops.includes(id)) throw notOwned();
+  if (!isBelowTop && next.parentId !== found?.parentId)
+    throw needsAll('parent: a move of its top collection');
+  if (next.rule !== found?.rule) throw needsAll('rule: a change of a rule');
+}
+
+export function needsAll(what: string): Error {
+  return invalid(`${what} needs a repository that owns the whole estate (--all)`);
+}
+
+/** Plans the deletion of the owned collections that no file has, children first. */
+export async function deleteCollections(
+  comparison: Comparison,
+  store: Pick<EstateStore, 'listMinions'>,
+  tree: Tree,
+): Promise<void> {
+  const { estate, planning } = comparison;
+  const parents = parentsOf(estate.collections.values());
+  const levelOf = ({ id }: CollectionRecord) => branchOf(parents, id).length;
+  const gone = [...estate.collections.values()].filter(({ id }) => !tree.has(id));
+  for (const found of gone.sort((a, b) => levelOf(b) - levelOf(a))) {
+    const { id, tick } = found;
+    const scope = { kind: 'collection', id } as const;
+    await attempt(comparison, { scope }, async () => {
+      may(planning.principal, 'collection:write');
+      if (!ownsAll(estate.owns)) await checkUnused(comparison, store, found);
+      const change = { kind: 'collection.delete', id, expect: tick } as const;
+      const event = collectionEvent('collection.deleted', found);
+      const planned = { kind: 'collection', key: id, change, event } as const;
+      comparison.differences.push({
+        scope,
+        line: undefined,
+        planned,
+        before: formOf(found),
+        after: undefined,
+      });
+    });
+  }
+}
+
+async function checkUnused(
+  { estate }: Comparison,
+  store: Pick<EstateStore, 'listMinions'>,
+  { id, rule }: CollectionRecord,
+): Promise<void> {
+  if (rule !== undefined) throw needsAll('it has no file, but the deletion of a rule');
+  for await (const minion of everyRow((page) => store.listMinions({ collections: [id] }, page)))
+    if (!estate.minions.has(keyOf(minion)))
+      throw invalid(
+        `it has no file, but a member of which the repository has no file either: ${keyOf(minion)}`,
+      );
+}

@@ -1,0 +1,43 @@
+import { type FileRecord, type FileScope, readOutline } from '@colonnade/contracts';
+import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
+import type { Value } from '@colonnade/value';
+import { mapMarkers, markerOf, outlineOf, withoutState } from '@colonnade/value/outline';
+import { readRule } from '../minions/membership/rule.ts';
+
+// What files say of a record. A rotation or a rewrap changes nothing of it.
+
+export type PillarForm = { form: Value; hidden: boolean };
+export type FileOf<K extends FileRecord['kind']> = Extract<FileRecord, { kind: K }>;
+
+const STORED_SECRET = markerOf('!secret', null);
+
+/** In a list, the position does not tell which secret is meant, so the id stays. */
+export function pillarForm({ value, isSecret }: Pick<PillarRecord, 'value' | 'isSecret'>): PillarForm {
+  const outline = readOutline(value);
+  if (outline === undefined) return { form: isSecret ? STORED_SECRET : outlineOf(value), hidden: false };
+  const form = mapMarkers(withoutState(outline.value), ({ tag, marker, path }) =>
+    tag === '!sealed' && !isInList(path) ? STORED_SECRET : marker,
+  );
+  return { form, hidden: outline.hidden };
+}
+
+export function isInList(path: readonly (string | number)[]): boolean {
+  return path.some((step) => typeof step === 'number');
+}
+
+export function collectionFile({ id, name, parentId, rule }: CollectionRecord): FileOf<'collection'> {
+  return {
+    kind: 'collection',
+    id,
+    name,
+    parent: parentId,
+    rule: rule === undefined ? undefined : readRule(rule),
+  };
+}
+
+/** The fields by which an import names the target of a pillar. */
+export function targetOfScope(scope: FileScope) {
+  if (scope.kind === 'env') return { tgt_type: 'root', env: scope.id } as const;
+  if (scope.kind === 'collection') return { tgt_type: 'collection', collection_id: scope.id } as const;
+  return { tgt_type: 'minion', master: scope.master, minion_id: scope.id } as const;
+}

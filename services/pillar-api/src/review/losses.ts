@@ -1,0 +1,69 @@
+import { DEFAULT_MAX_DELETIONS, type FilesHead, nameScope, quantity } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import type { Value, ValueObject } from '@colonnade/value';
+import { markersIn, recipeOf, writePath, writeReference } from '@colonnade/value/outline';
+import { isOtherCertificate } from '../secrets/outlines/made.ts';
+import type { Comparison, Difference } from './comparison.ts';
+import { placeOf } from './owned-estate.ts';
+
+// What an apply must not lose unless people have seen it. A change of estate.yaml is reviewed too.
+
+export function checkDeletions({ differences, problems }: Comparison, head: FilesHead): void {
+  const most = head.max_deletions ?? DEFAULT_MAX_DELETIONS;
+  const count = differences.reduce((sum, one) => sum + deletionsOf(one), 0);
+  if (count <= most) return;
+  const detail = `the plan has ${quantity(count, 'deletion')}, and max_deletions is ${most}; if they are meant, raise it in estate.yaml`;
+  problems.push({ code: 'deletions', detail });
+}
+
+function deletionsOf({ planned, before, after }: Difference): number {
+  if (planned.kind !== 'minion') return after === undefined ? 1 : 0;
+  return ((before ?? []) as string[]).filter((id) => !(after as string[]).includes(id)).length;
+}
+
+/** A rename in git looks harmless, but gives every minion a new password. */
+export function checkGenerated({ differences, problems, notes }: Comparison, head: FilesHead): void {
+  const unused = new Set(head.drop_generated);
+  for (const { scope, pillar, line, before = null, after = null } of differences) {
+    if (pillar === undefined) continue;
+    const recipes = new Map(
+      markersIn(after).flatMap(({ tag, path, marker }) =>
+        tag === '!generate' ? [[writePath(path), marker]] : [],
+      ),
+    );
+    for (const { tag, path, marker } of markersIn(before)) {
+      const next = recipes.get(writePath(path));
+      if (tag !== '!generate' || (next !== undefined && keepsValue(marker, next))) continue;
+      const named = writeReference(pillar.name, path);
+      unused.delete(named);
+      if (head.drop_generated?.includes(named)) continue;
+      const fate = next === undefined ? 'dropped' : 'made anew';
+      const detail = `${nameScope(scope)}: the generated value ${named} would be ${fate}; if that is meant, list its path under drop_generated in estate.yaml`;
+      problems.push({ code: 'generated', line, detail });
+    }
+  }
+  for (const path of unused)
+    notes.push(`drop_generated lists ${path}, which this plan keeps. Remove it from estate.yaml.`);
+}
+
+/** An apply passes over hidden pillars that no file names, so only a pull makes their secrets known. */
+export async function checkUnseenSecrets(
+  store: Pick<EstateStore, 'getVersionBefore'>,
+  { estate, differences, problems }: Comparison,
+  { seen }: FilesHead,
+): Promise<void> {
+  const countStored = (form: Value = null) =>
+    markersIn(form).filter(({ tag }) => tag === '!secret' || tag === '!sealed').length;
+  for (const { scope, pillar, line, hidden, before, after } of differences) {
+    if (pillar === undefined || !hidden?.[0] || countStored(after) >= countStored(before)) continue;
+    const found = estate.pillars.get(placeOf(scope, pillar.name))?.pillar;
+    if (found === undefined || (await store.getVersionBefore(found.pid, seen + 1)) !== undefined) continue;
+    const detail = `${nameScope(scope)}: the hidden pillar ${writeReference(pillar.name)} has a secret that no pull has seen`;
+    problems.push({ code: 'drift', line, detail });
+  }
+}
+
+function keepsValue(before: ValueObject, after: ValueObject): boolean {
+  const [left, right] = [recipeOf(before), recipeOf(after)];
+  return left.type === right.type && left.per === right.per && !isOtherCertificate(before, after);
+}

@@ -1,0 +1,107 @@
+import {
+  ColonnadeError,
+  collectionEnv,
+  type FileScope,
+  LIMITS,
+  minionEnv,
+  nameScope,
+  parseEnv,
+  type RepositoryScope,
+  ROOT_TGT_ID,
+  readOutline,
+} from '@colonnade/contracts';
+import type {
+  Clock,
+  CollectionRecord,
+  EstateStore,
+  EstateView,
+  MasterRecord,
+  MinionRecord,
+  PillarRecord,
+} from '@colonnade/estate-store';
+import { inPieces } from '../effects/pieces.ts';
+import { keyOf } from '../minions/reach.ts';
+import { createOwnership, namedIn, ownsAll } from './ownership.ts';
+
+/** What the files of a repository stand for, at one moment. */
+export type OwnedEstate = {
+  clock: Clock;
+  owns: readonly RepositoryScope[];
+  isOwned(scope: FileScope): boolean;
+  /** All of them, also those of others, in the order of their ids. */
+  collections: ReadonlyMap<string, CollectionRecord>;
+  masters: ReadonlyMap<string, MasterRecord>;
+  /** By `master/id`. */
+  minions: ReadonlyMap<string, MinionRecord>;
+  /** By `placeOf`. Minions' own generated values are left out. */
+  pillars: ReadonlyMap<string, { scope: FileScope; pillar: PillarRecord }>;
+};
+
+export function placeOf(scope: FileScope, name: string): string {
+  return `${nameScope(scope)}\n${name}`;
+}
+
+/** @throws ColonnadeError `too_large` | `unavailable` */
+export async function readOwnedEstate(
+  store: Pick<EstateStore, 'openView'>,
+  owns: readonly RepositoryScope[],
+): Promise<OwnedEstate> {
+  await using view = await store.openView();
+  const byId = <R extends { id: string }>(pages: (readonly R[])[]) =>
+    new Map(pages.flat().map((record) => [record.id, record]));
+  const collections = byId(await Array.fromAsync(view.pages('collections')));
+  const masters = byId(await Array.fromAsync(view.pages('masters')));
+  const isOwned = createOwnership(owns, collections.values());
+  const minions = new Map<string, MinionRecord>();
+  if (ownsAll(owns) || namedIn(owns, 'master').length > 0)
+    for await (const page of view.pages('minions'))
+      for (const minion of page) if (isOwned(scopeOfMinion(minion))) minions.set(keyOf(minion), minion);
+  const estate = { clock: view.clock, owns, isOwned, collections, masters, minions };
+  return { ...estate, pillars: await readPillars(view, estate) };
+}
+
+export function scopeOfMinion({ master, id }: Pick<MinionRecord, 'master' | 'id'>): FileScope {
+  return { kind: 'minion', master, id };
+}
+
+type Fleet = Omit<OwnedEstate, 'pillars'>;
+
+async function readPillars(view: EstateView, fleet: Fleet): Promise<OwnedEstate['pillars']> {
+  const pillars = new Map<string, { scope: FileScope; pillar: PillarRecord }>();
+  for await (const page of ownsAll(fleet.owns) ? view.pages('pillars') : pickOwned(view, fleet)) {
+    for (const pillar of page) {
+      const scope = scopeOfPillar(pillar, fleet);
+      if (scope !== undefined && readOutline(pillar.value)?.generated !== true)
+        pillars.set(placeOf(scope, pillar.name), { scope, pillar });
+    }
+    if (pillars.size > LIMITS.importRecords) throw tooManyRecords();
+  }
+  return pillars;
+}
+
+async function* pickOwned(view: EstateView, { owns, isOwned, collections, minions }: Fleet) {
+  const scopes = [
+    ...namedIn(owns, 'env'),
+    ...[...collections.values()]
+      .filter(({ id }) => isOwned({ kind: 'collection', id }))
+      .map(({ id, owner }) => collectionEnv(id, owner)),
+    ...[...minions.values()].map(({ id, master }) => minionEnv(id, master)),
+  ];
+  for await (const pillarenv of inPieces(scopes)) yield await view.pickPillars({ pillarenv });
+}
+
+/** Undefined: no file can hold it. It belongs to a task, or was adopted into a scope that reaches nobody. */
+function scopeOfPillar({ tgtType, tgtId, pillarenv }: PillarRecord, fleet: Fleet): FileScope | undefined {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'plain' && tgtType === 'root' && tgtId === ROOT_TGT_ID)
+    return { kind: 'env', id: env.name };
+  if (env.kind === 'minion' && tgtType === 'minion') return { kind: 'minion', master: env.master, id: tgtId };
+  if (tgtType !== 'collection') return undefined;
+  const isOwn = pillarenv === collectionEnv(tgtId, fleet.collections.get(tgtId)?.owner);
+  return isOwn ? { kind: 'collection', id: tgtId } : undefined;
+}
+
+export function tooManyRecords(): ColonnadeError {
+  const why = `these scopes have more than ${LIMITS.importRecords} records`;
+  return new ColonnadeError('too_large', `${why}; create a repository with fewer scopes`);
+}

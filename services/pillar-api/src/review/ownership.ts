@@ -1,0 +1,77 @@
+import { ColonnadeError, type FileScope, LIMITS, type RepositoryScope } from '@colonnade/contracts';
+import type { CollectionRecord, RepositoryRecord } from '@colonnade/estate-store';
+
+type Owner = Pick<RepositoryRecord, 'id' | 'owns'>;
+
+export const EVERYTHING: readonly RepositoryScope[] = [{ kind: 'all' }];
+
+export function ownsAll(owns: readonly RepositoryScope[]): boolean {
+  return owns.some(({ kind }) => kind === 'all');
+}
+
+/** The ids of one kind among the scopes of a repository. */
+export function namedIn(owns: readonly RepositoryScope[], kind: 'env' | 'collection' | 'master'): string[] {
+  return owns.flatMap((scope) => {
+    if (scope.kind === 'root') return kind === 'env' ? ['base'] : [];
+    return 'id' in scope && scope.kind === kind ? [scope.id] : [];
+  });
+}
+
+export type Parents = Map<string, string | undefined>;
+
+export function parentsOf(collections: Iterable<CollectionRecord>): Parents {
+  return new Map([...collections].map(({ id, parentId }) => [id, parentId]));
+}
+
+/** A collection and all above it. Files may describe a circle, so it ends one past the deepest level. */
+export function branchOf(parents: Parents, id: string): string[] {
+  const branch: string[] = [];
+  let at: string | undefined = id;
+  for (; at !== undefined && branch.length <= LIMITS.collectionDepth; at = parents.get(at)) branch.push(at);
+  return branch;
+}
+
+/** Gives a test of whether a scope is among those of a repository, in this tree of collections. */
+export function createOwnership(
+  owns: readonly RepositoryScope[],
+  collections: Iterable<CollectionRecord>,
+): (scope: FileScope) => boolean {
+  if (ownsAll(owns)) return () => true;
+  const parents = parentsOf(collections);
+  const envs = new Set(namedIn(owns, 'env'));
+  const masters = new Set(namedIn(owns, 'master'));
+  const tops = new Set(namedIn(owns, 'collection'));
+  return (scope) => {
+    if (scope.kind === 'env') return envs.has(scope.id);
+    if (scope.kind === 'minion') return masters.has(scope.master);
+    return branchOf(parents, scope.id).some((id) => tops.has(id));
+  };
+}
+
+/** Two repositories would undo each other's changes. @throws ColonnadeError `conflict` */
+export function refuseOverlap(
+  repository: Owner,
+  all: readonly Owner[],
+  collections: readonly CollectionRecord[],
+): void {
+  const reaches = (one: Owner, other: Owner) =>
+    ownsAll(one.owns) || samplesOf(other.owns).some(createOwnership(one.owns, collections));
+  const other = all.find(
+    (one) => one.id !== repository.id && (reaches(one, repository) || reaches(repository, one)),
+  );
+  if (other === undefined) return;
+  const why = `the scopes of the repositories ${repository.id} and ${other.id} overlap`;
+  throw new ColonnadeError(
+    'conflict',
+    `${why}; give each scope to one of them with "colonnade repository set"`,
+  );
+}
+
+/** One scope of a file for each scope that a repository names. */
+function samplesOf(owns: readonly RepositoryScope[]): FileScope[] {
+  return [
+    ...namedIn(owns, 'env').map((id) => ({ kind: 'env', id }) as const),
+    ...namedIn(owns, 'collection').map((id) => ({ kind: 'collection', id }) as const),
+    ...namedIn(owns, 'master').map((master) => ({ kind: 'minion', master, id: '' }) as const),
+  ];
+}

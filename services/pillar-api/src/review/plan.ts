@@ -1,0 +1,178 @@
+import { type Call, type FilesHead, nameScope, type Plan } from '@colonnade/contracts';
+import type { EstateStore, ImportChange, RepositoryRecord } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import { createLookup, type Planned, type Planning, type Step } from '../bulk/planned.ts';
+import { describeBroken } from '../effects/describe.ts';
+import { findEffects } from '../effects/effects.ts';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
+import type { Estate } from '../estate/estate.ts';
+import type { Kms } from '../kms/kms.ts';
+import { keyOf } from '../minions/reach.ts';
+import { requireAuthorities } from '../secrets/outlines/write.ts';
+import { compareCollections, deleteCollections } from './compare-collections.ts';
+import { compareMinions, hasOtherRules, planRuled } from './compare-minions.ts';
+import { comparePillars } from './compare-pillars.ts';
+import { attempt, type Comparison, type Problem } from './comparison.ts';
+import { baselineOf, findDrift } from './drift.ts';
+import type { FileOf } from './file-form.ts';
+import { checkDeletions, checkGenerated, checkUnseenSecrets } from './losses.ts';
+import { type OwnedEstate, placeOf, readOwnedEstate, scopeOfMinion } from './owned-estate.ts';
+import { EVERYTHING, refuseOverlap } from './ownership.ts';
+import type { Lined } from './read-files.ts';
+import { reportPlan } from './report.ts';
+
+export type PlanParts = Pick<Planning, 'schemas' | 'subscriptions'> & {
+  store: Estate['store'];
+  kms: Kms;
+  references: ReferenceCache;
+  newCall: () => Call;
+};
+
+export type PlanAsk = {
+  head: FilesHead;
+  records: readonly Lined[];
+  repository: RepositoryRecord | undefined;
+  /** With the rights by which the changes are judged. */
+  principal: Principal;
+  signal: AbortSignal;
+};
+
+export type FilesPlan = { report: Plan; estate: OwnedEstate; steps: Step[]; changesRules: boolean };
+
+/**
+ * Compares files with the scopes that they own. Nothing is written. What is refused stands in the report's problems.
+ * @throws ColonnadeError `conflict` (overlapping repositories) | `too_large` | `unavailable`
+ */
+export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPlan> {
+  const { store } = parts;
+  const { head, repository } = ask;
+  const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
+  // A move of a collection can bring one repository's tree below another's.
+  if (repository) refuseOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
+  const problems = [...findStale(estate, ask), ...findTwins(ask.records)];
+  const planning = planningOf(parts, estate, ask.principal);
+  const comparison: Comparison = { estate, planning, differences: [], problems, notes: [] };
+  // What stale files would change means nothing.
+  if (problems.length > 0)
+    return { report: reportPlan(comparison, undefined), estate, steps: [], changesRules: false };
+
+  const { steps, changesRules } = await compareAll(parts, comparison, ask);
+  await checkAuthorities(parts, comparison);
+  const isValid = problems.length === 0;
+  const baseline = baselineOf(repository, head.seen);
+  for await (const { subject, detail } of findDrift(store, estate, baseline, comparison.differences))
+    problems.push({ code: 'drift', line: subject.line, detail });
+  await checkUnseenSecrets(store, comparison, head);
+  checkDeletions(comparison, head);
+  checkGenerated(comparison, head);
+  noteUnlistedEnvs(comparison);
+
+  const changes = steps.map(({ planned }) => planned.change as ImportChange);
+  const effects = isValid
+    ? await findEffects(store, parts.references, changes, { signal: ask.signal })
+    : undefined;
+  if (effects !== undefined && effects.broken.length > 0)
+    problems.push({
+      code: 'broken',
+      detail: `this would break references: ${describeBroken(effects.broken)}`,
+    });
+  return { report: reportPlan(comparison, effects), estate, steps, changesRules };
+}
+
+async function compareAll(
+  { store }: PlanParts,
+  comparison: Comparison,
+  { records, repository, principal }: PlanAsk,
+) {
+  const ofKind = <K extends Lined['record']['kind']>(kind: K) =>
+    records.filter((one): one is Lined<FileOf<K>> => one.record.kind === kind);
+  const tree = await compareCollections(comparison, ofKind('collection'), repository?.owner ?? principal.sub);
+  await compareMinions(comparison, ofKind('minion'), tree);
+  await comparePillars(comparison, ofKind('pillar'), tree);
+  await deleteCollections(comparison, store, tree);
+  const ruled = await planRuled(comparison, store, tree);
+  const steps = [
+    ...comparison.differences.map(({ line = 0, planned }) => ({ line, planned })),
+    ...ruled.map((planned) => ({ line: 0, planned })),
+  ];
+  // A collection can go only after its members by rule have left.
+  const isLast = ({ change }: Planned) => Number(change?.kind === 'collection.delete');
+  steps.sort((a, b) => isLast(a.planned) - isLast(b.planned));
+  return { steps, changesRules: hasOtherRules(comparison, tree) };
+}
+
+/** The planners of an import see the same moment as the comparison, so the ticks that they expect are its ticks. */
+function planningOf(
+  { store, schemas, subscriptions }: PlanParts,
+  estate: OwnedEstate,
+  principal: Principal,
+): Planning {
+  const lookup = createLookup({
+    ...store,
+    getCollection: async (id) => estate.collections.get(id),
+    getMaster: async (id) => estate.masters.get(id),
+    getMinion: async (master, id) => estate.minions.get(keyOf({ master, id })),
+  });
+  const byEnv = new Map(
+    [...estate.pillars.values()].map(({ pillar }) => [`${pillar.pillarenv}\n${pillar.name}`, pillar]),
+  );
+  const findPillar: EstateStore['findPillar'] = async (tgtType, tgtId, name, pillarenv) => {
+    // A directive is checked against its technique in `base`, whoever owns that.
+    const isForeign = pillarenv === 'base' && !estate.isOwned({ kind: 'env', id: pillarenv });
+    return isForeign
+      ? await store.findPillar(tgtType, tgtId, name, pillarenv)
+      : byEnv.get(`${pillarenv}\n${name}`);
+  };
+  return { principal, store: { findPillar }, lookup, schemas, subscriptions, replaceSecrets: true };
+}
+
+function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Problem[] {
+  const stale = (detail: string): Problem[] => [{ code: 'stale', detail }];
+  if (head.seen > clock.tick)
+    return stale(
+      `seen is ${head.seen}, but the estate's clock is ${clock.tick}: the files were pulled from another estate`,
+    );
+  if (repository === undefined) return [];
+  if (head.seen < repository.ownsSince)
+    return stale(`the repository got its scopes after the last pull; run "colonnade pull" first`);
+  if (head.after === repository.appliedCommit) return [];
+  return stale(
+    `the repository has applied ${repository.appliedCommit ?? 'no commit'}, not ${head.after ?? 'none'}; plan again`,
+  );
+}
+
+function findTwins(records: readonly Lined[]): Problem[] {
+  const seen = new Set<string>();
+  return records.flatMap(({ line, record }): Problem[] => {
+    const key = identityOf(record);
+    if (seen.has(key))
+      return [{ code: 'invalid', line, detail: `${key.replace('\n', ': ')} is there twice` }];
+    seen.add(key);
+    return [];
+  });
+}
+
+function identityOf(record: Lined['record']): string {
+  if (record.kind === 'pillar') return placeOf(record.scope, record.name);
+  return nameScope(record.kind === 'minion' ? scopeOfMinion(record) : record);
+}
+
+/** A certificate of an unknown CA would fail the apply, or the merges of its minions. */
+async function checkAuthorities({ kms, newCall }: PlanParts, comparison: Comparison): Promise<void> {
+  for (const difference of comparison.differences) {
+    const { authorities = [], generate = [] } = difference.planned.fields?.plan ?? {};
+    const shared = generate.flatMap(({ recipe }) => (recipe.type === 'certificate' ? recipe.ca : []));
+    await attempt(comparison, difference, () =>
+      requireAuthorities(kms, [...authorities, ...shared], newCall()),
+    );
+  }
+}
+
+function noteUnlistedEnvs({ estate, differences, notes }: Comparison): void {
+  const listed = new Set(['base', ...[...estate.masters.values()].flatMap(({ envs }) => envs)]);
+  const changed = differences.flatMap(({ scope, after }) =>
+    scope.kind === 'env' && after !== undefined ? scope.id : [],
+  );
+  for (const env of new Set(changed).difference(listed))
+    notes.push(`No master lists the environment ${env}, so its pillars reach nobody.`);
+}

@@ -1,0 +1,65 @@
+import { encodeOrdered, type FileRecord, LIMITS, zFileRecord } from '@colonnade/contracts';
+import { namedCollections, type RepositoryRecord } from '@colonnade/estate-store';
+import type { Estate } from '../estate/estate.ts';
+import { baselineOf, findDrift } from './drift.ts';
+import { collectionFile, pillarForm } from './file-form.ts';
+import { type OwnedEstate, readOwnedEstate, scopeOfMinion, tooManyRecords } from './owned-estate.ts';
+import { EVERYTHING } from './ownership.ts';
+
+/**
+ * The records for the files of a repository, as lines of JSON. The head comes first.
+ * @param seen the clock of the last pull
+ * @throws ColonnadeError `too_large` | `unavailable`
+ */
+export async function pullFiles(
+  store: Estate['store'],
+  repository: RepositoryRecord | undefined,
+  seen: number | undefined,
+): Promise<string[]> {
+  const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
+  const records = recordsOf(estate);
+  if (records.length >= LIMITS.importRecords) throw tooManyRecords();
+  const drifted = seen === undefined || (await needsNewClock(store, estate, repository, seen));
+  const head = { kind: 'head', records: records.length, seen: estate.clock.tick, drifted } as const;
+  return [head, ...records].map((record) => `${encodeOrdered(zFileRecord, record)}\n`);
+}
+
+function recordsOf({ collections, minions, pillars, isOwned }: OwnedEstate): FileRecord[] {
+  return [
+    ...[...collections.values()].filter(({ id }) => isOwned({ kind: 'collection', id })).map(collectionFile),
+    ...[...minions.values()]
+      .map(
+        (minion) =>
+          ({
+            kind: 'minion',
+            master: minion.master,
+            id: minion.id,
+            collections: [...namedCollections(minion)],
+          }) satisfies FileRecord,
+      )
+      .filter(({ collections: named }) => named.length > 0),
+    ...[...pillars.values()].map(
+      ({ scope, pillar }) => ({ kind: 'pillar', scope, name: pillar.name, ...pillarForm(pillar) }) as const,
+    ),
+  ];
+}
+
+/** Files that equal the estate need a new `seen` only if the old one would hold up a later plan. */
+async function needsNewClock(
+  store: Estate['store'],
+  estate: OwnedEstate,
+  repository: RepositoryRecord | undefined,
+  seen: number,
+): Promise<boolean> {
+  if (seen < (repository?.ownsSince ?? 0) || seen > estate.clock.tick) return true;
+  const baseline = baselineOf(repository, seen);
+  const firstPage = { pids: undefined, at: baseline.upTo, after: undefined, limit: 1 };
+  if ((await store.readScopePage('base', firstPage)).historyFloor.tick > baseline.upTo) return true;
+  const scopes = [
+    ...[...estate.collections.keys()].map((id) => ({ kind: 'collection', id }) as const),
+    ...[...estate.minions.values()].map(scopeOfMinion),
+  ];
+  const records = scopes.filter(estate.isOwned).map((scope) => ({ scope }));
+  const drift = findDrift(store, estate, baseline, [...estate.pillars.values(), ...records]);
+  return (await drift.next()).done !== true;
+}

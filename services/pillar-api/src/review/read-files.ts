@@ -1,0 +1,62 @@
+import {
+  ColonnadeError,
+  type FileRecord,
+  type FilesHead,
+  LIMITS,
+  quantity,
+  zFileRecord,
+} from '@colonnade/contracts';
+import { readRecords } from '../bulk/read-records.ts';
+
+/** A record, and its line in the request. */
+export type Lined<R = FileRecord> = { line: number; record: R };
+
+/** The body of a plan or an apply. Its records are read only when the caller is allowed. */
+export type SentFiles = { head: FilesHead; readRest(): Promise<Lined[]> };
+
+/** @throws ColonnadeError `unprocessable` | `too_large`, as does `readRest` */
+export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<SentFiles> {
+  const all = readValid(limited(stream));
+  const { value: first } = await all.next();
+  if (first?.record.kind !== 'head') throw refuse('the first record must be of the kind head');
+  const head = first.record;
+  return {
+    head,
+    async readRest() {
+      const records: Lined[] = [];
+      for await (const { line, record } of all) {
+        if (record.kind === 'head') throw refuse(`line ${line}: only the first record may be a head`);
+        records.push({ line, record });
+      }
+      if (records.length === head.records) return records;
+      throw refuse(`the head announces ${quantity(head.records, 'record')}, but ${records.length} came`);
+    },
+  };
+}
+
+async function* readValid(
+  stream: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Lined<FileRecord | FilesHead>, undefined> {
+  for await (const read of readRecords(stream, 'json', zFileRecord)) {
+    if ('fault' in read) throw refuse(`line ${read.line}: ${read.fault.message}`);
+    yield { line: read.line, record: read.record };
+  }
+}
+
+/** All records stay in memory, because an apply may have to plan again. */
+async function* limited(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of stream) {
+    bytes += chunk.byteLength;
+    if (bytes > LIMITS.planBytes)
+      throw new ColonnadeError(
+        'too_large',
+        `the files have more than ${LIMITS.planBytes} bytes; split the repository`,
+      );
+    yield chunk;
+  }
+}
+
+function refuse(why: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', why);
+}

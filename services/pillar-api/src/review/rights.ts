@@ -1,0 +1,59 @@
+import { ColonnadeError, type Permission, permissionsOf, type RepositoryTrust } from '@colonnade/contracts';
+import type { RepositoryRecord } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import { requirePermission } from '../auth/rights.ts';
+
+/** crypto-kms knows nothing of these, so `secret:reveal` lets a job place secrets, but not read them. */
+const ALLOWED: Readonly<Record<RepositoryTrust['allow'][number], Permission>> = {
+  'salt-control': 'pillar:salt-control',
+  'secret-refs': 'secret:reveal',
+};
+
+function trustOf({ sub, identity }: Principal, repository: RepositoryRecord | undefined) {
+  return identity?.kind === 'ci' ? repository?.trusts.find(({ ci }) => sub === `ci/${ci}`) : undefined;
+}
+
+/** For a pull and a plan, which show plain values. @throws ColonnadeError `forbidden` */
+export function requireReading(principal: Principal, repository: RepositoryRecord | undefined): void {
+  if (trustOf(principal, repository) === undefined) requireOwn(principal, 'estate:read', 'plan');
+}
+
+/**
+ * The caller with the rights that a plan supposes. A job learns early what the jobs that apply may not write. A
+ * person's plan refuses nothing for rights, since anybody may apply it later.
+ * @throws ColonnadeError `forbidden`
+ */
+export function asPlanner(principal: Principal, repository: RepositoryRecord | undefined): Principal {
+  requireReading(principal, repository);
+  const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
+  const isJob = trustOf(principal, repository) !== undefined && appliers.length > 0;
+  return withRights(principal, isJob ? rightsOfJobs(appliers) : permissionsOf(['admin']));
+}
+
+/** The caller with its rights in the scopes of a repository. @throws ColonnadeError `forbidden` */
+export function asApplier(principal: Principal, repository: RepositoryRecord | undefined): Principal {
+  const trust = trustOf(principal, repository);
+  if (trust?.may === 'apply') return withRights(principal, rightsOfJobs([trust]));
+  requireOwn(principal, 'pillar:write', 'apply');
+  return withRights(principal, []);
+}
+
+function requireOwn({ access, identity, sub }: Principal, permission: Permission, what: string): void {
+  if (identity?.kind !== 'ci') requirePermission(access.whole, permission);
+  if (access.whole.has(permission)) return;
+  const how = `colonnade repository trust NAME --ci ${sub.slice('ci/'.length)} --may ${what}`;
+  throw new ColonnadeError(
+    'forbidden',
+    `no repository of this name lets ${sub} ${what}; an admin allows it with: ${how}`,
+  );
+}
+
+function rightsOfJobs(trusts: readonly RepositoryTrust[]): Permission[] {
+  return [...permissionsOf(['editor']), ...trusts.flatMap(({ allow }) => allow.map((one) => ALLOWED[one]))];
+}
+
+/** Files name no owners, so whoever applies them creates collections for the repository's owner. */
+function withRights(principal: Principal, more: Iterable<Permission>): Principal {
+  const whole = new Set<Permission>([...principal.access.whole, ...more, 'collection:assign-owner']);
+  return { ...principal, permissions: whole, access: { ...principal.access, whole } };
+}
