@@ -395,6 +395,9 @@ importers:
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   packages/estate-store:
     dependencies:

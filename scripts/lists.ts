@@ -48,7 +48,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
     ]);
   },
   async 'packages/cli/src/commands.generated.ts'(folder) {
-    const files = ['host', 'policies', 'resources'].flatMap((below) => sourcesIn(folder, below));
+    const files = ['files', 'host', 'policies', 'resources'].flatMap((below) => sourcesIn(folder, below));
     const { imports, names } = await findExports(folder, files, (_, value) => isCommand([value].flat()[0]));
     return textOf([
       ...imports,

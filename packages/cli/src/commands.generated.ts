@@ -1,4 +1,6 @@
 // Written by `npm run generate`.
+import { PLAN_AND_APPLY } from './files/plan-apply.ts';
+import { pullCommand } from './files/pull.ts';
 import { adoptCommand } from './host/adopt.ts';
 import { auditImport } from './host/audit-import.ts';
 import { auditFind, auditTail } from './host/audit-log.ts';
@@ -43,6 +45,7 @@ import { PILLAR_SECRETS } from './resources/pillar-secrets.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
 import { usedByCommand } from './resources/references.ts';
+import { REPOSITORIES } from './resources/repositories.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
 import { SERVICES } from './resources/services.ts';
 import { TASKS } from './resources/tasks.ts';
@@ -51,6 +54,8 @@ import { TOKENS } from './resources/tokens.ts';
 import { UNDO } from './resources/undo.ts';
 
 export const FOUND_COMMANDS = [
+  PLAN_AND_APPLY,
+  pullCommand,
   adoptCommand,
   auditImport,
   auditFind,
@@ -96,6 +101,7 @@ export const FOUND_COMMANDS = [
   PILLAR_VALUES,
   PILLARS,
   usedByCommand,
+  REPOSITORIES,
   scopeRestore,
   SERVICES,
   TASKS,

@@ -7,7 +7,8 @@ const WRITING = new Set([
   ...['import', 'key rewrap', 'master create', 'master set', 'minion add', 'minion remove', 'scope restore'],
   ...['pillar edit', 'pillar replace', 'pillar restore', 'pillar rotate', 'pillar undo'],
   ...['directive create', 'rule set', 'technique delete', 'technique reload', 'technique write'],
-  ...['adopt', 'hooks run', 'task create', 'template defaults', 'template set'],
+  ...['adopt', 'apply', 'hooks run', 'task create', 'template defaults', 'template set'],
+  ...['repository set', 'repository trust', 'repository untrust'],
 ]);
 
 /** Gives a command `--reason` if it writes. The session sends the reason with each request. */

@@ -18,6 +18,8 @@ export type Session = {
   readonly chosen: Chosen;
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
+  /** The same session with a reason for its writes, unless the person gave one. */
+  withReason(reason: string): Session;
   /** As the NATS user `operator`. @throws ColonnadeError `misconfigured` | `bus_unavailable` */
   inspector(limitMs?: number): Promise<Inspector>;
 };
@@ -52,6 +54,7 @@ export function createSession(
       api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls, reason: options.reason });
       return api;
     },
+    withReason: (reason) => createSession(env, signal, { ...options, reason: options.reason ?? reason }),
     async inspector(limitMs) {
       const { url, nkeySeed, caFile } = busSettings(env, chosen);
       const silent = { info: () => {}, warn: () => {}, error: () => {} };

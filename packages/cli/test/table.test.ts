@@ -40,6 +40,9 @@ describe('the table of commands', () => {
     for (const { path } of DEPLOY) run.add(path.join(' '));
     // These need the package: test/newcomer runs them.
     run.add('start').add('master module');
+    // These need git: test/review runs them.
+    for (const name of ['pull', 'plan', 'apply', 'repository set', 'repository trust', 'repository untrust'])
+      run.add(name);
     // test/examples runs the examples of every command, which is enough for one request.
     for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());

@@ -1,5 +1,5 @@
 import type { Value } from '@colonnade/value';
-import { isScalarTag, mapMarkers, sealScalars } from '@colonnade/value/outline';
+import { isScalarTag, mapMarkers, type Step, sealScalars } from '@colonnade/value/outline';
 import type { Output } from '../terminal/output.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
 
@@ -53,9 +53,19 @@ function holdsData(value: unknown): boolean {
 }
 
 function soundsSecret(key: string, value: unknown): boolean {
-  if (value === null || !holdsData(value)) return false;
-  return (
-    SECRET_NAME.test(key) ||
-    (typeof value === 'object' && Object.entries(value).some((entry) => soundsSecret(...entry)))
+  return suspectedIn(key, value).length > 0;
+}
+
+/** The paths in an outline whose last key sounds like a secret, and that lead to plain data. `*` is a list's item. */
+export function suspectedPaths(name: string, outline: Value): Step[][] {
+  return suspectedIn(name, readablePart({ outline }));
+}
+
+function suspectedIn(key: string, value: unknown): Step[][] {
+  if (value === null || !holdsData(value)) return [];
+  if (SECRET_NAME.test(key)) return [[]];
+  if (typeof value !== 'object') return [];
+  return Object.entries(value).flatMap(([step, member]) =>
+    suspectedIn(step, member).map((path) => [Array.isArray(value) ? '*' : step, ...path]),
   );
 }

@@ -164,6 +164,8 @@ function asOption(name: string, spec: OptionSpec): Option {
     `${short}--${name}${spec.value === undefined ? '' : ` <${spec.value}>`}`,
     spec.required ? `${spec.help} (required)` : spec.help,
   );
+  // The library would take --no-values for the negation of a flag that is set by default.
+  option.negate = false;
   if (spec.choices !== undefined) option.choices([...spec.choices]);
   if (spec.required) option.makeOptionMandatory();
   if (spec.repeat) {

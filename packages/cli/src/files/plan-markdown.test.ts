@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { planMarkdown } from './plan-markdown.ts';
+import { viewPlan } from './plan-view.ts';
+
+const HOSTILE = '````\n</pre><img src=x> @everyone';
+
+function markdownOf(count: number, values = true): string {
+  const change = {
+    op: 'update',
+    kind: 'pillar',
+    scope: 'base',
+    path: HOSTILE,
+    before: 'old',
+    after: HOSTILE,
+    secret: false,
+  } as const;
+  const row = { path: 'motd', after: 'new', count: 1, minions: ['m/a'], new_minion: false };
+  const plan = {
+    problems: [],
+    counts: { created: 0, updated: count, deleted: 0 },
+    changes: Array.from({ length: count }, () => change),
+    effects: { affected: 1, changes: [row], broken: [], more: false },
+  };
+  return planMarkdown(viewPlan(plan, { values }));
+}
+
+test('text of users stays inside a longer fence, and begins no line', () => {
+  const [before, inside = '', after] = markdownOf(1).split('`````');
+  assert.match(inside, /^diff\n~ base .*@everyone.*\n$/u);
+  assert.doesNotMatch(`${before}${after}`, /everyone|img/u);
+});
+
+test('a long plan is cut, counts what it left out, and still shows its effects', () => {
+  const markdown = markdownOf(1000);
+  assert.ok(markdown.length <= 30_000);
+  const shown = markdown.match(/^~ base/gmu)?.length ?? 0;
+  assert.match(markdown, new RegExp(`${1000 - shown} more left out.*\\+ motd`, 'su'));
+});
+
+test('without values, only paths are shown', () => {
+  assert.doesNotMatch(markdownOf(1, false), /"old"|"new"/u);
+});

@@ -1,0 +1,135 @@
+import { clipText, encodeTree, type Plan, quantity, zPlan } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import { z } from 'zod';
+import { escapeLine } from '../terminal/escape.ts';
+import { outlineText } from '../terminal/outline-text.ts';
+
+/** A plan as people read it, in any format. Its titles and its summary hold no text of users, and its lines are escaped. */
+export type PlanView = {
+  summary: string;
+  sections: { title: string; lines: string[]; more: number }[];
+  /** Undefined: the plan cannot be applied, or changes nothing. */
+  digest: string | undefined;
+};
+
+/** A plan whose problems name their files. With wrong files it has only these. */
+const zPlacedPlan = zPlan
+  .loose()
+  .partial()
+  .extend({
+    problems: z.array(zPlan.shape.problems.element.extend({ file: z.string().optional() })),
+  });
+export type PlacedPlan = z.output<typeof zPlacedPlan>;
+
+type Effects = NonNullable<Plan['effects']>;
+type Sides = { before?: Value | undefined; after?: Value | undefined };
+
+const VALUE_CHARS = 200;
+const NAME_CHARS = 200;
+const WIDEST_COLUMN = 40;
+const MINIONS_SHOWN = 3;
+const SIGNS = { create: '+', update: '~', delete: '-' } as const;
+
+export function viewPlan(plan: PlacedPlan, { values }: { values: boolean }): PlanView {
+  const { problems, changes = [], effects, notes = [], counts } = plan;
+  const sidesOf = (sides: Sides) => (values ? sidesText(sides) : '');
+  const sections = [
+    { title: 'Refused', lines: problems.map(problemText), more: plan.problems_more ?? 0 },
+    {
+      title: 'Changes',
+      lines: aligned(changes.map((one) => [`${SIGNS[one.op]} ${one.scope}`, one.path, sidesOf(one)])),
+      more: plan.changes_more ?? 0,
+    },
+    {
+      title: `Effects on ${quantity(effects?.affected ?? 0, 'minion')}${effects?.more ? ', not all shown' : ''}`,
+      lines: aligned(effectRows(effects, sidesOf)),
+      more: 0,
+    },
+    { title: 'Notes', lines: notes.map((note) => `* ${escapeLine(note)}`), more: 0 },
+  ];
+  const total = counts === undefined ? 0 : counts.created + counts.updated + counts.deleted;
+  return {
+    summary: summaryOf(plan, total),
+    sections: sections.filter(({ lines }) => lines.length > 0),
+    digest: problems.length === 0 && total > 0 ? plan.digest : undefined,
+  };
+}
+
+function summaryOf(
+  { problems, problems_more: more = 0, counts, effects }: PlacedPlan,
+  total: number,
+): string {
+  if (problems.length > 0)
+    return `The files cannot be applied: ${quantity(problems.length + more, 'problem')}.`;
+  if (counts === undefined || total === 0) return 'No changes. The files equal the estate.';
+  const reach = effects?.affected === 0 ? ' The changes reach no present minion.' : '';
+  return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${reach}`;
+}
+
+function problemText({ code, file, line, detail }: PlacedPlan['problems'][number]): string {
+  const place = file === undefined ? '' : `${file}${line === undefined ? '' : `:${line}`}: `;
+  return `! ${escapeLine(`${code === 'drift' ? 'drift: ' : ''}${place}${detail}`)}`;
+}
+
+/** Losses and secrets come first. */
+function effectRows(effects: Effects | undefined, sidesOf: (sides: Sides) => string): string[][] {
+  const rank = ({ after, secret }: Effects['changes'][number]) => (after === undefined ? 0 : secret ? 1 : 2);
+  return (effects?.changes ?? [])
+    .toSorted((a, b) => rank(a) - rank(b))
+    .map((row) => {
+      const sign = row.before === undefined ? '+' : row.after === undefined ? '-' : '~';
+      const what = [sidesOf(row), row.secret === undefined ? '' : `(secret ${row.secret})`].join(' ').trim();
+      return [
+        `${sign} ${row.path}${row.env === undefined ? '' : ` (in ${row.env})`}`,
+        what,
+        minionsText(row),
+      ];
+    });
+}
+
+function minionsText({ count, minions, new_minion: isForNew }: Effects['changes'][number]): string {
+  const shown = minions.slice(0, MINIONS_SHOWN).join(', ');
+  const present = count > MINIONS_SHOWN ? `${quantity(count, 'minion')}: ${shown}, …` : shown;
+  return [present, isForNew ? 'new minions' : ''].filter((part) => part !== '').join('; ');
+}
+
+function sidesText({ before, after }: Sides): string {
+  const shown = [before, after].filter((value) => value !== undefined);
+  return shown.map((value) => clipText(escapeLine(outlineText(value)), VALUE_CHARS)).join(' -> ');
+}
+
+function aligned(rows: readonly (readonly string[])[]): string[] {
+  const cells = rows.map((row) =>
+    row.map((cell) => clipText(escapeLine(cell), 2 * VALUE_CHARS + NAME_CHARS)),
+  );
+  const widthOf = (column: number) =>
+    Math.min(WIDEST_COLUMN, Math.max(0, ...cells.map((row) => row[column]?.length ?? 0)));
+  const widths = [widthOf(0), widthOf(1)];
+  return cells.map((row) =>
+    row
+      .map((cell, i) => cell.padEnd(widths[i] ?? 0))
+      .join('   ')
+      .trimEnd(),
+  );
+}
+
+/** The API's answer, with the file and the line of each problem. */
+export function planJson(plan: PlacedPlan, { values }: { values: boolean }): Value {
+  const bare = <R extends Sides>(rows: R[]) =>
+    values ? rows : rows.map(({ before: _, after: __, ...row }) => row);
+  const { changes, effects } = plan;
+  const shown = {
+    ...plan,
+    changes: changes && bare(changes),
+    effects: effects && { ...effects, changes: bare(effects.changes) },
+  };
+  return encodeTree(zPlacedPlan, shown);
+}
+
+export function planText({ summary, sections, digest }: PlanView): string {
+  const parts = sections.flatMap(({ title, lines, more }) => [
+    title,
+    ...[...lines, ...(more > 0 ? [`and ${more} more`] : [])].map((line) => `  ${line}`),
+  ]);
+  return [...parts, summary, ...(digest === undefined ? [] : [`Digest: ${digest}`])].join('\n');
+}

@@ -1,0 +1,197 @@
+import path from 'node:path';
+import {
+  ColonnadeError,
+  decodeTree,
+  type FileRecord,
+  type FilesHead,
+  parseMessage,
+  quantity,
+  zFileRecord,
+} from '@colonnade/contracts';
+import {
+  type Problem,
+  placeOfFile,
+  pullInto,
+  readEstateFolder,
+  SETTINGS_FILE,
+  type Settings,
+} from '@colonnade/estate-files';
+import { fromPlain, valueToYaml } from '@colonnade/value';
+import { defineCommand } from '../command.ts';
+import { EXIT, refusal } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { readWorkingTree, writeTexts } from './folder.ts';
+import { findChanged } from './git.ts';
+import { findSuspects } from './suspects.ts';
+
+const FILES_NAMED = 20;
+
+export const pullCommand = defineCommand({
+  path: 'pull',
+  summary: 'write the estate as YAML files for git, or bring such files up to date',
+  details:
+    'It changes only what differs, and keeps comments. Files hold no secret, only the marker !secret. Without a repository it writes all scopes, which "plan" can compare but "apply" cannot apply.',
+  args: { folder: { help: 'the folder of the files; it is created if it is missing' } },
+  options: {
+    repository: {
+      value: 'NAME',
+      help: 'only the scopes of this repository (default: the one in estate.yaml)',
+    },
+    ...YES_OPTION,
+  },
+  examples: [
+    ['pull estate', 'all scopes, or those of the repository in estate/estate.yaml'],
+    ['pull estate --repository main', 'the first pull of a repository'],
+  ],
+  async run(session, { args: { folder }, options }) {
+    const { texts, problems } = readWorkingTree(folder);
+    const files = readEstateFolder(texts);
+    const refuse = (found: readonly Problem[]) => refusePull(session, folder, found);
+    if (problems.length + files.problems.length > 0) return await refuse([...problems, ...files.problems]);
+    const { settings } = files;
+    const repository = options.repository ?? settings?.repository;
+    if (repository !== (settings?.repository ?? repository))
+      throw refusal(
+        `${folder} holds the files of the repository ${settings?.repository}; pull ${repository} into another folder`,
+      );
+
+    const { head, records } = await download(session, repository, settings?.seen);
+    if (await refuseSuspects(session, folder, records, settings)) return EXIT.refused;
+    const pulled = pullInto(texts, files, records, {
+      repository,
+      seen: head.seen,
+      drifted: head.drifted === true,
+    });
+    if (pulled.problems.length > 0) return await refuse(pulled.problems);
+    const changed = [...pulled.texts.keys()].filter((file) => file !== SETTINGS_FILE);
+    if (changed.length > 0 && files.scopes.size > 0)
+      await guardEdits(
+        session,
+        folder,
+        repository,
+        changed.filter((file) => texts.has(file)),
+        options.yes,
+      );
+    writeTexts(folder, pulled.texts);
+    await tellPulled(session, folder, pulled.texts, head.seen);
+    return EXIT.ok;
+  },
+});
+
+async function download(session: Session, repository: string | undefined, seen: number | undefined) {
+  const query = { repository, seen: seen === undefined ? undefined : String(seen) };
+  const cutOff = (cause?: unknown) =>
+    new ColonnadeError('unavailable', 'the answer was cut off; nothing was written', { cause });
+  const response = await session.api().stream('GET /estate-files', { query });
+  const text = await response.text().catch((cause) => Promise.reject(cutOff(cause)));
+  const [head, ...records] = text
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => decodeTree(zFileRecord, parseMessage(line)));
+  if (head?.kind !== 'head' || head.records !== records.length) throw cutOff();
+  return { head: head satisfies FilesHead, records: records as FileRecord[] };
+}
+
+async function refusePull(
+  { out, json }: Session,
+  folder: string,
+  problems: readonly Problem[],
+): Promise<number> {
+  if (json)
+    await out.json(
+      fromPlain({
+        problems: problems.map(({ file, line, reason }) => ({ file, line: line ?? null, reason })),
+      }),
+    );
+  for (const { file, line, reason } of problems)
+    out.note(`${path.join(folder, file)}${line === undefined ? '' : `:${line}`}: ${reason}`);
+  out.note('nothing was written');
+  return EXIT.usage;
+}
+
+/** Git never forgets, so a secret must not get there even once. @returns whether there are any */
+async function refuseSuspects(
+  session: Session,
+  folder: string,
+  records: readonly FileRecord[],
+  settings: Settings | undefined,
+) {
+  const paths = [...new Set(records.flatMap((record) => findSuspects(record, settings)))].sort();
+  if (paths.length === 0) return false;
+  const { out, json } = session;
+  out.note(
+    `Nothing was written, because ${quantity(paths.length, 'plain value sounds', 'plain values sound')} like a secret.`,
+  );
+  out.note(
+    `Encrypt each secret with "colonnade pillar seal". List the other paths in ${path.join(folder, SETTINGS_FILE)}:`,
+  );
+  const listed = fromPlain({ not_secret: paths });
+  await (json ? out.json(listed) : out.write(valueToYaml(listed)));
+  return true;
+}
+
+/**
+ * A pull makes the files equal to the estate, so it would undo every edit that is not applied yet.
+ * @param replaced the existing files that the pull changes or removes
+ * @throws ColonnadeError `conflict` | `misconfigured`
+ */
+async function guardEdits(
+  session: Session,
+  folder: string,
+  repository: string | undefined,
+  replaced: readonly string[],
+  yes: boolean,
+) {
+  const { applied } =
+    repository === undefined
+      ? { applied: null }
+      : await session.api().call('GET /repositories/:id', { params: { id: repository } });
+  const edited = await findChanged(folder, applied?.commit ?? 'HEAD');
+  if (applied === null) {
+    const unsaved = edited === undefined ? replaced : [...new Set(replaced).intersection(new Set(edited))];
+    if (unsaved.length > 0) await confirm(`replace ${nameFiles(unsaved)}, of which git has no copy`, yes);
+    return;
+  }
+  if (edited === undefined)
+    throw new ColonnadeError(
+      'conflict',
+      `${folder} is in no clone that has the applied commit ${applied.commit}; run "git fetch"`,
+    );
+  const differing = edited.filter((file) => placeOfFile(file).kind === 'scope');
+  if (differing.length === 0) return;
+  const steps = [
+    'git stash --include-untracked    # if you have changes that are not committed',
+    `git switch --create drift ${applied.commit}`,
+    `colonnade pull ${folder}`,
+    `git add ${folder} && git commit --message 'Take over changes made by hand'`,
+    'git switch - && git merge drift && git branch --delete drift',
+    'git stash pop                    # if you had such changes',
+  ];
+  const why = `the pull would undo what is not applied yet, in ${nameFiles(differing)}. Pull at the applied commit, and merge:`;
+  throw new ColonnadeError('conflict', [why, ...steps].join('\n  '));
+}
+
+function nameFiles(files: readonly string[]): string {
+  return files.length <= 3
+    ? files.join(', ')
+    : `${files.slice(0, 3).join(', ')} and ${files.length - 3} more`;
+}
+
+async function tellPulled(
+  { out, json }: Session,
+  folder: string,
+  texts: ReadonlyMap<string, string | undefined>,
+  clock: number,
+) {
+  const filesThat = (go: boolean) =>
+    [...texts].flatMap(([file, text]) => ((text === undefined) === go ? file : [])).sort();
+  const [written, removed] = [filesThat(false), filesThat(true)];
+  if (json) return await out.json(fromPlain({ clock: BigInt(clock), written, removed }));
+  if (texts.size === 0) return await out.line('The files equal the estate.');
+  const rows = [...removed.map((file) => ['removed', file]), ...written.map((file) => ['wrote', file])];
+  await out.fields(
+    rows.slice(0, FILES_NAMED).map(([verb = '', file = '']) => [verb, path.join(folder, file)]),
+  );
+  if (rows.length > FILES_NAMED) await out.line(`and ${quantity(rows.length - FILES_NAMED, 'more file')}`);
+}

@@ -1,0 +1,159 @@
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import {
+  BULK_MEDIA_TYPES,
+  ColonnadeError,
+  decodeTree,
+  encodeOrdered,
+  type FilesHead,
+  LIMITS,
+  type Plan,
+  zFileRecord,
+  zPlan,
+} from '@colonnade/contracts';
+import { type EstateFolder, type Problem, readEstateFolder, SETTINGS_FILE } from '@colonnade/estate-files';
+import { refusal } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { createProgress } from '../terminal/output.ts';
+import type { FolderTexts } from './folder.ts';
+import { isAncestor, readHead } from './git.ts';
+import type { PlacedPlan } from './plan-view.ts';
+import { findSuspects } from './suspects.ts';
+
+/** The files of a folder, checked as far as that needs no server. */
+export type CheckedFiles = EstateFolder & { folder: string };
+
+const PROBLEMS_SHOWN = 100;
+const LINES_AT_ONCE = 500;
+
+/** @param where for messages: the folder, or the folder in a commit @throws ColonnadeError `misconfigured` for a folder without an estate */
+export function checkFiles(folder: string, { texts, problems }: FolderTexts, where = folder): CheckedFiles {
+  if (!texts.has(SETTINGS_FILE) && !problems.some(({ file }) => file === SETTINGS_FILE))
+    throw refusal(
+      `${where} has no ${SETTINGS_FILE}; "colonnade pull ${folder}" writes the files of an estate`,
+    );
+  const files = readEstateFolder(texts);
+  // A failed checkout or a wrong command leaves such a folder, and a small estate is below max_deletions.
+  if (texts.size === 1 && problems.length === 0)
+    throw refusal(
+      `${where} has no file beside ${SETTINGS_FILE}; restore the files, or write one with "pillars: {}"`,
+    );
+  const all = [...problems, ...files.problems, ...suspectsOf(files)];
+  if (all.length === 0 && files.records.length >= LIMITS.importRecords)
+    throw refusal(
+      `${where} has ${files.records.length} records, and one plan takes fewer than ${LIMITS.importRecords}`,
+    );
+  return { ...files, folder, problems: all };
+}
+
+function suspectsOf({ records, settings }: EstateFolder): Problem[] {
+  // Without its settings, every listed path would be refused too.
+  if (settings === undefined) return [];
+  return records.flatMap(({ record, file, line }) =>
+    findSuspects(record, settings).map((suspect) => ({
+      file,
+      line: line(),
+      reason: `${suspect} sounds like a secret, and is plain. If it is none, list its path under not_secret in ${SETTINGS_FILE}`,
+    })),
+  );
+}
+
+/** The plan of files that cannot be sent. */
+export function planOfWrong({ folder, problems }: CheckedFiles): PlacedPlan {
+  return {
+    problems: problems.slice(0, PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
+      code: 'invalid',
+      file: path.join(folder, file),
+      line,
+      detail: reason,
+    })),
+    problems_more: Math.max(0, problems.length - PROBLEMS_SHOWN),
+  };
+}
+
+/** The commit that the repository has applied last. Undefined: none, or the files name no repository. */
+export async function readApplied(session: Session, { settings }: CheckedFiles): Promise<string | undefined> {
+  const id = settings?.repository;
+  return id === undefined
+    ? undefined
+    : (await session.api().call('GET /repositories/:id', { params: { id } })).applied?.commit;
+}
+
+/**
+ * Files that do not descend from the applied commit would undo it.
+ * @param named the commit of --after
+ * @throws ColonnadeError `precondition_failed` | `misconfigured`
+ */
+export async function requireDescent(
+  folder: string,
+  applied: string | undefined,
+  named: string | undefined,
+): Promise<void> {
+  const stale = (why: string) => new ColonnadeError('precondition_failed', why);
+  if (named !== undefined) {
+    if (named.length >= 7 && applied?.startsWith(named)) return;
+    throw stale(`--after must name the applied commit, which is ${applied ?? 'none yet'}`);
+  }
+  if (applied === undefined) return;
+  const descends = await isAncestor(folder, applied, (await readHead(folder)).commit);
+  if (descends === true) return;
+  const why =
+    descends === undefined
+      ? `this clone lacks the applied commit ${applied}; fetch the whole history`
+      : `HEAD does not descend from the applied commit ${applied}, so it would undo that commit; merge or rebase first`;
+  throw stale(`${why}. After a rewrite of the history, name that commit with --after`);
+}
+
+/** Sends the files for a plan or an apply, and says in which file each problem lies. */
+export async function sendFiles(
+  session: Session,
+  files: CheckedFiles,
+  commits: Pick<FilesHead, 'commit' | 'after'>,
+  apply?: { confirm: string | undefined },
+): Promise<PlacedPlan & Plan> {
+  using progress = createProgress();
+  progress.say(`${apply === undefined ? 'comparing' : 'applying'} ${files.records.length} records`);
+  const body = Readable.toWeb(
+    Readable.from(linesOf(files, commits), { objectMode: false }),
+  ) as ReadableStream<Uint8Array>;
+  const request = { body, headers: { 'content-type': BULK_MEDIA_TYPES.json } };
+  const answer = await (apply === undefined
+    ? session.api().upload('POST /estate-files/plan', request)
+    : session.api().upload('POST /estate-files/apply', { ...request, query: apply }));
+  const plan = decodeTree(zPlan.loose(), answer);
+  const problems = plan.problems.map(({ line, ...problem }) => {
+    // The head is the first line.
+    const placed = line === undefined ? undefined : files.records[line - 2];
+    return placed === undefined
+      ? problem
+      : { ...problem, file: path.join(files.folder, placed.file), line: placed.line() };
+  });
+  const notes = files.notes.map(
+    ({ file, line, reason }) => `${path.join(files.folder, file)}:${line}: ${reason}`,
+  );
+  return { ...plan, problems, notes: [...plan.notes, ...notes.slice(0, PROBLEMS_SHOWN)] };
+}
+
+function* linesOf(
+  { settings = {}, records }: CheckedFiles,
+  commits: Pick<FilesHead, 'commit' | 'after'>,
+): Generator<Buffer> {
+  const { repository, seen = 0, max_deletions, drop_generated } = settings;
+  const head = {
+    kind: 'head',
+    records: records.length,
+    repository,
+    seen,
+    max_deletions,
+    drop_generated: drop_generated ?? [],
+    ...commits,
+  } as const;
+  const all = [head, ...records.map(({ record }) => record)];
+  for (let at = 0; at < all.length; at += LINES_AT_ONCE)
+    yield Buffer.from(
+      all
+        .slice(at, at + LINES_AT_ONCE)
+        .map((one) => `${encodeOrdered(zFileRecord, one)}\n`)
+        .join(''),
+    );
+}

@@ -1,0 +1,186 @@
+import type { Answer } from '@colonnade/api-client';
+import { ColonnadeError, REPOSITORY_ALLOWANCES, type RepositoryScope } from '@colonnade/contracts';
+import { apiCommand, conditionOn } from '../api-command.ts';
+import { defineCommand, type Options } from '../command.ts';
+import { usageError } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { type Field, show } from '../terminal/answers.ts';
+
+type Repository = Answer<'GET /repositories/:id'>;
+
+const args = { name: { help: 'repository' } } as const;
+const SCOPE_OPTIONS = {
+  all: { help: 'the whole estate; membership rules need this' },
+  root: { help: 'the pillars of base' },
+  env: { value: 'NAME', repeat: true, help: 'an environment; repeatable' },
+  collection: { value: 'ID', repeat: true, help: 'a collection with all below it; repeatable' },
+  master: { value: 'ID', repeat: true, help: 'the minions of a master; repeatable' },
+} as const;
+const CI_OPTION = {
+  ci: { value: 'RULE', required: true, help: 'the name of a CI rule under sign_in' },
+} as const;
+
+const reviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
+  ['reviews', enabled ? 'enabled' : 'disabled'],
+];
+
+export const REPOSITORIES = [
+  apiCommand('review enable', {
+    group: 'the switch for repositories',
+    summary: 'enable reviews, which repositories need',
+    details:
+      'From then on, services of earlier releases refuse the estate. So it is refused while one of them runs.',
+    examples: [['review enable', 'after all services are upgraded']],
+    calls: 'PUT /review',
+    body: () => ({ enabled: true }),
+    fields: reviewFields,
+  }),
+  apiCommand('review disable', {
+    summary: 'disable reviews, so that an earlier release opens the estate again',
+    details: 'Delete all repositories first.',
+    examples: [['review disable', 'before you go back to an earlier release']],
+    calls: 'PUT /review',
+    body: () => ({ enabled: false }),
+    fields: reviewFields,
+  }),
+  apiCommand('review status', {
+    summary: 'say whether reviews are enabled',
+    examples: [['review status', 'enabled or disabled']],
+    calls: 'GET /review',
+    fields: reviewFields,
+  }),
+  apiCommand('repository create', {
+    group: 'folders in git whose files own some scopes',
+    summary: 'let the files of a folder in git own some scopes',
+    details: 'No scope can belong to two repositories. New trees of collections in its files belong to you.',
+    args: { name: { help: 'its name: a–z 0–9 . _ -' } },
+    options: SCOPE_OPTIONS,
+    examples: [
+      ['repository create main --all', 'for the whole estate'],
+      ['repository create shop --collection shop', "for one team's collections"],
+    ],
+    calls: 'POST /repositories',
+    body: ({ args: { name }, options }) => ({ id: name, owns: scopesOf(options) }),
+    fields: repositoryFields,
+  }),
+  apiCommand('repository delete', {
+    summary: 'delete a repository; its pillars stay',
+    args,
+    examples: [['repository delete main --yes', 'without asking']],
+    asks: ({ name }) => `delete repository ${name}`,
+    calls: 'DELETE /repositories/:id',
+  }),
+  apiCommand('repository get', {
+    summary: 'show the scopes of a repository, the CI rules that it trusts, and its applied commit',
+    args,
+    examples: [['repository get main', 'one repository']],
+    calls: 'GET /repositories/:id',
+    fields: repositoryFields,
+  }),
+  apiCommand('repository list', {
+    summary: 'list repositories',
+    examples: [['repository list', 'all of them']],
+    calls: 'GET /repositories',
+    columns: { NAME: 'id', OWNS: scopesText, APPLIED: ({ applied }) => applied?.commit.slice(0, 12) ?? '' },
+  }),
+  defineCommand({
+    path: 'repository set',
+    summary: 'give a repository other scopes',
+    details: 'Name all scopes that it is to have. Its files must be pulled again before the next plan.',
+    args,
+    options: SCOPE_OPTIONS,
+    examples: [['repository set main --root --collection shop', 'only these two']],
+    run(session, { args: { name }, options }) {
+      const owns = scopesOf(options);
+      return change(session, name, () => ({ owns }));
+    },
+  }),
+  defineCommand({
+    path: 'repository trust',
+    summary: 'let the jobs of a CI rule plan or apply the files of a repository',
+    details:
+      'A job that may plan can learn all plain values, as a viewer can. A job that may apply is an editor of the scopes of the repository. No job decrypts a secret.',
+    args,
+    options: {
+      ...CI_OPTION,
+      may: {
+        value: 'WHAT',
+        required: true,
+        choices: ['plan', 'apply'],
+        help: 'plan (and pull), or also apply',
+      },
+      allow: {
+        value: 'WHAT',
+        repeat: true,
+        choices: REPOSITORY_ALLOWANCES,
+        help: 'also write pillars that control Salt (salt-control), or place secrets (secret-refs); repeatable',
+      },
+    },
+    examples: [
+      ['repository trust main --ci estate-plan --may plan', 'for pull requests'],
+      ['repository trust main --ci estate-apply --may apply --allow secret-refs', 'for the main branch'],
+    ],
+    run(session, { args: { name }, options: { ci, may, allow } }) {
+      if (may === 'plan' && allow.length > 0) throw usageError('--allow goes with --may apply');
+      const trust = { ci, may, allow: [...new Set(allow)] };
+      return change(session, name, ({ trusts }) => ({
+        trusts: [...trusts.filter((one) => one.ci !== ci), trust],
+      }));
+    },
+  }),
+  defineCommand({
+    path: 'repository untrust',
+    summary: 'take the right to plan or apply from a CI rule',
+    args,
+    options: CI_OPTION,
+    examples: [['repository untrust main --ci estate-plan', 'from the next request on']],
+    run: (session, { args: { name }, options: { ci } }) =>
+      change(session, name, ({ trusts }) => {
+        if (trusts.some((one) => one.ci === ci)) return { trusts: trusts.filter((one) => one.ci !== ci) };
+        throw new ColonnadeError('not_found', `the repository ${name} trusts no CI rule ${ci}`);
+      }),
+  }),
+];
+
+async function change(
+  session: Session,
+  id: string,
+  to: (before: Repository) => Partial<Pick<Repository, 'owns' | 'trusts'>>,
+) {
+  const api = session.api();
+  const before = await api.call('GET /repositories/:id', { params: { id } });
+  const body = { owns: before.owns, trusts: before.trusts, ...to(before) };
+  const changed = await api.call('PUT /repositories/:id', {
+    params: { id },
+    body,
+    headers: conditionOn(before.etag),
+  });
+  await show(session, changed, repositoryFields);
+}
+
+function scopesOf({ all, root, env, collection, master }: Options<typeof SCOPE_OPTIONS>): RepositoryScope[] {
+  const parts: RepositoryScope[] = [
+    ...(root || env.includes('base') ? [{ kind: 'root' } as const] : []),
+    ...env.filter((id) => id !== 'base').map((id) => ({ kind: 'env', id }) as const),
+    ...collection.map((id) => ({ kind: 'collection', id }) as const),
+    ...master.map((id) => ({ kind: 'master', id }) as const),
+  ];
+  if (all === parts.length > 0)
+    throw usageError('give either --all, or some of --root, --env, --collection and --master');
+  return all ? [{ kind: 'all' }] : parts;
+}
+
+function scopesText({ owns }: Repository): string {
+  return owns.map((scope) => ('id' in scope ? `${scope.kind} ${scope.id}` : scope.kind)).join(', ');
+}
+
+function repositoryFields(repository: Repository): Field[] {
+  const { id, owner, trusts, applied } = repository;
+  return [
+    ['name', id],
+    ['owns', scopesText(repository)],
+    ['owner', owner],
+    ...trusts.map(({ ci, may, allow }): Field => ['trusts', `ci/${ci} to ${[may, ...allow].join(', ')}`]),
+    ['applied', applied === null ? 'nothing yet' : `${applied.commit} at clock ${applied.clock}`],
+  ];
+}

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeOrdered, zFileRecord } from '@colonnade/contracts';
+import { pullInto } from './pull-into.ts';
+import { readEstateFolder } from './read-folder.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+const WEB = 'name: Web\npillars:\n  nginx:\n    workers: 8   # one for each core\n    password: !secret\n';
+const CLEAN: Files = { 'estate.yaml': 'version: 1\nseen: 3\n', 'collections/web.yaml': WEB };
+
+const read = (files: Files) => readEstateFolder(new Map(Object.entries(files)));
+const recordsOf = (files: Files) => read(files).records.map(({ record }) => record);
+const linesOf = (files: Files) => recordsOf(files).map((record) => encodeOrdered(zFileRecord, record));
+
+/** The files that change when the estate is what `estate` says. */
+function pull(files: Files, estate: Files) {
+  const state = { repository: undefined, seen: 3, drifted: false };
+  const { texts, problems } = pullInto(new Map(Object.entries(files)), read(files), recordsOf(estate), state);
+  return problems.length > 0 ? problems : Object.fromEntries(texts);
+}
+
+test('CRLF, a byte order mark, a folder of files and other files beside them give the same records', () => {
+  for (const files of [
+    { 'collections/web.yaml': `\ufeff${WEB.replaceAll('\n', '\r\n')}` },
+    { 'collections/web.yaml': 'name: Web\n', 'collections/web/nginx.yaml': WEB.replace('name: Web\n', '') },
+    { ...CLEAN, 'README.md': '#', '.gitlab-ci.yml': 'a', 'collections/web.yaml.orig': '' },
+  ] as Files[])
+    assert.deepEqual([read(files).problems, linesOf(files)], [[], linesOf(CLEAN)]);
+});
+
+const WRONG: readonly (readonly [file: string, text: string, line: number | undefined, reason: RegExp])[] = [
+  ['collections/web.yml', WEB, undefined, /must end in \.yaml/u],
+  ['collections/web.yaml.txt', WEB, undefined, /must end in \.yaml/u],
+  ['collections/Web.yaml', WEB, undefined, /rename it to collections\/web\.yaml/u],
+  ['Collections/web.yaml', WEB, undefined, /no scope has such a file/u],
+  ['minions/web-1.yaml', 'pillars: {}', undefined, /no scope has such a file/u],
+  ['collections/db/more.yaml', 'pillars: {}', undefined, /needs the file collections\/db\.yaml/u],
+  ['base.yaml', '', undefined, /is empty/u],
+  ['base.yaml', 'pillars:\n\ta: 1\n', 2, /tab/u],
+  ['base.yaml', 'pillars:\n<<<<<<< HEAD\n  a: 1\n=======\n', 2, /conflict marker/u],
+  ['base.yaml', '# x\npilars:\n  a: 1\n', 2, /pilars is none of/u],
+  ['base.yaml', 'pillars:\n  a: 1\nhidden:\n  a: 2\n', 4, /a is in base\.yaml already/u],
+  ['estate.yaml', 'version: 1\nmax_deletions: many\n', 2, /max_deletions/u],
+];
+
+for (const [file, text, line, reason] of WRONG)
+  test(`${file} is refused: ${reason.source}`, () => {
+    const [problem, ...others] = read({ [file]: text }).problems;
+    assert.deepEqual([problem?.file, problem?.line, others], [file, line, []]);
+    assert.match(problem?.reason ?? '', reason);
+  });
+
+test('a pull changes only what differs, and keeps a byte order mark and CRLF', () => {
+  const saved = (text: string) => `\ufeff${text.replaceAll('\n', '\r\n')}`;
+  const changed = WEB.replace('8', '16');
+  assert.deepEqual(pull(CLEAN, CLEAN), {});
+  assert.deepEqual(
+    pull({ ...CLEAN, 'collections/web.yaml': saved(WEB) }, { 'collections/web.yaml': changed }),
+    {
+      'collections/web.yaml': saved(changed),
+    },
+  );
+  assert.deepEqual(pull(CLEAN, {}), { 'collections/web.yaml': undefined });
+});
+
+test('an alias keeps its value when its anchor changes, and a lost anchor names its pillar', () => {
+  const files = { ...CLEAN, 'base.yaml': 'pillars:\n  a: &n 1\n  b: *n\n' };
+  const estateOf = (pillars: string) => ({ ...CLEAN, 'base.yaml': `pillars: ${pillars}` });
+  assert.deepEqual(pull(files, estateOf('{a: 2, b: 1}')), { 'base.yaml': 'pillars:\n  a: &n 2\n  b: 1\n' });
+  assert.match(
+    JSON.stringify(pull(files, estateOf('{b: 1}'))),
+    /cannot change a, probably because of an anchor/u,
+  );
+});

@@ -1,0 +1,73 @@
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import {
+  asOutlineYaml,
+  createKeyFinder,
+  describeRespelling,
+  readTyped,
+  ValueError,
+  type ValueObject,
+} from '@colonnade/value';
+import type { Note, Problem } from '../problem.ts';
+import { hasKeys } from '../read-sls.ts';
+
+export const BYTE_ORDER_MARK = '\ufeff';
+const CONFLICT_MARKER = /^(?:<{7}|>{7})(?: |\r?$)/u;
+
+/** One YAML file of an estate's folder. */
+export type ReadFile = {
+  file: string;
+  content: ValueObject;
+  /** The line of the key at the end of a path, or of the nearest key above it. */
+  lineOf(path: readonly string[]): number | undefined;
+};
+
+export type Findings = { problems: Problem[]; notes: Note[] };
+
+/** Undefined: the findings say what is wrong. None of them repeats a value. */
+export function readFile(file: string, saved: string, { problems, notes }: Findings): ReadFile | undefined {
+  const text = saved.startsWith(BYTE_ORDER_MARK) ? saved.slice(1) : saved;
+  const refuse = (line: number | undefined, reason: string) => void problems.push({ file, line, reason });
+  const marked = text.split('\n').findIndex((line) => CONFLICT_MARKER.test(line));
+  if (marked >= 0) return refuse(marked + 1, 'a conflict marker of git; finish the merge first');
+  try {
+    const { value, respellings, isEmpty } = readTyped(text, asOutlineYaml, { maxDepth: LIMITS.messageDepth });
+    // An editor that crashed leaves an empty file, and its pillars must not go for that.
+    if (isEmpty) return refuse(undefined, 'it is empty; write "pillars: {}" if that is meant, or delete it');
+    if (!hasKeys(value)) return refuse(1, 'it must be a mapping, such as "pillars: {}"');
+    for (const one of respellings)
+      notes.push({ file, line: one.line, reason: `warning: ${describeRespelling(one, 'perhaps')}` });
+    return { file, content: value, lineOf: createLineFinder(text) };
+  } catch (thrown) {
+    if (!(thrown instanceof ValueError)) throw thrown;
+    return refuse(thrown.line, thrown.message.replace(/ \(line \d+, (column \d+)\)$/u, ' ($1)'));
+  }
+}
+
+/** Lines are needed only for messages, so the text is parsed again only then. */
+function createLineFinder(text: string): ReadFile['lineOf'] {
+  let find: ReturnType<typeof createKeyFinder> | undefined;
+  const lineOf: ReadFile['lineOf'] = (path) => {
+    find ??= createKeyFinder(text);
+    return path.length === 0 ? undefined : (find(path) ?? lineOf(path.slice(0, -1)));
+  };
+  return lineOf;
+}
+
+/**
+ * Runs a check of a part of a file. Undefined: it has added a problem.
+ * @param path of the part's key; by default the field that the check names
+ */
+export function checked<T>(
+  { file, lineOf }: ReadFile,
+  problems: Problem[],
+  check: () => T,
+  path?: readonly string[],
+): T | undefined {
+  try {
+    return check();
+  } catch (thrown) {
+    if (!(thrown instanceof ColonnadeError)) throw thrown;
+    problems.push({ file, line: lineOf(path ?? thrown.field?.split('.') ?? []), reason: thrown.message });
+    return undefined;
+  }
+}

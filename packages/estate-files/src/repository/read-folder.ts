@@ -1,0 +1,163 @@
+import {
+  ColonnadeError,
+  decodeTree,
+  type FileRecord,
+  type FileScope,
+  LIMITS,
+  nameScope,
+  zFileRecord,
+  zFileScope,
+  zPillarName,
+} from '@colonnade/contracts';
+import { canonicalBytes, entriesOf, keysOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
+import { readKey, showPath } from '@colonnade/value/outline';
+import { hasKeys } from '../read-sls.ts';
+import { isDerived, placeOfFile, scopeAt, stemOf } from './places.ts';
+import { checked, type Findings, type ReadFile, readFile } from './read-file.ts';
+import { type Settings, zSettings } from './settings.ts';
+
+export const SECTIONS = ['pillars', 'hidden'] as const;
+
+/** What the main file of a scope may say beside its pillars. */
+export const FIELDS: Readonly<Record<FileScope['kind'], readonly string[]>> = {
+  env: ['id'],
+  collection: ['id', 'name', 'parent', 'rule'],
+  minion: ['id', 'collections'],
+};
+
+/** A record, and where it stands. */
+export type PlacedRecord = { record: FileRecord; file: string; line(): number | undefined };
+
+/** The files of one scope. The main one is the first, if it exists. */
+export type ScopeFiles = { scope: FileScope; files: ReadFile[] };
+
+/** With problems, the records are not all there are, and must not be sent. */
+export type EstateFolder = Findings & {
+  /** Undefined: estate.yaml is missing, or wrong. */
+  settings: Settings | undefined;
+  /** By their stems. */
+  scopes: ReadonlyMap<string, ScopeFiles>;
+  records: PlacedRecord[];
+};
+
+/** Reads the texts of an estate's folder, by their paths. */
+export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFolder {
+  const findings: Findings = { problems: [], notes: [] };
+  const { problems } = findings;
+  const byStem = new Map<string, ReadFile[]>();
+  const unreadable = new Set<string>();
+  let settings: Settings | undefined;
+  for (const [file, text] of texts) {
+    const place = placeOfFile(file);
+    if (place.kind === 'wrong') problems.push({ file, reason: place.reason });
+    if (place.kind === 'wrong' || place.kind === 'ignored') continue;
+    const read = readFile(file, text, findings);
+    if (place.kind === 'settings')
+      settings = read && checked(read, problems, () => decodeTree(zSettings, read.content));
+    else if (read === undefined) unreadable.add(place.stem);
+    else {
+      const files = byStem.get(place.stem) ?? [];
+      byStem.set(place.stem, files);
+      files[place.isMain ? 'unshift' : 'push'](read);
+    }
+  }
+  const scopes = new Map<string, ScopeFiles>();
+  for (const [stem, files] of byStem) {
+    const [first] = files as [ReadFile];
+    const scope = unreadable.has(stem)
+      ? undefined
+      : checked(first, problems, () => findScope(stem, first), ['id']);
+    if (scope !== undefined) scopes.set(stem, { scope, files });
+  }
+  const records = [...scopes].flatMap(([stem, one]) => recordsOf(stem, one, findings));
+  return { ...findings, settings, scopes, records };
+}
+
+export function isMainFile(stem: string, { file }: Pick<ReadFile, 'file'>): boolean {
+  return file === `${stem}.yaml`;
+}
+
+function findScope(stem: string, first: ReadFile): FileScope {
+  const hasMain = isMainFile(stem, first);
+  const stated = hasMain ? first.content.id : undefined;
+  if (stated !== undefined && typeof stated !== 'string') throw refuse('id: must be text; put it in quotes');
+  if (!hasMain && (isDerived(stem) || stem.startsWith('collections/')))
+    throw refuse(`its folder needs the file ${stem}.yaml beside it`);
+  if (stated === undefined && isDerived(stem))
+    throw refuse('its name does not tell whose file it is; add "id"');
+  const scope = decodeTree(zFileScope, scopeAt(stem, stated));
+  if (stemOf(scope) === stem) return scope;
+  const proper = `the file of ${nameScope(scope)} is ${stemOf(scope)}.yaml`;
+  if (stated !== undefined || stem === 'envs/base') throw refuse(proper);
+  const lower =
+    stem.toLowerCase() === stem
+      ? ''
+      : `names of files are lower case; rename it to ${stem.toLowerCase()}.yaml. Or else: `;
+  throw refuse(`${lower}${proper}, and states its "id"`);
+}
+
+function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Findings): PlacedRecord[] {
+  const records: PlacedRecord[] = [];
+  const holders = new Map<string, string>();
+  for (const read of files) {
+    const { file, content, lineOf } = read;
+    const isMain = isMainFile(stem, read);
+    const known = [...(isMain ? FIELDS[scope.kind] : []), ...SECTIONS];
+    for (const key of keysOf(content).filter((one) => !known.includes(one))) {
+      const reason = `${showPath([key])} is none of ${known.join(', ')}; a pillar stands below "pillars"`;
+      problems.push({ file, line: lineOf([key]), reason });
+    }
+    const own =
+      read === files[0]
+        ? checked(read, problems, () => recordOfScope(scope, isMain ? content : {}))
+        : undefined;
+    if (own !== undefined) records.push({ record: own, file, line: () => undefined });
+    for (const section of SECTIONS) {
+      const pillars = checked(read, problems, () => sectionOf(content, section), [section]) ?? [];
+      for (const [key, form] of pillars) {
+        const path = [section, String(readKey(key))];
+        const name = checked(read, problems, () => checkPillar(key, form, holders.get(key)), path);
+        holders.set(key, file);
+        if (name === undefined) continue;
+        const record = { kind: 'pillar', scope, name, form, hidden: section === 'hidden' } as const;
+        records.push({ record, file, line: () => lineOf(path) });
+      }
+    }
+  }
+  return records;
+}
+
+/** An environment has no record of its own. @throws ColonnadeError */
+function recordOfScope(scope: FileScope, content: ValueObject): FileRecord | undefined {
+  if (scope.kind === 'env') return undefined;
+  const said = entriesOf(content).filter(
+    ([key, value]) => value !== null && FIELDS[scope.kind].includes(key),
+  );
+  const defaults = scope.kind === 'minion' ? { collections: [] } : { name: scope.id };
+  return decodeTree(
+    zFileRecord,
+    objectOf([...Object.entries(defaults), ...said, ...Object.entries(scope)]),
+  ) as FileRecord;
+}
+
+/** @throws ColonnadeError */
+export function sectionOf(content: ValueObject, section: (typeof SECTIONS)[number]): [string, Value][] {
+  const pillars = content[section] ?? null;
+  if (pillars === null) return [];
+  if (hasKeys(pillars)) return entriesOf(pillars);
+  throw refuse(`${section}: must be a mapping from names to values`);
+}
+
+/** @param holder the file that has this name already @returns the name @throws ColonnadeError */
+function checkPillar(key: string, form: Value, holder: string | undefined): string {
+  const name = readKey(key);
+  if (typeof name !== 'string') throw refuse(`the name ${name} is a number; put it in quotes`);
+  if (holder !== undefined) throw refuse(`${showPath([], name)} is in ${holder} already`);
+  if (canonicalBytes(form).length > LIMITS.valueBytes)
+    throw refuse(`${showPath([], name)} has more than ${LIMITS.valueBytes} bytes`);
+  return decodeTree(zPillarName, name);
+}
+
+function refuse(why: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', why);
+}

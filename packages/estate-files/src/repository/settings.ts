@@ -1,0 +1,29 @@
+import { DEFAULT_MAX_DELETIONS, int, zRepositoryId } from '@colonnade/contracts';
+import { z } from 'zod';
+
+export const SETTINGS_FILE = 'estate.yaml';
+export const FOLDER_VERSION = 1;
+
+const zPaths = z.array(z.string()).nullish();
+
+/** What estate.yaml says. Before the first pull it may hold only `not_secret`. */
+export const zSettings = z.strictObject({
+  version: int()
+    .refine(
+      (version) => version === FOLDER_VERSION,
+      `must be ${FOLDER_VERSION}; a later release wrote this folder`,
+    )
+    .optional(),
+  repository: zRepositoryId.optional(),
+  /** The clock of the last pull. */
+  seen: int().optional(),
+  max_deletions: int().optional(),
+  not_secret: zPaths,
+  drop_generated: zPaths,
+});
+export type Settings = z.output<typeof zSettings>;
+
+export const FIRST_SETTINGS = `# "colonnade pull" sets seen. The other settings are yours.
+version: ${FOLDER_VERSION}
+max_deletions: ${DEFAULT_MAX_DELETIONS}
+`;
