@@ -22,6 +22,7 @@ import { merge } from './figures/merge.ts';
 import { open } from './figures/open.ts';
 import { outlines } from './figures/outlines.ts';
 import { peers } from './figures/peers.ts';
+import { plan } from './figures/plan.ts';
 import { policies } from './figures/policies.ts';
 import { rewrap } from './figures/rewrap.ts';
 import { saltExport } from './figures/salt-export.ts';
@@ -47,6 +48,7 @@ const figures: readonly Figure[] = [
     size,
     writes,
     effects,
+    plan,
     auditFile,
     auditHttp,
     auditPolicy,

@@ -1,0 +1,32 @@
+# .gitlab-ci.yml: plans each merge request, and applies the default branch.
+variables:
+  ESTATE_URL: https://pillars.example
+  GIT_DEPTH: "0"
+
+.colonnade:
+  image: registry.example/colonnade-ci   # yours, with git and the command colonnade
+  id_tokens:
+    ID_TOKEN: {aud: $ESTATE_URL}
+
+plan:
+  extends: .colonnade
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+  script:
+    - echo "$ID_TOKEN" | colonnade login --url "$ESTATE_URL" --ci estate-plan
+    - colonnade plan estate --format markdown > plan.md || status=$?
+    - cat plan.md
+    - exit "${status:-0}"
+  artifacts:
+    when: always
+    expose_as: plan
+    paths: [plan.md]
+
+apply:
+  extends: .colonnade
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  resource_group: estate
+  script:
+    - echo "$ID_TOKEN" | colonnade login --url "$ESTATE_URL" --ci estate-apply
+    - colonnade apply estate

@@ -1,0 +1,283 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import type { BridgeClient } from '@colonnade/embedded';
+import { toPlain } from '@colonnade/value';
+import { parse } from 'yaml';
+import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
+import { bundledCli, type Cli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+import { runInPipe } from '../support/terminal.ts';
+
+const SECRET = 'correct-horse-battery';
+const AUDIENCE = 'https://pillars.example';
+const WEB = 'estate/collections/web.yaml';
+const MAIN_BRANCH = { project_id: '42', ref: 'main' };
+
+const readRecipe = (name: string) =>
+  parse(readFileSync(path.join(import.meta.dirname, '../../docs/examples/ci', name), 'utf8'));
+
+/** Pull, plan and apply with real git, on the store that `env` names. Each test goes on where the last one ended. */
+export function testFiles(envOf: () => Promise<Record<string, string>>): void {
+  const owned = new AsyncDisposableStack();
+  let world: TestStack;
+  let cli: Cli;
+  let bridge: BridgeClient;
+  let platform: Awaited<ReturnType<typeof startOidcIssuer>>;
+
+  before(async () => {
+    platform = owned.use(await startOidcIssuer(AUDIENCE));
+    const ci = Object.entries({
+      'estate-plan': { project_id: '42' },
+      'estate-apply': MAIN_BRANCH,
+      other: { project_id: '7' },
+    });
+    const signIn = {
+      url: AUDIENCE,
+      ci: ci.map(([name, claims]) => ({ name, claims, issuer: platform.url, roles: [] })),
+    };
+    const SIGN_IN_FILE = await privateFile(
+      owned.use(await tempDir('files')).path,
+      'sign-in.json',
+      JSON.stringify(signIn),
+    );
+    world = owned.use(await stackForTests({ env: { ...(await envOf()), SIGN_IN_FILE } }));
+    cli = owned.use(await bundledCli(environmentOf(world)));
+    await openShell(cli);
+    bridge = world.bridge(await world.addMaster('m1'));
+    const write = writeEstate(world.api);
+    for (const id of ['web', 'Web', 'CON']) await write.collection(id);
+    for (const id of ['web-1', 'Web-2']) await write.minion('m1', id, ['web']);
+    await write.minion('m1', 'db-1', []);
+    await write.pillar({ tgt_type: 'root' }, 'motd', 'hello');
+    await write.pillar({ tgt_type: 'root' }, 'licence', SECRET, true);
+    const nginx = `{workers: 8, user: www, password: !secret ${SECRET}, peers: [!secret ${SECRET}], cookie: !generate password}`;
+    await run('pillar create nginx --collection web --as yaml', 0, { stdin: nginx });
+    await run('pillar create ports --collection Web --as yaml', 0, {
+      stdin: '{80: http, logo: !!binary AAE=}',
+    });
+    git('init', '--quiet', '--initial-branch=main');
+  });
+  after(() => owned.disposeAsync());
+
+  async function run(line: string, code = 0, more: Parameters<Cli['pipe']>[1] = {}): Promise<string> {
+    const { code: ended, stdout, stderr } = await cli.pipe(splitWords(line), more);
+    assert.equal(ended, code, `${line}\n${stdout}${stderr}`);
+    assert.ok(!(stdout + stderr).includes(SECRET), line);
+    return stdout + stderr;
+  }
+  function git(...args: string[]): string {
+    return execFileSync('git', args, { cwd: cli.dir, env: cli.env, encoding: 'utf8' }).trim();
+  }
+  function commit(subject: string): void {
+    git('add', '--all', 'estate');
+    git('commit', '--quiet', '--message', subject);
+  }
+  const textOf = (file: string) => readFileSync(path.join(cli.dir, file), 'utf8');
+  function save(file: string, text: string): void {
+    mkdirSync(path.dirname(path.join(cli.dir, file)), { recursive: true });
+    writeFileSync(path.join(cli.dir, file), text);
+  }
+  const edit = (file: string, from: string | RegExp, to: string) =>
+    save(file, textOf(file).replace(from, to));
+  const undo = () => git('checkout', '--quiet', 'HEAD', '--', 'estate') + git('clean', '-fdq', 'estate');
+  async function received(minionId: string) {
+    const reply = await bridge.ask({ minionId, pillarenv: 'auto' });
+    assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
+    return toPlain(reply.pillar) as { motd?: string; nginx?: Record<string, unknown>; db?: object };
+  }
+
+  test('a viewer pulls and plans without a repository, and the files hold no secret', async () => {
+    await run('token create viewer --role viewer --save viewer');
+    const asViewer = { env: { COLONNADE_TOKEN_FILE: path.join(cli.dir, 'viewer', 'token') } };
+    await run('pull estate', 0, asViewer);
+    const files = globSync('estate/**/*.yaml', { cwd: cli.dir });
+    assert.equal(new Set(files.map((file) => file.toLowerCase())).size, 7, files.join());
+    assert.ok(!files.map(textOf).join().includes(SECRET));
+    assert.match(textOf(WEB), /password: !secret *\n.*- !sealed \w+/su);
+    assert.match(await run('plan estate --check', 0, asViewer), /No changes/u);
+    assert.match(await run('pull estate', 0, asViewer), /The files equal the estate/u);
+
+    await run('repository create main --all', 5);
+    await run('review enable');
+    await run('repository create main --all');
+    await run('repository create web --collection web', 5);
+    await run('pull estate --repository main');
+    commit('Begin');
+    await run('apply estate', 4, asViewer);
+    await run('apply estate');
+  });
+
+  test('the plan says what the minions then get, and the apply takes the commit', async () => {
+    const was = await received('web-1');
+    edit(WEB, 'workers: 8', 'workers: 16   # one for each core');
+    const rule = 'rule: {field: minion_id, op: glob, pattern: "db-*"}';
+    save('estate/collections/db.yaml', `${rule}\npillars:\n  db: {login: !generate password}\n`);
+    const plan = await run('plan estate');
+    assert.match(plan, /nginx:workers +8 -> 16 +m1\/Web-2, m1\/web-1/u);
+    assert.doesNotMatch(await run('plan estate --no-values'), /8 -> 16/u);
+    assert.match(plan, /\+ db .*secret gained.* m1\/db-1/u);
+    assert.match(await run('apply estate'), /not committed.*/su);
+    assert.equal((await received('web-1')).nginx?.workers, 8);
+    commit('More workers');
+    await run(`apply estate --confirm ${'0'.repeat(64)}`, 5);
+    await writeEstate(world.api).minion('m1', 'db-2', []);
+    await run(`apply estate --confirm ${/Digest: (\w+)/u.exec(plan)?.[1]}`);
+    assert.deepEqual((await received('web-1')).nginx, { ...was.nginx, workers: 16 });
+    assert.ok((await received('db-2')).db);
+    assert.match(await run('history nginx --collection web'), /More workers/u);
+    await run('plan estate --check');
+  });
+
+  test('number keys and bytes survive an apply and a pull', async () => {
+    const [file = ''] = globSync('estate/collections/web~*.yaml', { cwd: cli.dir });
+    edit(file, '80: http', '80: http\n    443: !!binary AQI=');
+    commit('Open another port');
+    await run('apply estate');
+    await run('pull again');
+    assert.match(
+      textOf(file.replace('estate', 'again')),
+      /80: http\n +443: !!binary AQI=\n +logo: !!binary AAE=/u,
+    );
+  });
+
+  test('a hidden secret that no pull has seen stays, and is not overwritten', async () => {
+    await run('pillar create vault --root --hidden --as yaml', 0, { stdin: `{word: !secret ${SECRET}}` });
+    git('commit', '--quiet', '--allow-empty', '--message', 'Nothing');
+    assert.match(await run('apply estate'), /No file names 1 hidden pillar/u);
+    edit('estate/base.yaml', /$/u, 'hidden:\n  vault: {port: 1}\n');
+    assert.match(await run('plan estate', 5), /no pull has seen/u);
+    undo();
+    await run('pillar delete vault --root --yes');
+  });
+
+  test('a change by hand blocks the apply until it is pulled, and a rotation does not', async () => {
+    await run('pillar rotate nginx --collection web --field cookie');
+    assert.match(await run('pull estate'), /The files equal the estate/u);
+    await run("pillar set nginx --collection web --field workers --value 4 --reason 'Out of memory'");
+    await run('pillar delete motd --root --yes');
+    await run('minion add m1 db-1 --collection CON');
+    const refused = await run('apply estate', 5);
+    assert.match(refused, /nginx in collection web was changed by \S+ at .*: Out of memory/u);
+    assert.match(refused, /motd in base was deleted/u);
+    assert.match(refused, /minion m1\/db-1 was changed/u);
+    await run('plan estate --check', 8);
+    edit(WEB, 'user: www', 'user: nginx');
+    assert.match(await run('pull estate', 5), /git switch --create/u);
+    undo();
+    await run('pull estate');
+    assert.equal(git('diff', '--numstat', '--', WEB), `1\t1\t${WEB}`);
+    assert.match(textOf(WEB), /workers: 4 {3}# one for each core/u);
+    commit('Take the night over');
+    assert.match(await run('apply estate'), /No changes/u);
+  });
+
+  test('files bring no secret, break no reference, and drop no generated value unasked', async () => {
+    for (const [from, to, code, said] of [
+      [/password: !secret/u, `password: !secret ${SECRET}`, 2, /web\.yaml:2: .*must not hold a secret/u],
+      [/password: !secret/u, 'pass_phrase: !secret', 2, /none is stored here/u],
+      [/password: !secret/u, `password: ${SECRET}`, 2, /nginx:password sounds like a secret/u],
+      ['user: www', 'user: !ref nobody:name', 7, /would break references/u],
+      ['cookie:', 'session:', 7, /nginx:cookie would be dropped/u],
+    ] as const) {
+      edit(WEB, from, to);
+      assert.match(await run('plan estate', code), said);
+      undo();
+    }
+  });
+
+  test('an emptied folder and an older commit delete nothing, and a meant deletion is whole', async () => {
+    for (const folder of ['collections', 'minions', 'base.yaml'])
+      rmSync(path.join(cli.dir, 'estate', folder), { recursive: true });
+    assert.match(await run('plan estate', 2), /no file beside estate\.yaml/u);
+    undo();
+    git('checkout', '--quiet', 'HEAD~2');
+    assert.match(await run('apply estate'), /later commit \w+ is applied already/u);
+    await run('plan estate', 5);
+    git('checkout', '--quiet', 'main');
+
+    rmSync(path.join(cli.dir, 'estate/collections/db.yaml'));
+    edit('estate/estate.yaml', 'max_deletions: 20', 'max_deletions: 1\ndrop_generated: ["db:login"]');
+    assert.match(await run('plan estate', 7), /2 deletions/u);
+    edit('estate/estate.yaml', 'max_deletions: 1', 'max_deletions: 2');
+    commit('Drop db');
+    await run('apply estate');
+    assert.equal((await received('db-1')).db, undefined);
+    await run('collection get db', 3);
+  });
+
+  /** Runs the script of a CI job, which has no token of Colonnade. @returns its exit code, and what it printed */
+  async function runJob(script: string, variables: Record<string, string>): Promise<string> {
+    const { COLONNADE_TOKEN_FILE: _, COLONNADE_URL, ...rest } = cli.env;
+    const env = { ...rest, ESTATE_URL: COLONNADE_URL, ...variables };
+    const { code, stdout, stderr } = await runInPipe(['bash', '-ec', script], { env, cwd: cli.dir });
+    return `${code} ${stdout}${stderr}`;
+  }
+
+  test("GitLab's jobs plan and apply as far as the repository trusts them", async () => {
+    await run('repository trust main --ci estate-plan --may plan');
+    await run('repository trust main --ci estate-apply --may apply');
+    edit(WEB, 'user: www', 'user: nginx');
+    commit('Run as nginx');
+    const { plan, apply } = readRecipe('gitlab-ci.yml');
+    const job = async (lines: readonly string[], claims: object) =>
+      await runJob(lines.join('\n'), { ID_TOKEN: await platform.sign({ sub: 'job', ...claims }) });
+    const [login = ''] = plan.script as string[];
+    assert.match(await job(plan.script, { project_id: '42' }), /^0 .*<!-- colonnade plan -->.*nginx:user/su);
+    assert.match(await job([login, 'colonnade apply estate'], { project_id: '42' }), /^4 .*--may apply/su);
+    assert.match(
+      await job([login.replace('estate-plan', 'other'), 'colonnade plan estate'], { project_id: '7' }),
+      /^4 /u,
+    );
+    assert.match(await job(apply.script, MAIN_BRANCH), /^0 /u);
+    assert.equal((await received('web-1')).nginx?.user, 'nginx');
+  });
+
+  test("GitHub's jobs fetch their token, comment the plan, and apply", async () => {
+    edit(WEB, 'user: nginx', 'user: httpd');
+    commit('Run as httpd');
+    const value = await platform.sign({ sub: 'job', ...MAIN_BRANCH });
+    await using actions = createServer((_, response) => response.end(JSON.stringify({ value })));
+    await once(actions.listen(0, '127.0.0.1'), 'listening');
+    const variables = {
+      ACTIONS_ID_TOKEN_REQUEST_URL: `http://127.0.0.1:${(actions.address() as AddressInfo).port}/?api-version=2`,
+      ACTIONS_ID_TOKEN_REQUEST_TOKEN: 'of the runner',
+      NUMBER: '5',
+    };
+    const { plan, apply } = readRecipe('github-actions.yml').jobs;
+    const gh = 'gh() { echo "gh $*"; cat plan.md; }';
+    assert.match(await runJob(`${gh}\n${plan.steps[1].run}`, variables), /^0 .*gh pr comment 5 .*"httpd"/su);
+    assert.match(await runJob(apply.steps[1].run, variables), /^0 /u);
+    assert.equal((await received('web-1')).nginx?.user, 'httpd');
+  });
+
+  test('a repository of one tree changes nothing outside of it', async () => {
+    await run('repository set main --collection web');
+    assert.match(await run('plan estate', 5), /got its scopes after the last pull/u);
+    await run('pull estate');
+    assert.deepEqual(globSync('estate/*/**/*.yaml', { cwd: cli.dir }), [WEB]);
+    assert.equal(textOf('estate/base.yaml'), 'pillars: {}\n');
+    commit('Keep only web');
+    for (const [file, text] of [
+      ['estate/base.yaml', 'pillars: {motd: mine}'],
+      ['estate/collections/mine.yaml', 'pillars: {}'],
+      ['estate/minions/m1/db-1.yaml', 'collections: [web]'],
+      [WEB, `parent: CON\n${textOf(WEB)}`],
+      [WEB, `rule: {field: master, op: exists}\n${textOf(WEB)}`],
+    ] as const) {
+      save(file, text);
+      assert.match(await run('plan estate', 2), /does not belong|owns the whole estate/u);
+      undo();
+    }
+    save('estate/collections/shop.yaml', 'parent: web');
+    commit('Add the shop');
+    assert.match(await run('apply estate'), /1 to create, 0 to change, 0 to delete/u);
+  });
+}
