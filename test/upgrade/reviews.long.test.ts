@@ -19,7 +19,9 @@ test('the last release refuses an estate with reviews, and its copy, until they 
   await switchReviews(true);
   await assert.rejects(running.ping(), /run the newer program/u);
   await copyStore({ kind: 'sqlite', path: file }, { kind: 'sqlite', path: copy });
-  await assert.rejects(earlier.openSqliteStore({ path: copy }), /run the newer program/u);
+  // The runner would give an earlier writer our own thread, so only its reader is asked.
+  await using ofCopy = await earlier.openSqliteReader({ path: copy });
+  await assert.rejects(ofCopy.ping(), /run the newer program/u);
   await switchReviews(false);
   await running.ping();
 });
