@@ -18,7 +18,7 @@ import { type Held, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
 import { userNameIn } from './oidc-user.ts';
 import { API_TOKEN_PREFIX } from './token-rules.ts';
 
-/** Who has signed in, with which roles, and until when. */
+/** A signed-in person or job, with its roles and the end of its sign-in. */
 export type SignedIn = Held & {
   sub: string;
   identity: SignInIdentity;

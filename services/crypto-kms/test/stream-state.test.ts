@@ -157,7 +157,7 @@ test('the root key changes while a host with the old one goes on', async () => {
   await rejects(openStreamState(host('b')), 'misconfigured');
 });
 
-/** Whoever has the old root key and one snapshot of its time has the key of that snapshot. */
+/** The old root key opens the key inside any snapshot of its time. */
 async function stealKey(): Promise<() => Promise<Snapshot>> {
   const newest = async () => snapshotIn((await snapshots()).at(-1));
   const stolen = keysOf(openSnapshot(await newest(), { root }));

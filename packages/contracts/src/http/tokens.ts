@@ -52,7 +52,7 @@ export const zScopedRole = z
   );
 export type ScopedRole = z.infer<typeof zScopedRole>;
 
-/** Who has signed in, as their issuer knows them. Compare issuer and subject, never names. */
+/** A person or job, as its issuer knows it. Compare issuer and subject, never names. */
 export const zSignInIdentity = z.strictObject({
   kind: z.enum(['person', 'ci']),
   issuer: z.string(),
@@ -60,11 +60,11 @@ export const zSignInIdentity = z.strictObject({
 });
 export type SignInIdentity = z.infer<typeof zSignInIdentity>;
 
-/** Who is behind a token. An answer leaves out what it does not have. */
+/** These fields name the person or job behind a token. An answer leaves out what it does not have. */
 export const BEHIND_TOKEN = {
   /** Only a sign-in has it. */
   identity: zSignInIdentity.optional(),
-  /** Who had signed in to create this API token, or the first token that led to it. */
+  /** This signed-in person created the API token, or the first token that led to it. */
   made_by: zSignInIdentity.optional(),
 };
 

@@ -58,9 +58,9 @@ export type ApiTokenRecord = {
   expiresAtMs: number | undefined;
   /** Written now and then, outside of the clock: see `noteTokenUse`. */
   lastUsedAtMs: number | undefined;
-  /** Who has signed in at an issuer. Absent: the token is no such sign-in. */
+  /** This person or job signed in at an issuer. Absent: the token is no such sign-in. */
   identity?: SignInIdentity;
-  /** Who had signed in to create it, or the first token that led to it. */
+  /** This signed-in person created the token, or the first token that led to it. */
   madeBy?: SignInIdentity;
   /** The API token that was traded for this sign-in. */
   parentId?: string;

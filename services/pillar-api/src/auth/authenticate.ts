@@ -40,9 +40,9 @@ export type Principal = {
   sub: string;
   /** The id of an API token; for a traded sign-in, that of its API token. A bearer token of OIDC_ISSUER has none. */
   tokenId: string | undefined;
-  /** Who has signed in at an issuer. Compare issuer and subject, never names. */
+  /** This person or job signed in at an issuer. Compare issuer and subject, never names. */
   identity?: SignInIdentity | undefined;
-  /** Who had signed in to create the caller's API token. That person counts as the author of what the token does. */
+  /** This signed-in person created the caller's API token, and counts as the author of what the token does. */
   madeBy?: SignInIdentity | undefined;
   /** The record of the caller's sign-in, be it from an issuer or traded. */
   signIn?: ApiTokenRecord | undefined;

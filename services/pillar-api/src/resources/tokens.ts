@@ -56,7 +56,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
   ];
 }
 
-/** Of the sign-ins, only those from an issuer are listed, while they last. A traded one goes with its API token. */
+/** The list shows a sign-in from an issuer while it lasts. It leaves out a traded one, which ends with its API token. */
 function isListed(token: ApiTokenRecord): boolean {
   if (!isSignIn(token)) return !isRevocation(token);
   return token.identity !== undefined && isLive(token, Date.now());
