@@ -273,6 +273,13 @@ groups:
         annotations:
           summary: "Broken references keep {{ $labels.about }} from their pillars."
           runbook: docs/monitoring.md#what-health-checks
+      - alert: EmergencyIsUnacknowledged
+        expr: max by (about) (colonnade_health_problem{check="emergency"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Nobody has acknowledged the write in an emergency {{ $labels.about }}."
+          runbook: docs/monitoring.md#what-health-checks
       - alert: GeneratedValueIsOverdue
         expr: max by (about) (colonnade_health_problem{check="generated"})
         for: 2m

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, type OperationName } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, OPERATIONS, type OperationName } from '@colonnade/contracts';
 import { isMapping, parseValue } from '@colonnade/value';
 import { type ApiAnswer, type ApiClientOptions, createApiClient } from './api-client.ts';
 import { type Answer, type Item, type Query, type Request, toHttpRequest } from './operations.ts';
@@ -9,7 +9,8 @@ type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> &
 
 /**
  * pillar-api by the names of its operations. Answers are typed but not checked, so that those of a later release pass.
- * Every method throws a ColonnadeError: the API's own, or `unavailable` when nobody answers.
+ * Every method throws a ColonnadeError: the API's own, or `unavailable` when nobody answers. A write that has
+ * become a proposal throws ProposalWaits.
  */
 export type Api = {
   call<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name>>;
@@ -31,27 +32,60 @@ export type Api = {
   upload<Name extends OperationName>(name: Name, request: StreamedRequest<Name>): Promise<Answer<Name>>;
 };
 
+/** A write was not made, but became a proposal. */
+export class ProposalWaits extends Error {
+  readonly proposal: Answer<'GET /proposals/:id'>;
+
+  constructor(proposal: Answer<'GET /proposals/:id'>) {
+    super(`the proposal ${proposal.id} waits`);
+    this.proposal = proposal;
+  }
+}
+
+/** How the writes of a client get past protections. */
+export type ReviewWay = 'propose' | 'emergency';
+
+/** The operations whose writes a protection may hold. */
+export const REVIEWABLE: ReadonlySet<string> = new Set(
+  OPERATIONS.flatMap(({ name, reviewable }) => (reviewable ? name : [])),
+);
+
 /** @param baseUrl where pillar-api is; a path in it is kept before every route */
-export function createApi(baseUrl: string, token: string, options: ApiClientOptions = {}): Api {
+export function createApi(
+  baseUrl: string,
+  token: string,
+  options: ApiClientOptions & { review?: ReviewWay } = {},
+): Api {
   const client = createApiClient(baseUrl, token, options);
-  const answerOf = <Name extends OperationName>({ status, value }: Pick<ApiAnswer, 'status' | 'value'>) => {
+  const requestOf = <Name extends OperationName>(name: Name, request: Request<Name> = {}) => {
+    const way = options.review !== undefined && REVIEWABLE.has(name) ? { [options.review]: 'true' } : {};
+    return toHttpRequest(name, {
+      ...request,
+      query: { ...(request.query as object), ...way } as Query<Name>,
+    });
+  };
+  const answerOf = <Name extends OperationName>(
+    name: Name,
+    { status, value }: Pick<ApiAnswer, 'status' | 'value'>,
+  ) => {
+    if (status === 202 && REVIEWABLE.has(name)) throw new ProposalWaits(value as ProposalWaits['proposal']);
     if (status !== 200 || isMapping(value)) return value as Answer<Name>;
     throw new ColonnadeError('internal', `${new URL(baseUrl).origin} does not answer as pillar-api does`);
   };
   const api: Api = {
     async call(name, request) {
-      const { method, path, body, headers } = toHttpRequest(name, request);
-      return answerOf<typeof name>(await client.call(method, path, body, headers));
+      const { method, path, body, headers } = requestOf(name, request);
+      return answerOf(name, await client.call(method, path, body, headers));
     },
     async callWithJson(name, request) {
-      const { method, path, body, headers } = toHttpRequest(name, request);
+      const { method, path, body, headers } = requestOf(name, request);
       const whole = await client.call(method, path, body, headers);
-      return { answer: answerOf<typeof name>(whole), json: new TextDecoder().decode(whole.bytes) };
+      return { answer: answerOf(name, whole), json: new TextDecoder().decode(whole.bytes) };
     },
     async tryCall(name, request) {
-      const { method, path, body, headers } = toHttpRequest(name, request);
+      const { method, path, body, headers } = requestOf(name, request);
       const answer = await client.send(method, path, body, headers);
-      return answer.status < 400 ? answerOf<typeof name>(answer) : undefined;
+      return answer.status < 400 ? answerOf(name, answer) : undefined;
     },
     async readAll(name, filters) {
       type Page = { items: Item<typeof name>[]; next_cursor?: string | null };
@@ -66,13 +100,13 @@ export function createApi(baseUrl: string, token: string, options: ApiClientOpti
       return all;
     },
     stream(name, { body, ...request } = {}) {
-      const { method, path, headers } = toHttpRequest(name, request);
+      const { method, path, headers } = requestOf(name, request);
       return client.stream(method, path, { body, headers });
     },
     async upload(name, request) {
       const response = await api.stream(name, request);
       const value = parseValue(new Uint8Array(await response.arrayBuffer()));
-      return answerOf<typeof name>({ status: response.status, value });
+      return answerOf(name, { status: response.status, value });
     },
   };
   return api;

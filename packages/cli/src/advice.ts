@@ -40,7 +40,9 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
     isOfApi && !message.includes(' /sign-in')
       ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
       : undefined,
-  forbidden({ message }, { isOfApi }) {
+  forbidden({ message }, { isOfApi, command }) {
+    // No role makes an approver.
+    if (command.startsWith('proposal ')) return undefined;
     if (!isOfApi || message.includes(' /sign-in')) return undefined;
     return /needs an API token/u.test(message)
       ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
@@ -69,7 +71,10 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
       : undefined;
   },
   precondition_required: undefined,
-  precondition_failed: 'it has changed since it was read: look at it again, then repeat the command',
+  precondition_failed: ({ message }) =>
+    message.endsWith('propose again')
+      ? undefined
+      : 'it has changed since it was read: look at it again, then repeat the command',
   idempotency_mismatch: undefined,
   duplicate: undefined,
   in_flight: REPEAT,

@@ -44,6 +44,8 @@ import { PILLAR_SEALING } from './resources/pillar-sealing.ts';
 import { PILLAR_SECRETS } from './resources/pillar-secrets.ts';
 import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
+import { PROPOSALS } from './resources/proposals.ts';
+import { PROTECTIONS } from './resources/protections.ts';
 import { usedByCommand } from './resources/references.ts';
 import { REPOSITORIES } from './resources/repositories.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
@@ -100,6 +102,8 @@ export const FOUND_COMMANDS = [
   PILLAR_SECRETS,
   PILLAR_VALUES,
   PILLARS,
+  PROPOSALS,
+  PROTECTIONS,
   usedByCommand,
   REPOSITORIES,
   scopeRestore,

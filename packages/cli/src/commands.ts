@@ -2,11 +2,12 @@ import type { Command } from './command.ts';
 import { FOUND_COMMANDS } from './commands.generated.ts';
 import { withForce } from './force.ts';
 import { withReason } from './reason.ts';
+import { withReview } from './review.ts';
 import { completion } from './terminal/completion.ts';
 
 /** Every command there is, by its words; help, completion, the reference and tests are made from this list. */
 export const COMMANDS: readonly Command[] = [
-  ...FOUND_COMMANDS.map(withForce).map(withReason),
+  ...FOUND_COMMANDS.map(withForce).map(withReview).map(withReason),
   completion,
 ].sort((a, b) => compare(a.path, b.path));
 

@@ -11,6 +11,7 @@ export const EXIT = {
   unavailable: 6,
   refused: 7,
   differs: 8,
+  proposed: 9,
   interrupted: 130,
   brokenPipe: 141,
 } as const;
@@ -25,6 +26,7 @@ export const EXIT_MEANING: Readonly<Record<keyof typeof EXIT, string>> = {
   unavailable: 'a service does not answer, or is overloaded; try the same command later',
   refused: 'the content was refused: a value, a name, a size',
   differs: 'a check found something: a changed audit log, a service that does not answer',
+  proposed: 'nothing was written yet: a proposal waits for its approvals',
   interrupted: 'interrupted with Ctrl-C',
   brokenPipe: 'the program that read the output has closed the pipe',
 };

@@ -1,10 +1,13 @@
 import type { Api } from '@colonnade/api-client';
-import { OPERATIONS, zForceQuery } from '@colonnade/contracts';
+import { OPERATIONS } from '@colonnade/contracts';
+import { z } from 'zod';
 import type { Command } from './command.ts';
 
 /** The operations that check references before they write. */
 const CHECKED: ReadonlySet<string> = new Set(
-  OPERATIONS.filter(({ query }) => query === zForceQuery).map(({ name }) => name),
+  OPERATIONS.filter(({ query }) => query instanceof z.ZodObject && 'force' in query.shape).map(
+    ({ name }) => name,
+  ),
 );
 /** Commands that may call these operations without naming one in `calls`. */
 const ALSO_CHECKED: ReadonlySet<string> = new Set([

@@ -1,5 +1,7 @@
+import { ProposalWaits } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import { COMMANDS } from './commands.ts';
+import { tellProposed } from './review.ts';
 import type { Session } from './session.ts';
 import { closest } from './terminal/closest.ts';
 import type { Parsed } from './terminal/command-line.ts';
@@ -12,6 +14,7 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
   try {
     return await parsed.command.run(session, parsed.given);
   } catch (thrown) {
+    if (thrown instanceof ProposalWaits) return await tellProposed(session, thrown);
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     const { code, message, field, cause } = thrown;
     const isMissing =

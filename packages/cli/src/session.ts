@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
-import { type Api, createApi } from '@colonnade/api-client';
+import { type Api, createApi, type ReviewWay } from '@colonnade/api-client';
 import type { Inspector } from '@colonnade/bus';
 import { usageError } from './errors.ts';
 import { apiSettings, busSettings, type Chosen } from './host/profiles.ts';
@@ -36,6 +36,7 @@ export function createSession(
     profile: string | undefined;
     url: string | undefined;
     reason?: string | undefined;
+    review?: ReviewWay | undefined;
   },
 ): Session {
   const chosen = { profile: options.profile, url: options.url };
@@ -51,7 +52,8 @@ export function createSession(
       if (api !== undefined) return api;
       const { url, token, caFile, otherUrls } = apiSettings(env, chosen);
       trustAuthority(caFile);
-      api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls, reason: options.reason });
+      const { reason, review } = options;
+      api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls, reason, review });
       return api;
     },
     withReason: (reason) => createSession(env, signal, { ...options, reason: options.reason ?? reason }),

@@ -48,6 +48,13 @@ export const AUDIT_REASON = 'colonnade/reason';
 export const AUDIT_REPOSITORY = 'colonnade/repository';
 export const AUDIT_COMMIT = 'colonnade/commit';
 export const AUDIT_DIGEST = 'colonnade/digest';
+/** The proposal that a request creates or acts on, and the users whose approvals let it be applied. */
+export const AUDIT_PROPOSAL = 'colonnade/proposal';
+export const AUDIT_APPROVERS = 'colonnade/approvers';
+/** The protections that a write hits, and the names by which they know its caller, where those are others. */
+export const AUDIT_PROTECTIONS = 'colonnade/protections';
+export const AUDIT_COUNTS_AS = 'colonnade/counts-as';
+export const AUDIT_EMERGENCY = 'colonnade/emergency';
 /** On the end of a reveal: the clock of the version that was shown. */
 export const AUDIT_REVEALED_CLOCK = 'colonnade/revealed-clock';
 /** On the end of a reveal: the ids of the fields that were shown, separated by spaces. Without it, all count as shown. */

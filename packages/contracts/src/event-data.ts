@@ -60,6 +60,15 @@ const zTask = z.object({
   collections: zTexts,
 });
 
+/** `by` has caused this event. `protections` are those that the proposal hit when it was made. */
+const zProposal = z.object({
+  id: z.string(),
+  author: z.string(),
+  by: z.string(),
+  reason: z.string(),
+  protections: zTexts,
+});
+
 /** What pillar-api publishes. A type names a kind of thing and what happened to it. The NATS subject ends in the type. */
 export const ESTATE_EVENTS = {
   'pillar.created': zPillar,
@@ -87,6 +96,13 @@ export const ESTATE_EVENTS = {
   'task.created': zTask,
   'task.state_changed': zTask,
   'task.deleted': zTask,
+  'proposal.created': zProposal,
+  'proposal.approved': zProposal,
+  'proposal.applied': zProposal,
+  'proposal.closed': zProposal,
+  /** Somebody wrote in an emergency. */
+  'proposal.overridden': zProposal,
+  'protection.changed': z.object({ id: z.string(), is_deleted: z.boolean() }),
   /** The pillars of an import have no events of their own. This event names their scopes, in parts. */
   'estate.imported': z.object({
     import_id: z.string(),

@@ -42,6 +42,11 @@ export const HEALTH_CHECKS = {
     alert: 'ReferencesAreBroken',
     summary: 'Broken references keep @ from their pillars.',
   },
+  emergency: {
+    kind: 'service',
+    alert: 'EmergencyIsUnacknowledged',
+    summary: 'Nobody has acknowledged the write in an emergency @.',
+  },
   generated: {
     kind: 'service',
     alert: 'GeneratedValueIsOverdue',

@@ -232,4 +232,14 @@ export const LIMITS = {
   planBytes: 128 * 1024 * 1024,
   /** Scopes that one repository names, and CI rules that it trusts. */
   repositoryEntries: 100,
+  /** Names in each list of a protection. */
+  protectionEntries: 100,
+  /** Changes of one proposal. Memberships by rule do not count. */
+  proposalChanges: 1000,
+  /** Bytes of the changes of one proposal. */
+  proposalBytes: 4 * 1024 * 1024,
+  /** Open proposals of one author. */
+  proposalsPerAuthor: 100,
+  /** How long a proposal stays open, milliseconds. */
+  proposalMs: 7 * 86_400_000,
 } as const;

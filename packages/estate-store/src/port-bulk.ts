@@ -3,6 +3,7 @@ import type { ImportChange } from './mutations/import.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
 import type { Clock, OutboxDraft } from './records/traces.ts';
+import type { Clearance } from './rules/protection.ts';
 
 /** The part of the port that is about many records at once: imports, exports, search. */
 
@@ -28,6 +29,7 @@ export interface ImportWrites {
       atMs: number;
       events: readonly OutboxDraft[];
       reason?: string | undefined;
+      clearance?: Clearance | undefined;
     },
   ): Promise<{ clock: Clock }>;
   /** Forgets what is staged under this id, also when there is nothing. */
@@ -37,7 +39,10 @@ export interface ImportWrites {
 }
 
 /** What one moment of the estate holds, in the order of their keys; pillars by target type, target, name and environment. */
-export type ViewRows = Omit<Records, 'tokens' | 'former' | 'notes'> & { pillars: PillarRecord };
+export type ViewRows = Omit<
+  Records,
+  'tokens' | 'former' | 'notes' | 'protections' | 'proposals' | 'proposed'
+> & { pillars: PillarRecord };
 
 /** Pillars by their pids, or those of some scopes. */
 type PillarPick =

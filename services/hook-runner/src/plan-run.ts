@@ -101,6 +101,8 @@ const OWN_HOOKS: Readonly<Record<string, HookEventName>> = {
   pillar: 'pillar-changed',
   // An import's pillars have no events of their own.
   estate: 'pillar-changed',
+  proposal: 'review-changed',
+  protection: 'review-changed',
   key: 'key-changed',
   tls: 'tls-rotated',
   audit: 'audit-alert',

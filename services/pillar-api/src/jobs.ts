@@ -1,4 +1,5 @@
 // Everything that pillar-api does by itself. packages/service-kit/README.md explains the fields.
+
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { untilAborted } from '@colonnade/service-kit';
@@ -13,6 +14,7 @@ import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
+import { closeExpired } from './proposals/draft.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import type { Room } from './service-events/room.ts';
 import {
@@ -34,6 +36,7 @@ export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiCon
     rewrap: { store, name: 'key-rewrap', ttlMs: 10_000 },
     delivery: { store, name: 'deliver-events', ttlMs: relayLeaseMs },
     generator: { store, name: 'generate-values', ttlMs: 10_000 },
+    proposals: { store, name: 'close-proposals', ttlMs: 30_000 },
     signIns: { store, name: 'sweep-sign-ins', ttlMs: 30_000 },
   };
 }
@@ -163,6 +166,13 @@ export function pillarApiJobs(parts: JobParts) {
       lease: leases.signIns,
       run: () => sweepSignIns(store),
       logFailure: (error) => events.jobFailed('sweepSignIns', error),
+    },
+    closeExpiredProposals: {
+      everyMs: 600_000,
+      waitsFirst: true,
+      lease: leases.proposals,
+      run: () => closeExpired(store),
+      logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
     },
     sweepImports: {
       everyMs: 60_000,

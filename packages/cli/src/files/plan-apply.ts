@@ -1,3 +1,4 @@
+import { ProposalWaits } from '@colonnade/api-client';
 import { clipText, LIMITS, type Plan, quantity } from '@colonnade/contracts';
 import { placeOfFile, SETTINGS_FILE } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
@@ -65,7 +66,7 @@ const applyCommand = defineCommand({
   path: 'apply',
   summary: 'make the scopes of a repository equal to the committed files, all or nothing',
   details:
-    'It reads the commit HEAD, not the disk. On a terminal it shows the plan and asks. It deletes what the files lack. A commit that is older than the applied one changes nothing. The reason is the subject of the commit, unless you give one. The exit codes are those of "plan".',
+    'It reads the commit HEAD, not the disk. On a terminal it shows the plan and asks. It deletes what the files lack. A commit that is older than the applied one changes nothing. The reason is the subject of the commit, unless you give one. If a protection holds the changes, they become a proposal, and the exit code is 9. The other exit codes are those of "plan".',
   args,
   options: {
     ...SHARED_OPTIONS,
@@ -112,7 +113,10 @@ const applyCommand = defineCommand({
       files,
       { commit, after },
       { confirm: asks ? plan.digest : options.confirm },
-    );
+    ).catch(async (thrown: unknown) => {
+      if (thrown instanceof ProposalWaits && !asks && !session.json) await showPlan(session, plan, options);
+      throw thrown;
+    });
     if (!asks) await showPlan(session, done, options);
     if (!session.json) session.out.note(`Applied ${commit.slice(0, 12)} at clock ${done.clock}.`);
     return EXIT.ok;

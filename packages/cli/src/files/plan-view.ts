@@ -1,4 +1,4 @@
-import { clipText, encodeTree, type Plan, quantity, zPlan } from '@colonnade/contracts';
+import { type ChangeRow, clipText, encodeTree, type Plan, quantity, zPlan } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { z } from 'zod';
 import { escapeLine } from '../terminal/escape.ts';
@@ -31,20 +31,11 @@ const MINIONS_SHOWN = 3;
 const SIGNS = { create: '+', update: '~', delete: '-' } as const;
 
 export function viewPlan(plan: PlacedPlan, { values }: { values: boolean }): PlanView {
-  const { problems, changes = [], effects, notes = [], counts } = plan;
-  const sidesOf = (sides: Sides) => (values ? sidesText(sides) : '');
+  const { problems, notes = [], counts } = plan;
   const sections = [
     { title: 'Refused', lines: problems.map(problemText), more: plan.problems_more ?? 0 },
-    {
-      title: 'Changes',
-      lines: aligned(changes.map((one) => [`${SIGNS[one.op]} ${one.scope}`, one.path, sidesOf(one)])),
-      more: plan.changes_more ?? 0,
-    },
-    {
-      title: `Effects on ${quantity(effects?.affected ?? 0, 'minion')}${effects?.more ? ', not all shown' : ''}`,
-      lines: aligned(effectRows(effects, sidesOf)),
-      more: 0,
-    },
+    ...viewChanges(plan, { values }),
+    { title: 'Protections', lines: (plan.protections ?? []).map(protectionText), more: 0 },
     { title: 'Notes', lines: notes.map((note) => `* ${escapeLine(note)}`), more: 0 },
   ];
   const total = counts === undefined ? 0 : counts.created + counts.updated + counts.deleted;
@@ -53,6 +44,23 @@ export function viewPlan(plan: PlacedPlan, { values }: { values: boolean }): Pla
     sections: sections.filter(({ lines }) => lines.length > 0),
     digest: problems.length === 0 && total > 0 ? plan.digest : undefined,
   };
+}
+
+/** The sections on the changed records, and on what minions get. */
+export function viewChanges(
+  { changes = [], changes_more: more = 0, effects }: Pick<PlacedPlan, 'changes' | 'changes_more' | 'effects'>,
+  { values }: { values: boolean },
+): PlanView['sections'] {
+  const sidesOf = (sides: Sides) => (values ? sidesText(sides) : '');
+  const rowOf = (one: ChangeRow) => {
+    const isHidden = one.secret && one.before === undefined && one.after === undefined;
+    return [`${SIGNS[one.op]} ${one.scope}`, one.path, isHidden ? '(secret)' : sidesOf(one)];
+  };
+  const title = `Effects on ${quantity(effects?.affected ?? 0, 'minion')}${effects?.more ? ', not all shown' : ''}`;
+  return [
+    { title: 'Changes', lines: aligned(changes.map(rowOf)), more },
+    { title, lines: aligned(effectRows(effects, sidesOf)), more: 0 },
+  ];
 }
 
 function summaryOf(
@@ -64,6 +72,11 @@ function summaryOf(
   if (counts === undefined || total === 0) return 'No changes. The files equal the estate.';
   const reach = effects?.affected === 0 ? ' The changes reach no present minion.' : '';
   return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${reach}`;
+}
+
+function protectionText({ id, approvals, via }: NonNullable<Plan['protections']>[number]): string {
+  const unless = via === undefined ? '' : `, unless the CI of ${via} applies`;
+  return `* ${escapeLine(`Protection ${id} needs ${quantity(approvals, 'approval')}${unless}.`)}`;
 }
 
 function problemText({ code, file, line, detail }: PlacedPlan['problems'][number]): string {

@@ -27,7 +27,7 @@ const reviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
 export const REPOSITORIES = [
   apiCommand('review enable', {
     group: 'the switch for repositories',
-    summary: 'enable reviews, which repositories need',
+    summary: 'enable reviews, which repositories and protections need',
     details:
       'From then on, services of earlier releases refuse the estate. So it is refused while one of them runs.',
     examples: [['review enable', 'after all services are upgraded']],

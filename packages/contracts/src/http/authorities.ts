@@ -43,6 +43,7 @@ export const AUTHORITY_OPERATIONS = [
     summary: 'Takes the next of three steps that replace the root of a certificate authority',
     permission: 'key:write',
     scope: 'estate',
+    reviewable: true,
     answer: zAuthorityView,
     example: { params: { name: 'internal' } },
   }),

@@ -89,6 +89,22 @@ export const PLAN_PROBLEMS = [
   'broken',
 ] as const;
 
+/** One difference in a record. */
+export const zChangeRow = z.strictObject({
+  op: z.enum(['create', 'update', 'delete']),
+  /** `pillar`, `collection`, `minion`, and so on. */
+  kind: z.string(),
+  /** Such as `base`, `env NAME`, `collection ID` or `minion MASTER/ID`. */
+  scope: z.string(),
+  /** The path in a pillar, or the field of another record. Empty: all of it. */
+  path: z.string(),
+  before: zValue.optional(),
+  after: zValue.optional(),
+  /** A secret stands here before or after the change. */
+  secret: z.boolean(),
+});
+export type ChangeRow = z.output<typeof zChangeRow>;
+
 /** What the files would change, or have changed. */
 export const zPlan = z.strictObject({
   /** For a plan, the clock of the estate that was compared. For an apply, the clock after it. */
@@ -98,20 +114,7 @@ export const zPlan = z.strictObject({
   /** Pillars, collections, and minions whose memberships change. */
   counts: z.strictObject({ created: int(), updated: int(), deleted: int() }),
   /** Deletions and secrets come first. Values are file forms, so they hold no secret. */
-  changes: z.array(
-    z.strictObject({
-      op: z.enum(['create', 'update', 'delete']),
-      kind: z.enum(['pillar', 'collection', 'minion']),
-      /** `base`, `env NAME`, `collection ID` or `minion MASTER/ID`. */
-      scope: z.string(),
-      /** The path in a pillar, or the field of a collection or a minion. Empty: all of it. */
-      path: z.string(),
-      before: zValue.optional(),
-      after: zValue.optional(),
-      /** A secret stands here before or after the change. */
-      secret: z.boolean(),
-    }),
-  ),
+  changes: z.array(zChangeRow),
   /** How many changes were left out. */
   changes_more: int(),
   /** The first hundred reasons why the files cannot be applied. `line` is that of the record in the request. */
@@ -120,12 +123,16 @@ export const zPlan = z.strictObject({
   ),
   problems_more: int(),
   notes: z.array(z.string()),
+  /** The protections that hold these changes, with the approvals that each needs. Left out: none. */
+  protections: z
+    .array(z.strictObject({ id: z.string(), approvals: int(), via: z.string().optional() }))
+    .optional(),
   /** Left out if a record is not valid. */
   effects: zEffects.optional(),
 });
 export type Plan = z.output<typeof zPlan>;
 
-const zDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
+export const zDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
 
 const accepts = [BULK_MEDIA_TYPES.json];
 const NEEDS = 'for the whole estate, or the trust of the repository';
@@ -165,6 +172,7 @@ export const ESTATE_FILE_OPERATIONS = [
     summary: `Makes the scopes of a repository equal to its files, all or nothing. Needs \`pillar:write\` ${NEEDS}`,
     permission: 'self:read',
     scope: 'none',
+    reviewable: true,
     audited: { resource: 'pillars', subresource: 'apply' },
     query: z.strictObject({ confirm: zDigest.optional() }),
     accepts,

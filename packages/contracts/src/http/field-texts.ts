@@ -13,6 +13,9 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   cursor: '`next_cursor` of the page before.',
   at: 'A clock, or a time such as `2026-01-31T12:00:00Z`.',
   force: 'Write although references break. The audit record says so. Default: `false`.',
+  propose: 'Do not write, but create a proposal (202). It needs a reason. Default: `false`.',
+  emergency:
+    'Write without approvals and checks, as an admin or a user on call. It needs a reason, and raises an alert. Default: `false`.',
   dry_run: 'Only show what would happen. Default: `false`.',
   since: 'Only changes at or after this time.',
   until: 'Only changes before this time.',

@@ -189,6 +189,7 @@ export const BULK_OPERATIONS = [
     summary: 'Imports many records, all or nothing',
     permission: 'pillar:write',
     scope: 'estate',
+    reviewable: true,
     audited: { resource: 'pillars', subresource: 'import' },
     query: zImportQuery,
     answer: zImportReport,

@@ -15,6 +15,8 @@ import { MASTER_OPERATIONS } from './masters.ts';
 import { MINION_OPERATIONS } from './minions.ts';
 import { OVERVIEW_OPERATIONS } from './overview.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
+import { PROPOSAL_OPERATIONS } from './proposals.ts';
+import { PROTECTION_OPERATIONS } from './protections.ts';
 import { REPOSITORY_OPERATIONS } from './repositories.ts';
 import { ROTATION_OPERATIONS } from './rotation.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
@@ -46,6 +48,8 @@ export * from './minions.ts';
 export * from './operation.ts';
 export * from './overview.ts';
 export * from './pillars.ts';
+export * from './proposals.ts';
+export * from './protections.ts';
 export * from './repositories.ts';
 export * from './roles.ts';
 export * from './rotation.ts';
@@ -86,6 +90,8 @@ export const OPERATIONS = [
   ...REFERENCE_OPERATIONS,
   ...ESTATE_FILE_OPERATIONS,
   ...EXPOSURE_OPERATIONS,
+  ...PROPOSAL_OPERATIONS,
+  ...PROTECTION_OPERATIONS,
   ...REPOSITORY_OPERATIONS,
   ...ROTATION_OPERATIONS,
   ...SIGN_IN_OPERATIONS,

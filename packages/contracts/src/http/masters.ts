@@ -97,6 +97,7 @@ export const MASTER_OPERATIONS = [
     summary: 'Changes the environments of a master, and what happens to unknown minions',
     permission: 'master:write',
     scope: 'estate',
+    reviewable: true,
     body: zMasterUpdate,
     answer: zMasterView,
     ifMatch: '/masters/:id',

@@ -73,6 +73,7 @@ export const MINION_OPERATIONS = [
     summary: 'Registers a minion, or sets its collections',
     permission: 'minion:write',
     scope: 'target',
+    reviewable: true,
     params: zMinionPath,
     body: zMinionPut,
     answer: zMinionView,
@@ -130,6 +131,7 @@ export const MINION_OPERATIONS = [
     summary: 'Deletes a minion without pillars, if the hooks of `node-pre-deletion` agree',
     permission: 'minion:write',
     scope: 'target',
+    reviewable: true,
     ifMatch: '/masters/:master/minions/:id',
     example: {
       params: { master: 'salt-west', id: 'web-1.example' },
@@ -140,6 +142,7 @@ export const MINION_OPERATIONS = [
       'Moves a minion with its pillars to another master or id. Needs `pillar:write` too, and `secret:reveal` for secrets',
     permission: 'minion:write',
     scope: 'target',
+    reviewable: true,
     params: zMinionPath,
     body: zMinionMove,
     answer: zMinionView,

@@ -61,6 +61,8 @@ type Description<P, Q, B, A> = {
   audited?: { verb?: string; resource?: string | null; subresource?: string | null };
   /** `kept`: answers are stored for repeated keys. `refused`: the answer holds a secret. Left out: `ignored`. */
   idempotency?: 'kept' | 'refused' | 'ignored';
+  /** A protection may hold its write. So its query also takes `propose` and `emergency`, and it may answer 202. */
+  reviewable?: true;
   /** Left out: any text. */
   params?: P;
   query?: Q;
@@ -118,6 +120,14 @@ export function requiresIfMatch({ ifMatch, conditions }: Operation): boolean {
   return ifMatch !== undefined && conditions === undefined;
 }
 
+const zSwitch = z.enum(['true', 'false'], 'must be "true" or "false"').optional();
+
+/** These are no headers, because an earlier pillar-api would ignore a header and write. */
+function withReviewFields(query: z.ZodType | undefined): z.ZodType {
+  const shape = query instanceof z.ZodObject ? query.shape : {};
+  return z.strictObject({ ...shape, propose: zSwitch, emergency: zSwitch });
+}
+
 const zAnyParams = z.record(z.string(), z.string());
 
 /** Describes one operation, by its method and its path: `DELETE /services/:id`. */
@@ -135,7 +145,7 @@ export function operation<
   description: Description<P, Q, B, A> & { ifMatch?: Tagged },
 ): Operation<Name, P, Q, B, A> & { ifMatch?: NoInfer<Tagged> } {
   const [method, path] = name.split(' ') as [Method, string];
-  const { answer, answers } = description;
+  const { answer, answers, query, reviewable } = description;
   return {
     floor: method !== 'GET',
     idempotency: 'ignored',
@@ -144,6 +154,7 @@ export function operation<
     body: zNothing as z.ZodType as B,
     status: answer === undefined && answers === undefined ? 204 : 200,
     ...description,
+    ...(reviewable && { query: withReviewFields(query) as Q }),
     answer: answer ?? (zNothing as z.ZodType as A),
     name,
     method,

@@ -7,6 +7,7 @@ export const ROTATION_OPERATIONS = [
     summary: 'Replaces a generated value. The values of all minions are replaced in the background',
     permission: 'pillar:write',
     scope: 'target',
+    reviewable: true,
     body: z.strictObject({
       field: z.string().max(4096).optional(),
       minion: z

@@ -2,13 +2,13 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/traces.ts';
 import type { ReadClock as AnyClock } from '../rules/clock.ts';
-import { checkNotNewer } from '../rules/schema-number.ts';
+import { checkNotNewer, REVIEW_STEP } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
 /** On MongoDB all writers write the clock, so what must hold for each of them stands beside it. */
-export type ReadClock = AnyClock & { closedKids: readonly string[] };
+export type ReadClock = AnyClock & { closedKids: readonly string[]; hasReviews: boolean };
 
 /** The clock in a transaction: the first read of it, which fixes its moment. @throws ColonnadeError */
 export async function readClock(connection: Connection, session: ClientSession): Promise<ReadClock> {
@@ -41,6 +41,7 @@ function toClock(found: unknown): ReadClock {
     tick: toNumber(document.tick),
     changesFloor: toNumber(document.changes_floor),
     closedKids: document.closed_kids ?? [],
+    hasReviews: document.schema_version >= SCHEMA_VERSION + REVIEW_STEP,
   };
 }
 

@@ -15,6 +15,8 @@ export function createTransaction(group: Group): Transaction {
     rows,
     readClock: () => ({ incarnation, tick: group.tick }),
     readClosedKids: () => group.clock.closedKids,
+    // The clock is read already, so an estate without reviews pays no query for them.
+    readProtections: () => (group.clock.hasReviews ? rows.find('protections') : []),
     async makeTick({ by, atMs, events }, run) {
       group.tick += 1;
       const { appended, tick } = group;

@@ -54,6 +54,7 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
   minions: { collections: INDEX.minionCollections },
   inventories: { accepted: INDEX.inventoryState },
   tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
+  proposals: { state: INDEX.proposalState },
   pillars: {
     hasOutline: INDEX.pillarOutline,
     pillarenv: INDEX.pillarEnv,
@@ -227,6 +228,12 @@ export function createRows(tables: Tables, within: object) {
     async has(table, where) {
       const options = { ...within, hint: indexFor(table, where), projection: { _id: 1 } };
       return (await of(table).findOne(filterOf(table, where), options)) !== null;
+    },
+    async hasMinion({ masters, inEach }) {
+      const wheres = [{ master: masters }, ...inEach.map((collections) => ({ collections }))];
+      const options = { ...within, hint: indexFor('minions', wheres.at(-1) ?? {}), projection: { _id: 1 } };
+      const all = wheres.map((where) => filterOf('minions', where));
+      return (await of('minions').findOne({ $and: all }, options)) !== null;
     },
     async count(table, where, max) {
       const options = { ...within, hint: indexFor(table, where), limit: max };

@@ -33,6 +33,7 @@ export const INDEX = {
   writerSeen: { seen_at: 1 },
   taskTemplate: { template_id: 1, state: 1, _id: 1 },
   taskState: { state: 1, _id: 1 },
+  proposalState: { state: 1, _id: 1 },
   importRow: { import_id: 1, seq: 1 },
   importTouched: { touched_at: 1 },
   inventoryState: { accepted: 1, master: 1, id: 1 },
@@ -131,7 +132,7 @@ const UNAUTHORIZED = 13;
  * @throws ColonnadeError `misconfigured` for the role of an earlier release
  */
 export async function addCollections(db: Db): Promise<void> {
-  for (const table of ['former', 'notes', 'repositories'] as const) {
+  for (const table of ['former', 'notes', 'repositories', 'protections', 'proposals', 'proposed'] as const) {
     const name = TABLE_NAMES[table];
     try {
       await ensureCollection(db, table);
@@ -146,6 +147,7 @@ export async function addCollections(db: Db): Promise<void> {
 
 /** The indexes that came after schema 7. Earlier programs keep them up to date without knowing them. */
 export async function addIndexes(db: Db): Promise<void> {
+  await ensureIndex(db, { table: 'proposals', keys: INDEX.proposalState });
   const pillars = db.collection(TABLE_NAMES.pillars);
   const all = await pillars.indexes();
   if (all.some(({ key }) => 'has_outline' in key)) return;

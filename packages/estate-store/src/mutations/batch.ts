@@ -1,10 +1,13 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
+import type { ProtectionRecord } from '../records/records.ts';
 import type { Await, Rows } from '../records/rows.ts';
 import { packText } from '../records/text.ts';
 import type { AnswerDraft, Clock, OutboxDraft } from '../records/traces.ts';
 import { kidsOf, refuseClosed } from '../rules/key-use.ts';
+import type { Clearance } from '../rules/protection.ts';
 import { keepReason } from './former.ts';
+import { makeGuardedTick } from './guard.ts';
 import {
   applyMutation,
   type Mutation,
@@ -25,6 +28,7 @@ export type WriteBatch = {
   idempotency?: AnswerDraft;
   /** Why the user writes it. */
   reason?: string | undefined;
+  clearance?: Clearance | undefined;
 };
 
 /**
@@ -36,7 +40,7 @@ export type WriteResult =
   | { replayed: true; clock: Clock; response: Value; tick: number };
 
 /** The user and time of a write, and the events that it publishes. */
-export type BatchHead = Pick<WriteBatch, 'by' | 'atMs' | 'reason'> & {
+export type BatchHead = Pick<WriteBatch, 'by' | 'atMs' | 'reason' | 'clearance'> & {
   events: readonly Packed<OutboxDraft>[];
 };
 
@@ -53,6 +57,7 @@ export type Transaction = {
   rows: Rows;
   readClock(): Await<Clock>;
   readClosedKids(): Await<readonly string[]>;
+  readProtections(): Await<readonly ProtectionRecord[]>;
   /** Makes a tick: runs the function, and files the keys it says it changed, and the events. */
   makeTick(head: BatchHead, run: (tx: Tx) => Promise<void>): Promise<Clock>;
 };
@@ -66,11 +71,12 @@ export function packEvents(events: readonly OutboxDraft[]): BatchHead['events'] 
  * @throws ColonnadeError `value_invalid` for a value that has no canonical text.
  */
 export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknown): PackedBatch {
-  const { mutations, events, by, atMs, idempotency, reason } = batch;
+  const { mutations, events, by, atMs, idempotency, reason, clearance } = batch;
   return {
     by,
     atMs,
     reason,
+    clearance,
     events: packEvents(events),
     kids: kidsOf(mutations.map(pillarValueOf)),
     mutations: mutations.map((mutation) => packMutation(mutation, packValue)),
@@ -94,7 +100,7 @@ export async function applyBatch(transaction: Transaction, batch: PackedBatch): 
   }
   checkShape(batch);
   if (kids.length > 0) refuseClosed(kids, await transaction.readClosedKids());
-  const clock = await transaction.makeTick(batch, async (tx) => {
+  const clock = await makeGuardedTick(transaction, batch, async (tx) => {
     for (const mutation of mutations) await applyMutation(tx, mutation);
     await keepReason(tx, batch.reason);
     if (answer !== undefined) await rows.put('answers', { ...answer, tick: tx.tick });

@@ -5,6 +5,7 @@ import type { Clock } from '../records/traces.ts';
 import { refuseClosed } from '../rules/key-use.ts';
 import type { BatchHead, Transaction } from './batch.ts';
 import { keepReason } from './former.ts';
+import { makeGuardedTick } from './guard.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
 import type { Packed, Tx } from './tx.ts';
 
@@ -13,11 +14,13 @@ type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setStat
 type OfRepository =
   | ('pillar.delete' | 'collection.delete' | 'minion.ruled')
   | ('scope.requireUnchanged' | 'repository.applied');
+/** A proposal of a rule is staged with the memberships that it gives. */
+type OfProposal = 'collection.rule';
 
 /** What an import may change. */
 export type ImportChange = Exclude<
-  Extract<Mutation, { kind: Additions | OfRepository }>,
-  { kind: 'token.put' | 'repository.put' }
+  Extract<Mutation, { kind: Additions | OfRepository | OfProposal }>,
+  { kind: 'token.put' | 'repository.put' | 'protection.put' }
 >;
 
 export type PackedChange = Packed<ImportChange>;
@@ -66,7 +69,7 @@ export async function applyImport(
   const closed = await transaction.readClosedKids();
   const kid = closed.length === 0 ? undefined : await staged.findKid(closed);
   if (kid !== undefined) refuseClosed([kid], closed);
-  return await transaction.makeTick(batch, async (tx) => {
+  return await makeGuardedTick(transaction, batch, async (tx) => {
     try {
       for await (const changes of staged.readOthers()) {
         const minions = changes.filter(isPlainMinionChange);

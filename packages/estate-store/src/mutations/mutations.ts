@@ -4,11 +4,18 @@ import { packFields } from '../records/text.ts';
 import { type CollectionMutation, collectionMutations } from './collections.ts';
 import { type FleetMutation, fleetMutations } from './fleet.ts';
 import { type PillarMutation, pillarMutations } from './pillars.ts';
+import { type ProtectionMutation, protectionMutations } from './protections.ts';
 import { type ReviewMutation, reviewMutations } from './reviews.ts';
 import { type TaskMutation, taskMutations } from './tasks.ts';
 import type { Handlers, Packed, Tx } from './tx.ts';
 
-export type Mutation = PillarMutation | CollectionMutation | FleetMutation | TaskMutation | ReviewMutation;
+export type Mutation =
+  | PillarMutation
+  | CollectionMutation
+  | FleetMutation
+  | TaskMutation
+  | ReviewMutation
+  | ProtectionMutation;
 export type PackedMutation = Packed<Mutation>;
 
 const HANDLERS: Handlers<Mutation> = {
@@ -17,10 +24,12 @@ const HANDLERS: Handlers<Mutation> = {
   ...fleetMutations,
   ...taskMutations,
   ...reviewMutations,
+  ...protectionMutations,
 };
 
 /** @throws ColonnadeError what the mutation says of itself; what it has changed by then is for the caller to undo */
 export async function applyMutation(tx: Tx, mutation: PackedMutation): Promise<void> {
+  await tx.watch?.(mutation);
   await HANDLERS[mutation.kind](tx, mutation as never);
 }
 

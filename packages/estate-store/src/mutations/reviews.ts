@@ -1,13 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { RepositoryRecord } from '../records/records.ts';
+import type { Rows } from '../records/rows.ts';
 import { checkExpect } from '../rules/expect.ts';
 import type { Expect, Handlers } from './tx.ts';
 
 export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts'>;
 
 export type ReviewMutation =
-  /** Switching them off is refused (conflict) while there is a repository. */
+  /** Switching them off is refused (conflict) while there is a record that needs them. */
   | { kind: 'reviews.switch'; isOn: boolean }
   /** What it has applied stays. Refused (conflict) while reviews are off. */
   | { kind: 'repository.put'; expect: Expect; record: RepositoryDraft }
@@ -17,15 +18,19 @@ export type ReviewMutation =
 export const reviewMutations: Handlers<ReviewMutation> = {
   /** @throws ColonnadeError conflict */
   async 'reviews.switch'({ rows }, { isOn }) {
-    if (!isOn && (await rows.has('repositories', {})))
-      throw new ColonnadeError('conflict', 'there are repositories; delete them first');
+    if (!isOn) {
+      for (const table of ['repositories', 'protections'] as const)
+        if (await rows.has(table, {}))
+          throw new ColonnadeError('conflict', `there are ${table}; delete them first`);
+      if (await rows.has('proposals', { state: 'open' }))
+        throw new ColonnadeError('conflict', 'there are open proposals; close them first');
+    }
     if ((await rows.hasReviews()) !== isOn) await rows.switchReviews(isOn);
   },
 
   /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
   async 'repository.put'({ rows, tick }, { expect, record }) {
-    if (!(await rows.hasReviews()))
-      throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
+    await requireReviews(rows);
     const found = await rows.get('repositories', record.id);
     checkExpect('repository', found, expect);
     const ownsSince = found && isDeepStrictEqual(keysOf(found), keysOf(record)) ? found.ownsSince : tick;
@@ -44,6 +49,12 @@ export const reviewMutations: Handlers<ReviewMutation> = {
     await rows.delete('repositories', id);
   },
 };
+
+/** @throws ColonnadeError conflict */
+export async function requireReviews(rows: Rows): Promise<void> {
+  if (await rows.hasReviews()) return;
+  throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
+}
 
 function keysOf({ owns }: Pick<RepositoryRecord, 'owns'>): Set<string> {
   return new Set(owns.map((scope) => `${scope.kind} ${'id' in scope ? scope.id : ''}`));

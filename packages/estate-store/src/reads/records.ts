@@ -1,5 +1,6 @@
+import type { ProposalState } from '@colonnade/contracts';
 import { keyOf, type RowOf, type Table, type TaskState } from '../records/records.ts';
-import type { Await, Rows, Where } from '../records/rows.ts';
+import type { Await, MinionAsk, Rows, Where } from '../records/rows.ts';
 import { checkLimit, cutPage, minionCursor, type Page, type PageAsk } from '../rules/page.ts';
 
 export type Read = <T>(run: (rows: Rows) => Await<T>) => Promise<T>;
@@ -31,6 +32,7 @@ export function createRecordReads(read: Read) {
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', key(master, id))),
     listMinions: ({ search, ...filter }: MinionFilter, ask: PageAsk) =>
       page('minions', { ...filter, id: { like: search } }, ask),
+    hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
     countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
     /**
      * Pillars of all minions and of collections whose names begin with the prefix. Those of single minions are left out:
@@ -53,6 +55,18 @@ export function createRecordReads(read: Read) {
     hasReviews: () => read((rows) => rows.hasReviews()),
     getRepository: (id: string) => read((rows) => rows.get('repositories', id)),
     listRepositories: () => read((rows) => rows.find('repositories')),
+    getProtection: (id: string) => read((rows) => rows.get('protections', id)),
+    listProtections: () => read((rows) => rows.find('protections')),
+    getProposal: (id: string) => read((rows) => rows.get('proposals', id)),
+    /** The newest first. */
+    listProposals: (state: ProposalState | undefined, { after: below, limit }: PageAsk) =>
+      read(async (rows) => {
+        checkLimit(limit);
+        const query = { where: { state, id: { below } }, order: 'last', limit: limit + 1 } as const;
+        return cutPage(await rows.find('proposals', query), limit, ({ id }) => id);
+      }),
+    /** What an open proposal would write. */
+    getProposed: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
   };
 }
 

@@ -1,4 +1,10 @@
-import type { RepositoryScope, RepositoryTrust, ScopedRole, SignInIdentity } from '@colonnade/contracts';
+import type {
+  ProposalState,
+  RepositoryScope,
+  RepositoryTrust,
+  ScopedRole,
+  SignInIdentity,
+} from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { FormerRow, NoteRow } from './former.ts';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
@@ -64,6 +70,8 @@ export type ApiTokenRecord = {
   madeBy?: SignInIdentity;
   /** The API token that was traded for this sign-in. */
   parentId?: string;
+  /** The tokens that led to this one, as text that pillar-api reads. */
+  makers?: string;
   tick: number;
 };
 
@@ -151,6 +159,39 @@ export type RepositoryRecord = {
   tick: number;
 };
 
+/** What some minions get changes only with approvals. Users stand here by their names. */
+export type ProtectionRecord = {
+  id: string;
+  /** It covers the members of this collection and of all below it. Absent: all minions. */
+  collection?: string;
+  approvers: readonly string[];
+  approvals: number;
+  /** The repository whose CI needs no approval. */
+  via?: string;
+  /** They may make routine changes. */
+  trusted: readonly string[];
+  onCall: readonly string[];
+  /** API tokens that count under their own names, although they are younger than the protection. */
+  tokens: readonly string[];
+  createdTick: number;
+  tick: number;
+};
+
+/** A write that waits for approvals, or has waited. */
+export type ProposalRecord = {
+  /** Later proposals have greater ids. */
+  id: string;
+  state: ProposalState;
+  /** The stored pillars that it changes. */
+  pids: readonly string[];
+  /** Its author, reason and approvals, as text that pillar-api reads. */
+  about: string;
+  tick: number;
+};
+
+/** What an open proposal would write, under its id. It stands apart, so that lists do not read values. */
+export type ProposedRow = { id: string; content: string; tick: number };
+
 /** What is kept alike: by a key, whole, with the tick of its last change. */
 export type Records = {
   collections: CollectionRecord;
@@ -162,6 +203,9 @@ export type Records = {
   inventories: InventoryRecord;
   services: ServiceRecord;
   repositories: RepositoryRecord;
+  protections: ProtectionRecord;
+  proposals: ProposalRecord;
+  proposed: ProposedRow;
   former: FormerRow;
   notes: NoteRow;
 };
@@ -233,6 +277,7 @@ const TABLES = {
     identity: 'plain??',
     madeBy: 'plain??',
     parentId: 'text??',
+    makers: 'text??',
     tick: 'number',
   },
   pillars: pillar,
@@ -274,6 +319,20 @@ const TABLES = {
     appliedTick: 'number??',
     tick: 'number',
   },
+  protections: {
+    id: 'text',
+    collection: 'text??',
+    approvers: 'list',
+    approvals: 'count',
+    via: 'text??',
+    trusted: 'list',
+    onCall: 'list',
+    tokens: 'list',
+    createdTick: 'number',
+    tick: 'number',
+  },
+  proposals: { id: 'text', state: 'text', pids: 'list', about: 'text', tick: 'number' },
+  proposed: { id: 'text', content: 'text', tick: 'number' },
   former: {
     id: 'text',
     was: 'text',

@@ -40,6 +40,7 @@ export type Rows = {
   getTick(table: RecordTable | 'pillars', key: string): Await<{ tick: number } | undefined>;
   find<T extends Table>(table: T, query?: Query): Await<readonly RowOf[T][]>;
   has(table: Table, where: Where): Await<boolean>;
+  hasMinion(ask: MinionAsk): Await<boolean>;
   /** At most `max`. */
   count(table: Table, where: Where, max: number): Await<number>;
   /** Whole, whether it is there or not. */
@@ -81,6 +82,9 @@ export type Rows = {
     page: { after: string; limit: number; among: number },
   ): Await<{ rows: PillarRecord[]; last: string | undefined }>;
 };
+
+/** A minion of one of these masters, if any are named, that is a direct member of a collection in each list. */
+export type MinionAsk = { masters?: readonly string[]; inEach: readonly (readonly string[])[] };
 
 export type ScopeAsk = { pids: readonly string[] | undefined; after: string | undefined; limit: number };
 

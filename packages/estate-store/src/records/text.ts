@@ -36,3 +36,11 @@ export function packFields(fields: object, packValue: (value: Value) => unknown)
   }
   return packed;
 }
+
+/** Undoes `packFields`, where the values of pillars are text too. */
+export function unpackFields(packed: object): Record<string, unknown> {
+  const fields: Record<string, unknown> = { ...packed };
+  for (const [name, text] of Object.entries(packed))
+    if (name === 'value' || JSON_FIELDS.has(name)) fields[name] = readText(text);
+  return fields;
+}

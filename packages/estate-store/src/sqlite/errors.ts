@@ -1,4 +1,5 @@
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts/basics';
+import { HeldError } from '../rules/protection.ts';
 
 /** Primary result codes of SQLite (https://sqlite.org/rescode.html) that say: not now, or not with this file. */
 const UNAVAILABLE = new Map<number, string>([
@@ -72,14 +73,18 @@ export type ErrorMessage = {
   message: string;
   field: string | undefined;
   cause: string | undefined;
+  /** The protections of a `HeldError`. */
+  heldBy: readonly string[] | undefined;
 };
 
 export function packError(thrown: unknown): ErrorMessage {
   const { code, message, field, cause } = toStoreError(thrown);
-  return { code, message, field, cause: cause instanceof Error ? cause.message : undefined };
+  const heldBy = thrown instanceof HeldError ? thrown.protections : undefined;
+  return { code, message, field, heldBy, cause: cause instanceof Error ? cause.message : undefined };
 }
 
 export function unpackError(packed: ErrorMessage): ColonnadeError {
+  if (packed.heldBy !== undefined) return new HeldError(packed.heldBy);
   return new ColonnadeError(packed.code, packed.message, {
     ...(packed.field === undefined ? {} : { field: packed.field }),
     ...(packed.cause === undefined ? {} : { cause: new Error(packed.cause) }),

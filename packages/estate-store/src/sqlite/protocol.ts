@@ -27,7 +27,10 @@ export type Jobs = {
   noteTokenUse: { ask: { id: string; atMs: number }; answer: undefined };
   stageImport: { ask: { id: string; changes: readonly PackedChange[] }; answer: undefined };
   applyImport: {
-    ask: { id: string; changes: number } & Pick<PackedBatch, 'by' | 'atMs' | 'events' | 'reason'>;
+    ask: { id: string; changes: number } & Pick<
+      PackedBatch,
+      'by' | 'atMs' | 'events' | 'reason' | 'clearance'
+    >;
     answer: Clock;
   };
   dropImports: { ask: { id: string } | { idleSinceMs: number }; answer: { imports: number; more: boolean } };

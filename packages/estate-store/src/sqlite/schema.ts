@@ -288,6 +288,7 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   'tokens.identity': 'ALTER TABLE tokens ADD COLUMN identity TEXT',
   'tokens.made_by': 'ALTER TABLE tokens ADD COLUMN made_by TEXT',
   'tokens.parent_id': 'ALTER TABLE tokens ADD COLUMN parent_id TEXT',
+  'tokens.makers': 'ALTER TABLE tokens ADD COLUMN makers TEXT',
   former: `CREATE TABLE former (
     id TEXT NOT NULL PRIMARY KEY,
     was TEXT NOT NULL,
@@ -309,6 +310,28 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
     applied_tick INTEGER,
     tick INTEGER NOT NULL
   ) STRICT`,
+  protections: `CREATE TABLE protections (
+    id TEXT NOT NULL PRIMARY KEY,
+    collection TEXT,
+    approvers TEXT NOT NULL,
+    approvals INTEGER NOT NULL,
+    via TEXT,
+    trusted TEXT NOT NULL,
+    on_call TEXT NOT NULL,
+    tokens TEXT NOT NULL,
+    created_tick INTEGER NOT NULL,
+    tick INTEGER NOT NULL
+  ) STRICT`,
+  proposals: `CREATE TABLE proposals (
+    id TEXT NOT NULL PRIMARY KEY,
+    state TEXT NOT NULL,
+    pids TEXT NOT NULL,
+    about TEXT NOT NULL,
+    tick INTEGER NOT NULL
+  ) STRICT;
+  CREATE INDEX proposals_by_state ON proposals (state, id)`,
+  proposed:
+    'CREATE TABLE proposed (id TEXT NOT NULL PRIMARY KEY, content TEXT NOT NULL, tick INTEGER NOT NULL) STRICT',
   // 1 for an outline that a user wrote: see hasWrittenOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (

@@ -17,6 +17,7 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
     rows,
     readClock: () => checkClock(db.get<Clock>('SELECT incarnation, tick FROM meta')),
     readClosedKids: () => readClosedKids(db),
+    readProtections: () => rows.find('protections'),
     async makeTick({ by, atMs, events }, run) {
       const clock = checkClock(db.get<Clock>('UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick'));
       const { tick } = clock;

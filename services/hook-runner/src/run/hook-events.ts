@@ -147,6 +147,10 @@ export const HOOK_EVENTS = {
     ...UPDATED,
   }),
   'pillar-changed': event('after a pillar was created, changed or deleted, or an import changed many', OWN),
+  'review-changed': event(
+    'after a proposal was created, approved, applied or closed, somebody wrote in an emergency, or a protection changed',
+    OWN,
+  ),
   'key-changed': event(
     'after a version of a key was created, activated, retired, barred, destroyed, restored or erased',
     OWN,

@@ -1,4 +1,4 @@
-import type { OutboxDraft } from '@colonnade/estate-store';
+import { joinMemberships, type OutboxDraft } from '@colonnade/estate-store';
 import { estateEvent, masterEvent, minionEvent } from '../estate/estate-events.ts';
 import type { Planned } from './planned.ts';
 
@@ -34,7 +34,10 @@ export function createImportEvents(importId: string): {
           return;
         case 'minion.put':
           others.push(
-            minionEvent(`minion.${change.expect === 'absent' ? 'registered' : 'updated'}`, change.record),
+            minionEvent(`minion.${change.expect === 'absent' ? 'registered' : 'updated'}`, {
+              ...change.record,
+              ...joinMemberships(change.record.collections, change.byRule ?? []),
+            }),
           );
           return;
         case 'pillar.create':

@@ -9,6 +9,8 @@ import {
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Kms } from '../kms/kms.ts';
+import { changeOf, rulingOf } from '../minions/membership/settle.ts';
+import type { Gate } from '../proposals/gate.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Events } from '../telemetry.ts';
@@ -34,6 +36,7 @@ export type ImportAsk = {
 
 type Parts = {
   store: EstateStorePart;
+  gate: Gate;
   kms: Kms;
   schemas: Pick<Schemas, 'check' | 'faultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
@@ -44,7 +47,7 @@ type Parts = {
 type EstateStorePart = Pick<
   EstateStore,
   | ('findPillar' | 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate')
-  | ('getInventory' | 'getService' | 'snapshot')
+  | ('getInventory' | 'getService' | 'listCollections' | 'snapshot')
   | ('stageImport' | 'applyImport' | 'dropImport')
 >;
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
@@ -56,13 +59,13 @@ const NOTHING = { since: undefined, scopes: [], collections: false, masters: [],
  *   wrote what the file changes; `too_large` at the first record beyond `maxMib`, in a dry run too
  */
 export async function importEstate(
-  { store, kms, schemas, subscriptions, newCall, maxMib }: Parts,
+  { store, gate, kms, schemas, subscriptions, newCall, maxMib }: Parts,
   ask: ImportAsk,
 ): Promise<ImportReport> {
   const { principal, dryRun } = ask;
   const { clock: compared } = await store.snapshot(NOTHING);
   const reporting = createReporting(ask.replaceSecrets);
-  const staging = createStaging({ store, kms, newCall }, principal);
+  const staging = createStaging({ store, gate, kms, newCall }, principal);
   try {
     await forEachBatch(plan(store, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
       for (const { line, planned } of steps) reporting.add(line, planned);
@@ -97,6 +100,7 @@ async function* plan(
   { refuse, warn }: Pick<Reporting, 'refuse' | 'warn'>,
 ): AsyncGenerator<Step> {
   const lookup = createLookup(store);
+  const ruling = rulingOf(await store.listCollections());
   const seen = new Set<string>();
   const whole = createWholeness();
   const settle = (line: number, thrown: unknown) => {
@@ -119,7 +123,11 @@ async function* plan(
       const identity = identityOf(planned);
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);
-      if (planned.change !== undefined) lookup.note(planned.change);
+      const { change } = planned;
+      // The guard must see the protected trees that a new minion joins. Their rules need no facts.
+      if (change?.kind === 'minion.put' && change.expect === 'absent')
+        change.byRule = changeOf({ ...change.record, tick: 0 }, undefined, ruling)?.collections;
+      if (change !== undefined) lookup.note(change);
       if ('record' in read) warn(warningsOf(line, record, read));
       yield { line, planned };
     } catch (thrown) {

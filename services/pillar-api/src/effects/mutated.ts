@@ -53,7 +53,7 @@ export function mutatePillars(
   return changes;
 }
 
-function pillarAfter(mutation: Mutation, before: PillarRecord | undefined): PillarDraft | undefined {
+export function pillarAfter(mutation: Mutation, before: PillarRecord | undefined): PillarDraft | undefined {
   switch (mutation.kind) {
     case 'pillar.create':
     case 'pillar.restore':
@@ -83,12 +83,30 @@ export function mutateFleet(mutations: readonly Mutation[], before: Fleet): Flee
   const collections = new Map(before.collections);
   const envs = new Map(before.envs);
   for (const mutation of mutations) {
-    if (mutation.kind === 'collection.put')
-      collections.set(mutation.record.id, { ...mutation.record, tick: 0 });
-    if (mutation.kind === 'collection.delete') collections.delete(mutation.id);
     if (mutation.kind === 'master.put') envs.set(mutation.record.id, mutation.record.envs);
+    if (!isOfCollection(mutation)) continue;
+    const { id } = mutation.kind === 'collection.put' ? mutation.record : mutation;
+    const after = collectionAfter(mutation, collections.get(id));
+    if (after === undefined) collections.delete(id);
+    else collections.set(id, after);
   }
   return { collections, envs };
+}
+
+type OfCollection = Extract<Mutation, { kind: `collection.${string}` }>;
+
+function isOfCollection(mutation: Mutation): mutation is OfCollection {
+  return mutation.kind.startsWith('collection.');
+}
+
+export function collectionAfter(
+  mutation: OfCollection,
+  before: CollectionRecord | undefined,
+): CollectionRecord | undefined {
+  if (mutation.kind === 'collection.delete') return undefined;
+  if (mutation.kind === 'collection.rule') return before && { ...before, rule: mutation.rule };
+  const rule = mutation.rule === undefined ? before?.rule : (mutation.rule ?? undefined);
+  return { ...mutation.record, rule, tick: 0 };
 }
 
 /** The changed minions by `master/id`. A deleted one is undefined. */

@@ -1,52 +1,91 @@
 import { ColonnadeError, checkMergeOptions, LIMITS } from '@colonnade/contracts';
-import type { AnswerDraft, EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
+import {
+  type AnswerDraft,
+  type Clearance,
+  type EstateStore,
+  HeldError,
+  type Mutation,
+  type OutboxDraft,
+  type WriteResult,
+} from '@colonnade/estate-store';
 import { inSpan } from '@colonnade/service-kit/spans';
+import { isEmergency } from '../proposals/asked.ts';
+import { createGate, type Gate } from '../proposals/gate.ts';
 import { notePillars } from './audit-changes.ts';
+import { isForced } from './force.ts';
 import { withTrace } from './outbox-trace.ts';
 import { presentReason } from './reasons.ts';
+
+type Batch = {
+  by: string;
+  mutations: readonly Mutation[];
+  events: readonly OutboxDraft[];
+  idempotency?: AnswerDraft | undefined;
+  /** For a write that no user decides, or whose effects are checked already. It goes straight to the store. */
+  clearance?: Clearance;
+};
 
 /** The estate as the routes use it: the store, its incarnation for ETags, and writes that wake the relay. */
 export type Estate = {
   store: Omit<EstateStore, 'write' | keyof AsyncDisposable>;
   incarnation(): Promise<string>;
-  /** One transaction, at `atMs`. @throws ColonnadeError of the store, its fields named as in HTTP bodies */
-  write(batch: {
-    by: string;
-    mutations: readonly Mutation[];
-    events: readonly OutboxDraft[];
-    idempotency?: AnswerDraft | undefined;
-  }): Promise<WriteResult & { atMs: number }>;
+  /** Refuses mutations for what they would do to minions. @throws ColonnadeError `conflict` | `unavailable` */
+  check(mutations: readonly Mutation[]): Promise<void>;
+  /** One transaction, at `atMs`. @throws as `Gate`; the fields of the store's errors are named as in HTTP bodies */
+  write(batch: Batch): Promise<WriteResult & { atMs: number }>;
+  /** For staged writes. */
+  gate: Gate;
 };
+
+/** The clearance of a write that no user decides. */
+export const AUTOMATIC: Clearance = { isAutomatic: true };
 
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
-/** @param check refuses mutations that would break references */
 export function createEstate(
   store: EstateStore,
-  check: (mutations: readonly Mutation[]) => Promise<void>,
+  check: Estate['check'],
   onWritten: (mutations: readonly Mutation[]) => void,
 ): Estate {
+  async function commit({ idempotency, ...batch }: Batch) {
+    // A trial must not be answered like an earlier request.
+    const kept = idempotency === undefined || batch.clearance?.isTrial ? {} : { idempotency };
+    const atMs = Date.now();
+    try {
+      const result = await inSpan('store write', { kind: 'client' }, () =>
+        store.write({ ...batch, events: withTrace(batch.events), atMs, reason: presentReason(), ...kept }),
+      );
+      onWritten(batch.mutations);
+      notePillars(batch.events);
+      return { ...result, atMs };
+    } catch (thrown) {
+      throw thrown instanceof HeldError ? thrown : asHttpError(thrown);
+    }
+  }
+  const gate = createGate(store, async (by, write) => (await commit({ by, ...write })).clock.tick);
   return {
     store,
+    gate,
+    check,
     incarnation: async () => (await store.snapshot(NOTHING)).clock.incarnation,
-    async write({ by, mutations, events, idempotency }) {
+    async write(batch) {
+      const { mutations, events } = batch;
+      if (batch.clearance !== undefined) return await commit(batch);
       for (const one of mutations) {
         if (one.kind === 'pillar.create' || one.kind === 'pillar.restore') checkMergeOptions(one.record);
         if (one.kind === 'pillar.move') checkMergeOptions({ ...one.place, value: one.value });
       }
-      await check(mutations);
-      const kept = idempotency === undefined ? {} : { idempotency };
-      const atMs = Date.now();
-      try {
-        const result = await inSpan('store write', { kind: 'client' }, () =>
-          store.write({ by, mutations, events: withTrace(events), atMs, reason: presentReason(), ...kept }),
-        );
-        onWritten(mutations);
-        notePillars(events);
-        return { ...result, atMs };
-      } catch (thrown) {
-        throw asHttpError(thrown);
-      }
+      if (!isEmergency()) await check(mutations);
+      return await gate({
+        offer: () => ({ content: { mutations, events, isForced: isForced() }, more: 0 }),
+        commit: (clearance, also = { mutations: [], events: [] }) =>
+          commit({
+            ...batch,
+            clearance,
+            mutations: [...also.mutations, ...mutations],
+            events: [...events, ...also.events],
+          }),
+      });
     },
   };
 }
@@ -58,7 +97,7 @@ const TRIES = 5;
  * Makes a change that reads its record first, and repeats it when the record changed in between.
  * @throws any other error of the change
  */
-export async function whileRaced(change: () => Promise<void>): Promise<void> {
+export async function whileRaced<T>(change: () => Promise<T>): Promise<T> {
   for (let tried = 1; ; tried += 1) {
     try {
       return await change();

@@ -10,10 +10,10 @@ import {
   sealedPart,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { Mutation, OutboxDraft } from '@colonnade/estate-store';
+import type { Clearance, Mutation, OutboxDraft } from '@colonnade/estate-store';
 import { entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
 import { mapMarkers, recipeOf, sealedIn, stateOf, withState } from '@colonnade/value/outline';
-import type { Estate } from '../estate/estate.ts';
+import { AUTOMATIC, type Estate } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
 import { runForced } from '../estate/force.ts';
 import { PROBLEMS } from '../http/problem.ts';
@@ -23,7 +23,7 @@ import { checkStoredSize } from '../secrets/outlines/plan.ts';
 import { isMadeBefore, type Slot } from './slots.ts';
 
 export type MakeParts = { estate: Pick<Estate, 'write'>; kms: Pick<Kms, 'tryChangeFields'> };
-type Asked = { by: string; call: Call; dropsPrevious?: boolean | undefined };
+type Asked = { by: string; call: Call; dropsPrevious?: boolean | undefined; clearance?: Clearance };
 
 /** The slots that got no new value, and why. */
 export type Failures = Map<Slot, ColonnadeError>;
@@ -82,7 +82,9 @@ export async function makeValues(parts: MakeParts, slots: readonly Slot[], asked
       const mutations = some.map(({ mutation }) => mutation);
       const events = some.map(({ event }) => event);
       // A new value has the shape of the old one, so it breaks no reference.
-      await runForced(() => parts.estate.write({ by: asked.by, mutations, events }));
+      await runForced(() =>
+        parts.estate.write({ by: asked.by, mutations, events, clearance: asked.clearance }),
+      );
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
       if (some.length === 1) fail(some[0]?.slots ?? [], thrown);
@@ -111,11 +113,13 @@ export async function makeOnRecord(
     objectRef: { resource: 'pillars', subresource: 'generated' },
   });
   await span.received();
-  const failures = await makeValues(parts, slots, { by: GENERATOR, call }).catch(async (thrown) => {
-    const { code } = toColonnadeError(thrown);
-    await span.complete({ code: PROBLEMS[code].status, reason: code });
-    throw thrown;
-  });
+  const failures = await makeValues(parts, slots, { by: GENERATOR, call, clearance: AUTOMATIC }).catch(
+    async (thrown) => {
+      const { code } = toColonnadeError(thrown);
+      await span.complete({ code: PROBLEMS[code].status, reason: code });
+      throw thrown;
+    },
+  );
   const annotations = {
     'colonnade/generated': String(slots.length - failures.size),
     'colonnade/failed': String(failures.size),

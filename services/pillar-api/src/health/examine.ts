@@ -14,6 +14,7 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Generator } from '../generated/generator.ts';
 import type { Events } from '../telemetry.ts';
 import { watchReferences } from './broken-references.ts';
+import { findEmergencies } from './emergencies.ts';
 import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeDisk, judgeDisks } from './judge-disks.ts';
@@ -67,7 +68,7 @@ export function createExaminer(parts: Parts): Examine {
           if (found === undefined) return undefined;
           const more = await ask(
             'The store',
-            Promise.all([examineReferences(), examineMasters(survey?.vitals ?? [])]),
+            Promise.all([examineReferences(), examineMasters(survey?.vitals ?? []), findEmergencies(store)]),
           );
           return [...found, ...(more?.flat() ?? [])];
         },

@@ -9,6 +9,7 @@ import {
   type OperationScope,
   type Permission,
   startCall,
+  zProposalView,
 } from '@colonnade/contracts';
 import type { OpsRoute } from '@colonnade/service-kit';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
@@ -24,6 +25,8 @@ import { requirePermission } from '../auth/rights.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
 import { asksForce, runForced } from '../estate/force.ts';
 import { collectNotes } from '../estate/reasons.ts';
+import { runAsked } from '../proposals/asked.ts';
+import { viewProposal, Waiting } from '../proposals/proposal.ts';
 import type { Events } from '../telemetry.ts';
 import { notesOf } from './audit.ts';
 import { isJsonBody, parseBody } from './body.ts';
@@ -41,7 +44,7 @@ import { withParser } from './own-parser.ts';
 import { fromHttpError, writeProblem } from './problem.ts';
 import { limitRate } from './rates.ts';
 import { type OnRefused, tellRefusal } from './refusal.ts';
-import type { OpenRoute, Route } from './route.ts';
+import { type OpenRoute, type Route, writeAnswer } from './route.ts';
 import { acceptStreams } from './streamed-route.ts';
 import { traceRequests } from './trace.ts';
 
@@ -260,7 +263,10 @@ function registerRoute(
     handler: async (request, reply) => {
       const { principal, call } = callerOf(request);
       refuseEmptyId(request);
-      const handle = () => run(request, reply, principal, call);
+      const handle = () =>
+        runAsked(operation, { principal, query: request.query }, () =>
+          run(request, reply, principal, call),
+        ).catch((thrown) => answerWaiting(reply, thrown));
       return collectNotes(notesOf(request), () =>
         collectChanges(
           operation,
@@ -270,6 +276,13 @@ function registerRoute(
       );
     },
   });
+}
+
+/** Answers a request whose write has become a proposal. @throws anything else */
+function answerWaiting(reply: FastifyReply, thrown: unknown): string {
+  if (!(thrown instanceof Waiting)) throw thrown;
+  const body = viewProposal(thrown.proposal);
+  return writeAnswer(reply, zProposalView, { status: 202, body, location: `/proposals/${body.id}` });
 }
 
 function registerOpenRoute(app: FastifyInstance, { operation, audit, rates, runOpen }: OpenRoute): void {

@@ -91,7 +91,7 @@ function lastIn({ collections }: MinionRecord, within: ReadonlySet<string>): str
   return collections.findLast((id) => within.has(id));
 }
 
-type MinionKey = Pick<MinionRecord, 'master' | 'id'>;
+export type MinionKey = Pick<MinionRecord, 'master' | 'id'>;
 
 /** The store's cursor for lists of minions. */
 export function keyOf({ master, id }: MinionKey): string {

@@ -16,7 +16,7 @@ import {
   type MasterCredential,
 } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import type { Estate } from '../estate/estate.ts';
+import { AUTOMATIC, type Estate } from '../estate/estate.ts';
 import { minionEvent } from '../estate/estate-events.ts';
 import { PROBLEMS } from '../http/problem.ts';
 import type { Events } from '../telemetry.ts';
@@ -65,6 +65,7 @@ export function registerMinionRoute(parts: {
         // The memberships are written with it, because another request of this minion is answered as soon as it exists.
         mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster, byRule: collections }],
         events: [minionEvent('minion.registered', { ...record, collections }, facts)],
+        clearance: AUTOMATIC,
       });
       await settleMinion(estate, masterId, id, REGISTRAR);
       events.minionRegistered({ master: masterId, minionId: id });

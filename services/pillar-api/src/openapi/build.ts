@@ -5,6 +5,7 @@ import {
   PROBLEM_MEDIA_TYPE,
   requiresIfMatch,
   zProblem,
+  zProposalView,
 } from '@colonnade/contracts';
 import { z } from 'zod';
 import { linksOf, operationIdOf } from './links.ts';
@@ -35,7 +36,7 @@ export function buildOpenApi(): Json {
     security: [{ bearer: [] }],
     paths,
     components: {
-      schemas: { Problem: schemaOf(zProblem) },
+      schemas: { Problem: schemaOf(zProblem), Proposal: schemaOf(zProposalView) },
       headers: HEADERS,
       securitySchemes: {
         bearer: {
@@ -62,6 +63,12 @@ const HEADERS = {
   'Retry-After': { description: 'Seconds to wait.', schema: { type: 'integer' } },
 };
 
+const PROPOSED = {
+  description: 'Nothing was written: a proposal waits',
+  headers: headerRefs('Audit-ID', 'RateLimit-Remaining'),
+  content: { 'application/json': { schema: { $ref: '#/components/schemas/Proposal' } } },
+};
+
 function describe(operation: Operation): Json {
   const { name, path, summary, status, otherStatus, accepts } = operation;
   const parameters = parametersOf(operation);
@@ -76,6 +83,7 @@ function describe(operation: Operation): Json {
     responses: {
       [String(status)]: answerOf(operation, status === 201 ? 'Created' : 'Done'),
       ...(otherStatus === undefined ? {} : { [String(otherStatus)]: answerOf(operation, 'Done') }),
+      ...(operation.reviewable && { 202: PROPOSED }),
       default: {
         description: 'A problem',
         headers: headerRefs('Audit-ID', 'Retry-After'),

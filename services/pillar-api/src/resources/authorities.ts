@@ -1,13 +1,14 @@
-import { type Authority, ColonnadeError, restartCall } from '@colonnade/contracts';
+import { type Authority, ColonnadeError } from '@colonnade/contracts';
 import { viewTime } from '../estate/view-fields.ts';
-import { findAllSlots } from '../generated/find.ts';
-import { hasOtherBundle, type Slot, showSlot } from '../generated/slots.ts';
+import { findScopesOfAuthority, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
+import { presentAsked } from '../proposals/asked.ts';
 import type { Parts } from './parts.ts';
 
 /** The certificate authorities of crypto-kms. Their keys never come here. */
-export function authorityRoutes({ estate, kms, generator, config }: Parts): readonly Route[] {
+export function authorityRoutes(parts: Parts): readonly Route[] {
+  const { estate, kms, generator } = parts;
   return [
     implement('POST /authorities', async ({ principal, body: { name, hosts = [], names = [] }, call }) => {
       if (hosts.length + names.length === 0)
@@ -23,34 +24,16 @@ export function authorityRoutes({ estate, kms, generator, config }: Parts): read
       return { body: { items: rows.map(viewAuthority), next_cursor: writeCursor(next) } };
     }),
     implement('POST /authorities/:name/rotate', async ({ principal, params: { name }, call }) => {
-      const now = (await kms.listAuthorities(call)).find((one) => one.name === name);
-      if (now === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
-      const behind = await findBehind(estate.store, now);
-      if (behind !== undefined) {
-        generator.ask();
-        const how = 'try again later; "colonnade health" shows certificates that cannot be issued';
-        throw new ColonnadeError('conflict', `the last step has not reached ${showSlot(behind)}: ${how}`);
+      const step = await requireRotatable(parts, name, call);
+      // An estate without reviews gets no tick for a change in crypto-kms.
+      if (presentAsked()?.way !== 'write' || (await estate.store.hasReviews())) {
+        const scopes = await findScopesOfAuthority(estate.store, name);
+        const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;
+        await estate.write({ by: principal.sub, mutations, events: [] });
       }
-      // In a large estate, the search takes longer than a request may.
-      const rest = restartCall(config.requestBudgetMs, call);
-      const next = await kms.rotateAuthority(principal, { name, step: now.step }, rest);
-      generator.ask();
-      return { body: viewAuthority(next) };
+      return { body: viewAuthority(await rotateAuthority(parts, principal, { name, step }, call)) };
     }),
   ];
-}
-
-/** A certificate of this CA that the next step would cut off from its peers. */
-async function findBehind(store: Parts['estate']['store'], { name, bundle }: Authority) {
-  const isBehind = (slot: Slot) => {
-    const { recipe } = slot.source;
-    return recipe.type === 'certificate' && recipe.ca === name && hasOtherBundle(slot, bundle);
-  };
-  for await (const slots of findAllSlots(store)) {
-    const behind = slots.find(isBehind);
-    if (behind !== undefined) return behind;
-  }
-  return undefined;
 }
 
 function viewAuthority({ name, hosts, names, state, bundle, expires_at_ms }: Authority) {

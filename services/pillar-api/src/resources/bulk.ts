@@ -48,6 +48,7 @@ export function bulkRoutes({
           // An import outlasts the budget of a request, so each call to another service gets its own budget.
           {
             store: estate.store,
+            gate: estate.gate,
             kms,
             schemas: { ...schemas, check: checkStored },
             subscriptions,

@@ -31,7 +31,7 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
   // A plan outlasts the budget of a request, so each call to another service gets its own.
   const planParts = (call: Call): PlanParts => {
     const newCall = () => restartCall(config.requestBudgetMs, call);
-    return { store: estate.store, kms, schemas, subscriptions, references, newCall };
+    return { store: estate.store, gate: estate.gate, kms, schemas, subscriptions, references, newCall };
   };
 
   /** Only a caller with the right learns that a repository is missing. */

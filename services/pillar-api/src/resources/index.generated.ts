@@ -18,6 +18,8 @@ import { minionRoutes } from './minions.ts';
 import { overviewRoutes } from './overview.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
+import { proposalRoutes } from './proposals.ts';
+import { protectionRoutes } from './protections.ts';
 import { referenceRoutes } from './references.ts';
 import { relocateRoutes } from './relocate.ts';
 import { repositoryRoutes } from './repositories.ts';
@@ -55,6 +57,8 @@ export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...pillarRestoreRoutes(parts),
   ...pillarRoutes(parts),
   ...secrecyRoutes(parts),
+  ...proposalRoutes(parts),
+  ...protectionRoutes(parts),
   ...referenceRoutes(parts),
   ...relocateRoutes(parts),
   ...repositoryRoutes(parts),

@@ -18,7 +18,7 @@ import { etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
-import { settleMinion } from '../minions/membership/settle.ts';
+import { keepsMemberships, settleMinion } from '../minions/membership/settle.ts';
 import { minionPath } from './minions.ts';
 import type { Parts } from './parts.ts';
 
@@ -43,9 +43,11 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         const minion = await estate.store.getMinion(master, id);
         const record = { master, id, facts: encodeTree(zInventoryFacts, facts) };
         const state = minion === undefined ? 'pending' : 'accepted';
+        const expect = before === undefined ? 'absent' : undefined;
+        const keeps = minion !== undefined && (await keepsMemberships(estate.store, minion, record));
         const { clock, atMs } = await estate.write({
           by: principal.sub,
-          mutations: [{ kind: 'inventory.put', expect: before === undefined ? 'absent' : undefined, record }],
+          mutations: [{ kind: 'inventory.put', expect, record, keepsMemberships: keeps }],
           events: [inventoryEvent('minion.inventory-received', { master, id, facts, state })],
         });
         if (minion !== undefined) await settleMinion(estate, master, id, principal.sub);

@@ -16,6 +16,7 @@ import { removeGenerated } from '../generated/remove.ts';
 import { hasOtherNamesAt, isGenerated, type MinionKey } from '../generated/slots.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
+import { putMinion } from '../minions/membership/settle.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import { requireRelocationRights } from '../secrets/outlines/rights.ts';
 import { resealAll } from '../secrets/seal.ts';
@@ -65,13 +66,15 @@ export function minionMoveRoutes({ estate, kms, lifecycle }: Parts): readonly Ro
       const values = await sealedFor(kms, principal, pillars, to, call);
       const dropped = await removeGenerated(estate.store, minion, namesOf(misnamed));
       const replaced = await removeGenerated(estate.store, to, namesOf(pillars));
+      // The rules of protected trees need no facts, and the others are settled afterwards.
+      const { mutation, written } = await putMinion(estate.store, moved, { expect, facts: undefined });
       const events = isRenamed
-        ? await renameEvents(minion, moved, { isNew: expect === 'absent', principal, call })
-        : [minionMovedEvent(moved, minion.master)];
+        ? await renameEvents(minion, written, { isNew: expect === 'absent', principal, call })
+        : [minionMovedEvent(written, minion.master)];
       const { clock } = await estate.write({
         by: principal.sub,
         mutations: [
-          { kind: 'minion.put', expect, record: moved },
+          mutation,
           ...dropped.mutations,
           ...replaced.mutations,
           ...(await inventoryFor(estate, minion, to)),

@@ -12,6 +12,7 @@ import {
 } from '../history/scope-changes.ts';
 import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
+import { presentAsked } from '../proposals/asked.ts';
 import { requireRestoreRights } from '../secrets/outlines/rights.ts';
 import type { Parts } from './parts.ts';
 import { requireNamePermission } from './pillars.ts';
@@ -32,6 +33,13 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       if (dryRun) return answerWith(body, part, { ...clock, tick: part.since ?? clock.tick });
       const since = previewTick(conditions, pillarenv, clock);
       if (countOf(changes) === 0) return answerWith(body, part, { ...clock, tick: since });
+      if (part.next !== undefined && presentAsked()?.way === 'propose') {
+        const how = 'restore single pillars with "colonnade pillar restore"';
+        throw new ColonnadeError(
+          'too_large',
+          `this scope is restored in parts, and a proposal holds only one: ${how}`,
+        );
+      }
       checkFree(changes);
       const puts = await arrange(deps, { pillarenv, at }, changes);
       const { remove } = changes;

@@ -18,6 +18,7 @@ import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { endSignIns } from '../identity/sign-ins.ts';
 import type { Kms } from '../kms/kms.ts';
+import { makersOf } from '../proposals/people.ts';
 import type { Parts } from './parts.ts';
 import { viewToken } from './views.ts';
 
@@ -36,6 +37,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
         createdAtMs: nowMs,
         expiresAtMs: lifeS === undefined ? undefined : nowMs + lifeS * 1000,
         ...(madeBy && { madeBy }),
+        makers: await makersOf(estate.store, principal),
       });
       await makeToken(estate, kms, principal, record, token, call);
       return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };

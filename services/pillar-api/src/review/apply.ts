@@ -1,8 +1,13 @@
 import { AUDIT_DIGEST, ColonnadeError, collectionEnv, type ErrorCode, type Plan } from '@colonnade/contracts';
-import type { ImportChange, RepositoryRecord } from '@colonnade/estate-store';
+import type {
+  Clock,
+  CollectionRecord,
+  ImportChange,
+  MasterRecord,
+  RepositoryRecord,
+} from '@colonnade/estate-store';
 import { createStaging, forEachBatch } from '../bulk/staging.ts';
 import { annotate } from '../estate/reasons.ts';
-import type { OwnedEstate } from './owned-estate.ts';
 import { type FilesPlan, type PlanAsk, type PlanParts, planFiles } from './plan.ts';
 
 type ApplyAsk = Omit<PlanAsk, 'repository'> & {
@@ -65,7 +70,7 @@ function refuse(code: ErrorCode, why: string): ColonnadeError {
 }
 
 /** @returns the clock after the write */
-async function write(parts: PlanParts, { estate, steps }: FilesPlan, ask: ApplyAsk): Promise<number> {
+async function write(parts: PlanParts, { estate, steps, report }: FilesPlan, ask: ApplyAsk): Promise<number> {
   const { repository, commit, signal } = ask;
   const comparedTick = estate.clock.tick;
   const staging = createStaging(parts, ask.principal);
@@ -77,24 +82,34 @@ async function write(parts: PlanParts, { estate, steps }: FilesPlan, ask: ApplyA
       commit,
       comparedTick,
     } as const;
-    await staging.addQuiet([applied, ...(steps.length === 0 ? [] : unchangedScopes(estate))]);
+    await staging.addQuiet([
+      applied,
+      ...(steps.length === 0
+        ? []
+        : unchangedScopes(estate.clock, estate.masters.values(), estate.collections.values())),
+    ]);
     await forEachBatch(steps, ask.maxMib, async (some) => {
       await staging.add(some);
       signal.throwIfAborted();
     });
-    return (await staging.apply()) ?? comparedTick;
+    const planned = `${report.digest} ${repository.tick}`;
+    return (await staging.apply({ repository, commit, planned })) ?? comparedTick;
   } catch (thrown) {
     await staging.drop();
     throw thrown;
   }
 }
 
-/** The effects of the plan depend on the scopes that minions share. */
-function unchangedScopes({ clock, masters, collections }: OwnedEstate): ImportChange[] {
+/** The effects of a plan depend on the scopes that minions share. */
+export function unchangedScopes(
+  clock: Clock,
+  masters: Iterable<MasterRecord>,
+  collections: Iterable<CollectionRecord>,
+): Extract<ImportChange, { kind: 'scope.requireUnchanged' }>[] {
   const scopes = new Set([
     'base',
-    ...[...masters.values()].flatMap(({ envs }) => envs),
-    ...[...collections.values()].map(({ id, owner }) => collectionEnv(id, owner)),
+    ...[...masters].flatMap(({ envs }) => envs),
+    ...[...collections].map(({ id, owner }) => collectionEnv(id, owner)),
   ]);
   return [...scopes].map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }));
 }

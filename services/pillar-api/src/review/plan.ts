@@ -8,6 +8,7 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
 import { keyOf } from '../minions/reach.ts';
+import { foreseeHeld } from '../proposals/foresee.ts';
 import { requireAuthorities } from '../secrets/outlines/write.ts';
 import { compareCollections, deleteCollections } from './compare-collections.ts';
 import { compareMinions, hasOtherRules, planRuled } from './compare-minions.ts';
@@ -23,6 +24,7 @@ import { reportPlan } from './report.ts';
 
 export type PlanParts = Pick<Planning, 'schemas' | 'subscriptions'> & {
   store: Estate['store'];
+  gate: Estate['gate'];
   kms: Kms;
   references: ReferenceCache;
   newCall: () => Call;
@@ -53,8 +55,7 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   const planning = planningOf(parts, estate, ask.principal);
   const comparison: Comparison = { estate, planning, differences: [], problems, notes: [] };
   // What stale files would change means nothing.
-  if (problems.length > 0)
-    return { report: reportPlan(comparison, undefined), estate, steps: [], changesRules: false };
+  if (problems.length > 0) return { report: reportPlan(comparison), estate, steps: [], changesRules: false };
 
   const { steps, changesRules } = await compareAll(parts, comparison, ask);
   await checkAuthorities(parts, comparison);
@@ -76,7 +77,8 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
       code: 'broken',
       detail: `this would break references: ${describeBroken(effects.broken)}`,
     });
-  return { report: reportPlan(comparison, effects), estate, steps, changesRules };
+  const held = isValid ? await foreseeHeld(store, changes) : [];
+  return { report: reportPlan(comparison, effects, held), estate, steps, changesRules };
 }
 
 async function compareAll(

@@ -13,6 +13,10 @@ function trustOf({ sub, identity }: Principal, repository: RepositoryRecord | un
   return identity?.kind === 'ci' ? repository?.trusts.find(({ ci }) => sub === `ci/${ci}`) : undefined;
 }
 
+export function isTrustedToApply(principal: Principal, repository: RepositoryRecord): boolean {
+  return trustOf(principal, repository)?.may === 'apply';
+}
+
 /** For a pull and a plan, which show plain values. @throws ColonnadeError `forbidden` */
 export function requireReading(principal: Principal, repository: RepositoryRecord | undefined): void {
   if (trustOf(principal, repository) === undefined) requireOwn(principal, 'estate:read', 'plan');

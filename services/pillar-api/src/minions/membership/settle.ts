@@ -9,11 +9,13 @@ import {
 import {
   type CollectionRecord,
   type InventoryRecord,
+  joinMemberships,
   type MinionRecord,
+  type Mutation,
   namedCollections,
   type OutboxDraft,
 } from '@colonnade/estate-store';
-import { type Estate, everyRow } from '../../estate/estate.ts';
+import { AUTOMATIC, type Estate, everyRow } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
 import { type Candidate, readRule, ruleHolds } from './rule.ts';
 
@@ -33,6 +35,31 @@ export async function findRuled(
   candidate: Candidate,
 ): Promise<readonly string[]> {
   return heldBy(candidate, await readRules(store)).slice(0, LIMITS.collectionsPerMinion);
+}
+
+/** The mutation and the memberships of a minion that a user writes. A new one gets those by rule at once, for the guard. */
+export async function putMinion(
+  store: Pick<Store, 'listCollections'>,
+  record: Omit<MinionRecord, 'tick'>,
+  { expect, facts }: { expect: number | 'absent'; facts: InventoryFacts | undefined },
+): Promise<{ mutation: Mutation; written: Omit<MinionRecord, 'tick'> }> {
+  const held = expect === 'absent' ? await findRuled(store, { ...record, facts }) : [];
+  const named = record.collections;
+  const room = Math.max(0, LIMITS.collectionsPerMinion - named.length);
+  const byRule = held.filter((id) => !named.includes(id)).slice(0, room);
+  return {
+    mutation: { kind: 'minion.put', expect, record, byRule },
+    written: { ...record, ...joinMemberships(named, byRule) },
+  };
+}
+
+/** Whether these facts leave the memberships of a minion as they are. */
+export async function keepsMemberships(
+  store: Pick<Store, 'listCollections'>,
+  minion: MinionRecord,
+  inventory: Pick<InventoryRecord, 'facts'>,
+): Promise<boolean> {
+  return changeOf(minion, inventory, await readRules(store)) === undefined;
 }
 
 /**
@@ -111,7 +138,7 @@ function heldBy(candidate: Candidate, { rules }: Ruling): readonly string[] {
 /** The memberships by rule that a minion should have. Undefined: it has them. */
 export function changeOf(
   minion: MinionRecord,
-  inventory: InventoryRecord | undefined,
+  inventory: Pick<InventoryRecord, 'facts'> | undefined,
   ruling: Ruling,
 ): Change | undefined {
   const { master, id, byRule = [] } = minion;
@@ -138,6 +165,8 @@ async function write(estate: Estate, changes: readonly Change[], by: string): Pr
         return { kind: 'minion.ruled', master, id, expect, collections };
       }),
       events: changes.map(ruledEvent),
+      // The write that changed a rule or an inventory has passed the guard.
+      clearance: AUTOMATIC,
     });
     return true;
   } catch (thrown) {

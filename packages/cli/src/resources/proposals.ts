@@ -1,0 +1,177 @@
+import type { Answer } from '@colonnade/api-client';
+import {
+  decodeTree,
+  PROPOSAL_STATES,
+  type ProposalPlan,
+  quantity,
+  zProposalPlan,
+} from '@colonnade/contracts';
+import { apiCommand } from '../api-command.ts';
+import { defineCommand } from '../command.ts';
+import { EXIT, usageError } from '../errors.ts';
+import { planText, viewChanges } from '../files/plan-view.ts';
+import type { Session } from '../session.ts';
+import { type Field, show, textOf } from '../terminal/answers.ts';
+import { escapeLine } from '../terminal/escape.ts';
+import { canAsk, confirm } from '../terminal/prompt.ts';
+
+type Proposal = Answer<'GET /proposals/:id'>;
+
+const args = { id: { help: 'proposal' } } as const;
+
+export const PROPOSALS = [
+  apiCommand('proposal list', {
+    group: 'writes that wait for a second person',
+    summary: 'list proposals and emergencies, the newest first',
+    options: {
+      state: {
+        value: 'STATE',
+        choices: PROPOSAL_STATES,
+        help: 'only open, applied, closed or overridden ones',
+      },
+    },
+    examples: [['proposal list --state open', 'those that wait']],
+    calls: 'GET /proposals',
+    columns: {
+      ID: 'id',
+      STATE: stateText,
+      AUTHOR: 'author',
+      CREATED: 'created_at',
+      PROTECTIONS: 'protections',
+      REASON: 'reason',
+    },
+  }),
+  defineCommand({
+    path: 'proposal get',
+    summary: 'show a proposal; for an open one also its effects, and the approvals that it needs',
+    args,
+    examples: [['proposal get ID', 'before you approve it']],
+    async run(session, { args: params }) {
+      const { proposal, plan } = await readProposal(session, params);
+      if (session.json) return await session.out.json({ ...proposal, plan: plan ?? null });
+      await showProposal(session, proposal, plan);
+    },
+  }),
+  defineCommand({
+    path: 'proposal approve',
+    summary: 'approve a proposal of somebody else',
+    details:
+      'It shows the plan, and asks on a terminal. The approval counts only while the changes, their effects and the protections stay the same. With --apply, the exit code is 9 if further approvals are needed.',
+    args,
+    options: {
+      apply: { help: 'also write it, if it has enough approvals then' },
+      confirm: { value: 'DIGEST', help: 'approve only the plan with this digest' },
+      yes: { short: 'y', help: 'do not ask on a terminal' },
+    },
+    examples: [['proposal approve ID --apply', 'read it, approve it and write it']],
+    async run(session, { args: params, options }) {
+      if (options.confirm !== undefined && !/^[0-9a-f]{64}$/u.test(options.confirm))
+        throw usageError('--confirm takes the 64 digits that "colonnade proposal get" prints after "Digest"');
+      const api = session.api();
+      const proposal = await api.call('GET /proposals/:id', { params });
+      const plan = await api.call('GET /proposals/:id/effects', { params });
+      if (!session.json) await showProposal(session, proposal, plan);
+      if (plan.may.approve && options.confirm === undefined && canAsk())
+        await confirm('approve this', options.yes);
+      const body = { digest: options.confirm ?? plan.digest };
+      const approved = await api.call('POST /proposals/:id/approve', { params, body });
+      const now = options.apply ? await api.call('GET /proposals/:id/effects', { params }) : undefined;
+      const isReady = now?.needs.every(({ approvals, approved_by }) => approved_by.length >= approvals);
+      const last = isReady ? await api.call('POST /proposals/:id/apply', { params }) : approved;
+      if (session.json) await session.out.json(last);
+      else
+        session.out.note(
+          isReady ? `Approved, and applied at clock ${last.clock}.` : 'Approved. Nothing is written yet.',
+        );
+      return isReady === false ? EXIT.proposed : EXIT.ok;
+    },
+  }),
+  apiCommand('proposal apply', {
+    summary: 'write an approved proposal, as its author or an approver',
+    args,
+    examples: [['proposal apply ID', 'when it has its approvals']],
+    calls: 'POST /proposals/:id/apply',
+    fields: proposalFields,
+  }),
+  apiCommand('proposal close', {
+    summary: 'withdraw your proposal, or reject that of somebody else',
+    args,
+    examples: [["proposal close ID --reason 'Wrong servers'", 'it loses its values']],
+    calls: 'POST /proposals/:id/close',
+    fields: proposalFields,
+  }),
+  apiCommand('proposal acknowledge', {
+    summary: 'end the alert for a write in an emergency, as another approver',
+    args,
+    examples: [['proposal acknowledge ID', 'after you have read what was changed']],
+    calls: 'POST /proposals/:id/acknowledge',
+    fields: proposalFields,
+  }),
+];
+
+async function readProposal(session: Session, params: { id: string }) {
+  const proposal = await session.api().call('GET /proposals/:id', { params });
+  const isOpen = proposal.state === 'open' && Date.parse(proposal.expires_at) > Date.now();
+  return {
+    proposal,
+    plan: isOpen ? await session.api().call('GET /proposals/:id/effects', { params }) : undefined,
+  };
+}
+
+async function showProposal(
+  session: Session,
+  proposal: Proposal,
+  answer?: Answer<'GET /proposals/:id/effects'>,
+) {
+  if (answer === undefined) return await show(session, proposal, proposalFields);
+  await show(session, proposal, headFields);
+  const plan = decodeTree(zProposalPlan.loose(), answer);
+  const sections = [
+    { title: 'Refused', lines: plan.problems.map((problem) => `! ${escapeLine(problem)}`), more: 0 },
+    ...viewChanges(plan, { values: true }),
+  ].filter(({ lines }) => lines.length > 0);
+  const digest = plan.problems.length === 0 ? plan.digest : undefined;
+  await session.out.line(planText({ sections, summary: summaryOf(plan), digest }));
+}
+
+function summaryOf({ needs, problems, effects }: ProposalPlan): string {
+  if (problems.length > 0) return 'It cannot be applied.';
+  const lines = needs.map(({ protection, approvals, approvers, approved_by: given }) => {
+    const has = given.length === 0 ? 'none' : `that of ${given.join(' and of ')}`;
+    return escapeLine(
+      `Protection ${protection} needs ${quantity(approvals, 'approval')} of ${approvers.join(', ')}, and has ${has}.`,
+    );
+  });
+  const reach = effects?.affected === 0 ? ['It changes the pillar of no present minion.'] : [];
+  return [...reach, ...(lines.length === 0 ? ['No protection holds it.'] : lines)].join('\n');
+}
+
+function stateText({ state, waiting }: Proposal): string {
+  return state === 'overridden' && waiting ? 'overridden, not acknowledged' : state;
+}
+
+function headFields(proposal: Proposal): Field[] {
+  const { id, author, reason, state, repository, commit } = proposal;
+  return [
+    ['id', id],
+    ['state', state === 'open' ? `open until ${proposal.expires_at}` : stateText(proposal)],
+    ['author', `${author}, at ${proposal.created_at}`],
+    ['reason', reason],
+    ...(repository === undefined ? [] : [['commit', `${commit} of ${repository}`] as const]),
+  ];
+}
+
+function proposalFields(proposal: Proposal): Field[] {
+  const { state, changes, changes_more: more, approvals, ended } = proposal;
+  const end =
+    ended && `by ${ended.by}, at ${ended.at}${ended.reason === undefined ? '' : `: ${ended.reason}`}`;
+  const closedBySeal = state === 'closed' ? 'because a pillar of it was sealed or purged' : undefined;
+  return [
+    ...headFields(proposal),
+    ['protections', textOf(proposal.protections)],
+    ...changes.map(({ op, scope, path }): Field => [op, `${scope} ${path}`.trim()]),
+    ...(more > 0 ? [['more changes', String(more)] as const] : []),
+    ...approvals.map(({ by, at }): Field => ['approved', `by ${by}, at ${at}`]),
+    [state === 'overridden' ? 'acknowledged' : 'ended', textOf(end ?? closedBySeal)],
+  ];
+}

@@ -1,0 +1,45 @@
+import { type ProposalWaits, REVIEWABLE, type ReviewWay } from '@colonnade/api-client';
+import type { Command, Given } from './command.ts';
+import { EXIT, usageError } from './errors.ts';
+import type { Session } from './session.ts';
+import { escapeLine } from './terminal/escape.ts';
+
+/** The commands whose one write a protection may hold, and that name no single operation in `calls`. */
+const ALSO_REVIEWABLE: ReadonlySet<string> = new Set([
+  ...['edit', 'replace', 'restore', 'rotate', 'seal', 'set', 'undo', 'unseal'].map(
+    (verb) => `pillar ${verb}`,
+  ),
+  ...['apply', 'import', 'master set', 'minion add', 'minion remove', 'scope restore'],
+  ...['directive create', 'rule set', 'technique delete', 'technique reload', 'technique write'],
+  ...['repository set', 'repository trust', 'repository untrust'],
+]);
+
+/** Gives `--propose` and `--emergency` to a command that a protection may hold. The session sends them. */
+export function withReview(command: Command): Command {
+  if (!REVIEWABLE.has(command.calls ?? '') && !ALSO_REVIEWABLE.has(command.path.join(' '))) return command;
+  const propose = { help: 'do not write, but propose it to the approvers' };
+  const emergency = { help: 'write without approvals and checks; this raises an alert' };
+  return { ...command, options: { ...command.options, propose, emergency } };
+}
+
+/** @throws ColonnadeError `misconfigured`, before the command asks or sends anything */
+export function reviewWayOf({ path }: Command, { options }: Given): ReviewWay | undefined {
+  const [way, other] = (['propose', 'emergency'] as const).filter((name) => options[name] === true);
+  if (other !== undefined) throw usageError('give either --propose or --emergency');
+  // An apply takes its reason from the commit.
+  const hasReason = String(options.reason ?? '').trim() !== '' || path.join(' ') === 'apply';
+  if (way !== undefined && !hasReason) throw usageError(`--${way} needs --reason`);
+  return way;
+}
+
+/** @returns the exit code */
+export async function tellProposed({ out, json }: Session, { proposal }: ProposalWaits): Promise<number> {
+  const { id, protections } = proposal;
+  if (json) await out.json(proposal);
+  else await out.line(escapeLine(`Nothing was written. The proposal ${id} waits.`));
+  if (protections.length === 0)
+    out.note(`No protection holds it. Write it with: colonnade proposal apply ${id}`);
+  else
+    out.note(`An approver of ${protections.join(' and of ')} runs: colonnade proposal approve ${id} --apply`);
+  return EXIT.proposed;
+}

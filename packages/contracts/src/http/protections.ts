@@ -1,0 +1,89 @@
+import { z } from 'zod';
+import { int } from '../codec.ts';
+import { LIMITS } from '../limits.ts';
+import { zCollectionId, zUserSub } from '../names.ts';
+import { pageOf, zPageQuery } from './common.ts';
+import { CREATE_OR_CHANGE, operation } from './operation.ts';
+import { zRepositoryId } from './repositories.ts';
+
+const listOf = <S extends z.ZodType>(item: S) => z.array(item).max(LIMITS.protectionEntries);
+
+const zProtectionUpdate = z.strictObject({
+  collection: zCollectionId.nullable(),
+  approvers: listOf(zUserSub).min(1, 'name at least one approver'),
+  approvals: int({ min: 1, max: LIMITS.protectionEntries }).optional(),
+  via: zRepositoryId.nullable().optional(),
+  trusted: listOf(zUserSub).optional(),
+  on_call: listOf(zUserSub).optional(),
+  tokens: listOf(z.string().regex(/^[0-9a-f]{16,32}$/u, 'must be the id of an API token')).optional(),
+});
+
+export const zProtectionView = z.strictObject({
+  id: z.string(),
+  /** Null: it covers all minions. */
+  collection: z.string().nullable(),
+  approvers: z.array(z.string()),
+  approvals: int(),
+  via: z.string().nullable(),
+  trusted: z.array(z.string()),
+  on_call: z.array(z.string()),
+  tokens: z.array(z.string()),
+  clock: int(),
+  etag: z.string(),
+});
+
+export const PROTECTION_OPERATIONS = [
+  operation('PUT /protections/:id', {
+    summary: 'Creates a protection, or changes one. A change needs the approvals of the protection as it is',
+    permission: 'review:write',
+    scope: 'estate',
+    reviewable: true,
+    params: z.strictObject({ id: zRepositoryId }),
+    body: zProtectionUpdate,
+    /** `notes` names the tokens that it believes, and the users who cannot act yet. */
+    answer: zProtectionView.extend({ notes: z.array(z.string()) }),
+    status: 201,
+    otherStatus: 200,
+    ifMatch: '/protections/:id',
+    conditions: CREATE_OR_CHANGE,
+    fields: {
+      collection: 'It covers the members of this collection and of all below it. `null`: all minions.',
+      approvers: 'The users who may approve.',
+      approvals: 'How many of them must approve. Default: 1.',
+      via: 'A repository whose CI applies without approvals.',
+      trusted: 'Users who may write tasks, delete minions, and send inventories that change memberships.',
+      on_call: 'Users who may write in an emergency, beside admins.',
+      tokens: 'Ids of later API tokens that count under their own names, not as their makers.',
+    },
+    example: {
+      params: { id: 'prod' },
+      body: { collection: 'production', approvers: ['lead', 'deputy'] },
+      ifNoneMatch: true,
+      after: ['PUT /review'],
+      refused: 422,
+    },
+  }),
+  operation('GET /protections', {
+    summary: 'Lists protections',
+    permission: 'estate:read',
+    scope: 'none',
+    query: zPageQuery,
+    answer: pageOf(zProtectionView),
+    example: {},
+  }),
+  operation('GET /protections/:id', {
+    summary: 'Shows one protection',
+    permission: 'estate:read',
+    scope: 'none',
+    answer: zProtectionView,
+    example: { params: { id: 'prod' }, refused: 404 },
+  }),
+  operation('DELETE /protections/:id', {
+    summary: 'Deletes a protection. That needs its approvals',
+    permission: 'review:write',
+    scope: 'estate',
+    reviewable: true,
+    ifMatch: '/protections/:id',
+    example: { params: { id: 'prod' }, refused: 404 },
+  }),
+] as const;

@@ -1,0 +1,143 @@
+import { isDeepStrictEqual } from 'node:util';
+import { formerPrefix, type Remembered, tickKey } from '../records/former.ts';
+import type { CollectionRecord, ProtectionRecord, TaskRecord } from '../records/records.ts';
+import type { ChangeKey, Clock } from '../records/traces.ts';
+import { minionCursor } from '../rules/page.ts';
+import {
+  checkProtectedRules,
+  findHits,
+  HeldError,
+  type Hit,
+  KEYS_AT_ONCE,
+  type Touched,
+} from '../rules/protection.ts';
+import { isLiveTask } from '../rules/task.ts';
+import type { BatchHead, Transaction } from './batch.ts';
+import type { PackedMutation } from './mutations.ts';
+import type { Tx } from './tx.ts';
+
+/** What the guard has seen of a tick. */
+type Seen = {
+  keys: Set<string>;
+  /** All collections before the first change of one. */
+  collections?: readonly CollectionRecord[];
+  inventories: string[];
+  /** The tasks that got another state. They may have been live before. */
+  advanced: Set<string>;
+  /** The protections and repositories whose settings change, such as `repository main`. */
+  settings: Set<string>;
+};
+
+/**
+ * Makes a tick that stands only if no protection holds it. The guard judges the keys that every change must file for
+ * the mergers' caches, so no route can pass it by.
+ * @throws HeldError, ColonnadeError `conflict` (a rule on facts in a protected tree), and what `run` throws
+ */
+export async function makeGuardedTick(
+  transaction: Transaction,
+  head: BatchHead,
+  run: (tx: Tx) => Promise<void>,
+): Promise<Clock> {
+  const { passes = [], isAutomatic, isTrial } = head.clearance ?? {};
+  // They are read first, so a protection judges its own change as it was.
+  const protections = isAutomatic ? [] : await transaction.readProtections();
+  const isPassed = ({ protection: { id, tick }, isRoutine }: Hit) =>
+    passes.some((pass) => pass.id === id && pass.tick === tick && (isRoutine || !pass.onlyRoutine));
+  return await transaction.makeTick(head, async (tx) => {
+    const seen: Seen = { keys: new Set(), inventories: [], advanced: new Set(), settings: new Set() };
+    const change = (key: ChangeKey) => {
+      seen.keys.add(key);
+      tx.change(key);
+    };
+    await run({ ...tx, change, watch: (mutation) => watch(tx, seen, mutation) });
+    const { rows } = tx;
+    if (seen.settings.size > 0 || (protections.length > 0 && seen.keys.has('collections')))
+      checkProtectedRules(await rows.find('protections'), await rows.find('collections'));
+    const hits = protections.length === 0 ? [] : await judge(tx, protections, seen);
+    const held = hits.filter((hit) => !isPassed(hit)).map(({ protection }) => protection.id);
+    if (isTrial || held.length > 0) throw new HeldError(held);
+  });
+
+  /** Notes what the keys do not tell. */
+  async function watch({ rows }: Tx, seen: Seen, mutation: PackedMutation): Promise<void> {
+    const [table = ''] = mutation.kind.split('.');
+    if (table === 'collection' && protections.length > 0) seen.collections ??= await rows.find('collections');
+    switch (mutation.kind) {
+      case 'inventory.put':
+        if (!mutation.keepsMemberships) seen.inventories.push(minionCursor(mutation.record));
+        return;
+      case 'task.setState':
+        return void seen.advanced.add(mutation.id);
+      case 'authority.rotate':
+        for (const scope of mutation.scopes) seen.keys.add(`scope:${scope}`);
+        return;
+      case 'protection.put':
+      case 'repository.put':
+        return void seen.settings.add(`${table} ${mutation.record.id}`);
+      case 'protection.delete':
+      case 'repository.delete':
+        return void seen.settings.add(`${table} ${mutation.id}`);
+    }
+  }
+}
+
+async function judge(tx: Tx, protections: readonly ProtectionRecord[], seen: Seen): Promise<Hit[]> {
+  const { rows } = tx;
+  const { keys, inventories, settings } = seen;
+  const isChanged = ({ id, via }: ProtectionRecord) =>
+    settings.has(`protection ${id}`) || (via !== undefined && settings.has(`repository ${via}`));
+  const always = protections.filter(isChanged).map((protection) => ({ protection, isRoutine: false }));
+  if (keys.size + inventories.length === 0) return always;
+  const fleet = {
+    listMasters: () => rows.find('masters'),
+    pickMinions: (some: readonly string[]) => rows.getAll('minions', some),
+    hasMinion: rows.hasMinion,
+  };
+  const others = protections.filter((one) => !isChanged(one));
+  return [...always, ...(await findHits(others, await readTouched(tx, seen), fleet))];
+}
+
+async function readTouched(tx: Tx, seen: Seen): Promise<Touched> {
+  const byKind = Map.groupBy(
+    seen.keys,
+    (key) => /^(?:scope:(?:task:)?|minion:|master:|task:)/u.exec(key)?.[0] ?? '',
+  );
+  const idsOf = (kind: string) => (byKind.get(kind) ?? []).map((key) => key.slice(kind.length));
+  const collections = await tx.rows.find('collections');
+  const hasUnknown = idsOf('').some((key) => key !== 'collections' || seen.collections === undefined);
+  const masters = [...(await readSides(tx, 'masters', idsOf('master:')))].filter(
+    ([, [was, is]]) => !isDeepStrictEqual(was?.envs, is?.envs) || was?.serve !== is?.serve,
+  );
+  const isLive = (task: TaskRecord) =>
+    isLiveTask(seen.advanced.has(task.id) ? { ...task, state: 'running' } : task, tx.atMs);
+  const tasks: TaskRecord[] = [];
+  for (const id of new Set([...idsOf('task:'), ...idsOf('scope:task:')])) {
+    const task = await tx.rows.get('tasks', id);
+    if (task !== undefined && isLive(task)) tasks.push(task);
+  }
+  return {
+    // What the guard cannot judge counts as a change for everybody.
+    scopes: hasUnknown ? ['base'] : idsOf('scope:'),
+    collections: [seen.collections ?? collections, collections],
+    minions: await readSides(tx, 'minions', idsOf('minion:')),
+    masters: masters.map(([id]) => id),
+    tasks,
+    inventories: seen.inventories,
+  };
+}
+
+/** Records that this tick has changed, as they were and as they are. */
+async function readSides<T extends keyof Remembered>({ rows, tick }: Tx, table: T, keys: readonly string[]) {
+  type Side = Remembered[T] | undefined;
+  const sides = new Map<string, readonly [Side, Side]>();
+  const formerKey = (key: string) => formerPrefix(table, key) + tickKey(tick);
+  for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
+    const some = keys.slice(at, at + KEYS_AT_ONCE);
+    const former = await rows.getAll('former', some.map(formerKey));
+    for (const [key, now] of await rows.getAll(table, some)) {
+      const was = former.get(formerKey(key))?.was;
+      sides.set(key, [was === undefined ? undefined : JSON.parse(was), now as Side]);
+    }
+  }
+  return sides;
+}

@@ -1,0 +1,63 @@
+import { ColonnadeError } from '@colonnade/contracts/basics';
+import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
+import { checkExpect } from '../rules/expect.ts';
+import { requireReviews } from './reviews.ts';
+import type { Expect, Handlers, Tx } from './tx.ts';
+
+export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
+
+export type ProtectionMutation =
+  /** Its collection and its repository must exist (not_found). Refused (conflict) while reviews are off. */
+  | { kind: 'protection.put'; expect: Expect; record: ProtectionDraft }
+  | { kind: 'protection.delete'; id: string; expect: number }
+  /** A new open one brings its `content`, which is dropped when it ends. Refused (conflict) while reviews are off. */
+  | {
+      kind: 'proposal.put';
+      expect: number | 'absent';
+      record: Omit<ProposalRecord, 'tick'>;
+      content?: string;
+    }
+  /** Changes nothing here. It shows the guard that crypto-kms is to rotate a CA whose certificates these scopes hold. */
+  | { kind: 'authority.rotate'; id: string; step: number; scopes: readonly string[] };
+
+export const protectionMutations: Handlers<ProtectionMutation> = {
+  /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
+  async 'protection.put'({ rows, tick }, { expect, record }) {
+    await requireReviews(rows);
+    const found = await rows.get('protections', record.id);
+    checkExpect('protection', found, expect);
+    const { collection, via } = record;
+    if (collection !== undefined && (await rows.getTick('collections', collection)) === undefined)
+      throw new ColonnadeError('not_found', 'no such collection', { field: 'collection' });
+    if (via !== undefined && (await rows.getTick('repositories', via)) === undefined)
+      throw new ColonnadeError('not_found', 'no such repository', { field: 'via' });
+    await rows.put('protections', { ...record, createdTick: found?.createdTick ?? tick, tick });
+  },
+
+  /** @throws ColonnadeError not_found | precondition_failed */
+  async 'protection.delete'({ rows }, { id, expect }) {
+    checkExpect('protection', await rows.getTick('protections', id), expect);
+    await rows.delete('protections', id);
+  },
+
+  /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
+  async 'proposal.put'({ rows, tick }, { expect, record, content }) {
+    if (expect === 'absent') await requireReviews(rows);
+    const { id, state } = record;
+    checkExpect('proposal', await rows.getTick('proposals', id), expect);
+    await rows.put('proposals', { ...record, tick });
+    if (state !== 'open') await rows.delete('proposed', id);
+    else if (content !== undefined) await rows.put('proposed', { id, content, tick });
+  },
+
+  async 'authority.rotate'() {},
+};
+
+/** A proposal may hold the plain value of a pillar that is sealed or purged now. */
+export async function closeProposalsOf({ rows, tick }: Tx, pid: string): Promise<void> {
+  for (const { id, pids } of await rows.find('proposals', { where: { state: 'open' } })) {
+    if (!pids.includes(pid)) continue;
+    await rows.set('proposals', id, { state: 'closed', tick });
+    await rows.delete('proposed', id);
+  }
+}

@@ -1,0 +1,220 @@
+import { ColonnadeError, parseEnv } from '@colonnade/contracts/basics';
+import type {
+  CollectionRecord,
+  MasterRecord,
+  MinionRecord,
+  ProtectionRecord,
+  TaskTargets,
+} from '../records/records.ts';
+import type { Await, MinionAsk } from '../records/rows.ts';
+import { namedCollections } from './memberships.ts';
+import { minionCursor } from './page.ts';
+
+// Which protections a change hits. The store's guard and the planner of files share this rule.
+
+/** A protection that a write may pass, while the protection has this tick. */
+export type Pass = { id: string; tick: number; onlyRoutine?: boolean };
+
+/** How a write gets past protections. */
+export type Clearance = {
+  passes?: readonly Pass[];
+  /** No user decides it: a first registration, a membership by rule, a generated value that is missing or due. */
+  isAutomatic?: boolean;
+  /** The write is always undone, and throws a `HeldError` unless it has another fault. */
+  isTrial?: boolean;
+};
+
+/** These protections hold a write. After a trial, there may be none. */
+export class HeldError extends ColonnadeError {
+  readonly protections: readonly string[];
+
+  constructor(protections: readonly string[]) {
+    const who = protections.length === 1 ? 'the protection' : 'the protections';
+    super('conflict', `this change is held by ${who} ${protections.join(', ')}`, { field: 'protection' });
+    this.protections = protections;
+  }
+}
+
+type Both<T> = readonly [before: T, after: T];
+type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
+type Collection = Pick<CollectionRecord, 'id' | 'parentId' | 'rule'>;
+
+/** What a change touches. Minions stand as `master/id`. */
+export type Touched = {
+  /** The pillarenvs whose pillars or schemas change. Those of tasks stand in `tasks`. */
+  scopes: Iterable<string>;
+  /** All collections. */
+  collections: Both<readonly Collection[]>;
+  /** The changed minions. A side is undefined where the minion does not exist. */
+  minions: ReadonlyMap<string, Both<Memberships | undefined>>;
+  /** The masters whose minions may ask for other environments, or are served otherwise. */
+  masters?: readonly string[];
+  /** The changed tasks that are live before or after. */
+  tasks?: readonly TaskTargets[];
+  /** The minions whose new inventories may change their memberships. */
+  inventories?: readonly string[];
+};
+
+/** The rule asks these about what the change leaves as it is. */
+export type Fleet = {
+  listMasters(): Await<readonly MasterRecord[]>;
+  pickMinions(keys: readonly string[]): Await<ReadonlyMap<string, Memberships | undefined>>;
+  hasMinion(ask: MinionAsk): Await<boolean>;
+};
+
+/** A routine change is one of tasks, of memberships by rule, or the deletion of a minion. */
+export type Hit = { protection: ProtectionRecord; isRoutine: boolean };
+
+/** The minions that a part of a change reaches. */
+type Reach = {
+  isEverybody: boolean;
+  masters: Set<string>;
+  /** With all members in and below them. */
+  collections: Set<string>;
+  hasMinion: boolean;
+  /** The collections of the single minions that it reaches. */
+  memberships: Set<string>;
+};
+
+export const KEYS_AT_ONCE = 500;
+
+export async function findHits(
+  protections: readonly ProtectionRecord[],
+  touched: Touched,
+  fleet: Fleet,
+): Promise<Hit[]> {
+  const { reviewed, routine } = await findReaches(touched, fleet);
+  const below = createSubtrees(touched.collections.flat());
+  const hits: Hit[] = [];
+  for (const protection of protections) {
+    if (await covers(protection, reviewed, below, fleet)) hits.push({ protection, isRoutine: false });
+    else if (await covers(protection, routine, below, fleet)) hits.push({ protection, isRoutine: true });
+  }
+  return hits;
+}
+
+async function covers(
+  { collection: top }: ProtectionRecord,
+  reach: Reach,
+  below: ReturnType<typeof createSubtrees>,
+  fleet: Fleet,
+): Promise<boolean> {
+  const masters = [...reach.masters];
+  if (reach.isEverybody) return true;
+  if (top === undefined) {
+    if (reach.hasMinion || reach.collections.size > 0) return true;
+    return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [] }));
+  }
+  const [covered, reached] = [below([top]), below(reach.collections)];
+  if (!covered.isDisjointFrom(reach.memberships) || !covered.isDisjointFrom(reached)) return true;
+  if (reached.size > 0 && (await fleet.hasMinion({ inEach: [[...covered], [...reached]] }))) return true;
+  return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [[...covered]] }));
+}
+
+async function findReaches(touched: Touched, fleet: Fleet): Promise<Record<'reviewed' | 'routine', Reach>> {
+  const [reviewed, routine] = [createReach(touched.masters), createReach()];
+  addCollections(reviewed, touched.collections);
+  for (const [before, after] of touched.minions.values()) {
+    if (before !== undefined && before.collections.join() === after?.collections.join()) continue;
+    const isRuled = before && after && namedCollections(before).join() === namedCollections(after).join();
+    addMinions(after === undefined || isRuled ? routine : reviewed, [before, after]);
+  }
+  const owners = await addScopes(reviewed, touched.scopes, fleet);
+  for (const key of owners) {
+    const [before, after] = touched.minions.get(key) ?? [];
+    // A deleted minion takes its generated values along.
+    addMinions(after === undefined ? routine : reviewed, [before, after]);
+  }
+  const unchanged = owners.filter((key) => !touched.minions.has(key));
+  addMinions(reviewed, await readMinions(fleet, unchanged));
+  addMinions(routine, await readMinions(fleet, touched.inventories ?? []));
+  for (const { minions, collections } of touched.tasks ?? []) {
+    for (const id of collections) routine.collections.add(id);
+    const named = await readMinions(fleet, minions.map(minionCursor));
+    addMinions(routine, named);
+    // A minion that registers later may be a protected one.
+    routine.isEverybody ||= named.includes(undefined);
+  }
+  return { reviewed, routine };
+}
+
+function createReach(masters: readonly string[] = []): Reach {
+  const sets = { masters: new Set(masters), collections: new Set<string>(), memberships: new Set<string>() };
+  return { isEverybody: false, hasMinion: false, ...sets };
+}
+
+function addCollections(reach: Reach, sides: Touched['collections']): void {
+  const [before, after] = sides.map((side) => new Map(side.map((one) => [one.id, one])));
+  for (const { id } of sides.flat()) {
+    const [was, is] = [before?.get(id), after?.get(id)];
+    reach.isEverybody ||= was?.rule !== is?.rule;
+    if (was === undefined || is === undefined || was.parentId !== is.parentId) reach.collections.add(id);
+  }
+}
+
+function addMinions(reach: Reach, minions: readonly (Memberships | undefined)[]): void {
+  for (const minion of minions) {
+    reach.hasMinion ||= minion !== undefined;
+    for (const id of minion?.collections ?? []) reach.memberships.add(id);
+  }
+}
+
+/** @returns the minions whose own scopes are among them */
+async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: Fleet): Promise<string[]> {
+  const owners: string[] = [];
+  const envs = new Set<string>();
+  for (const scope of scopes) {
+    const env = parseEnv(scope);
+    if (env.kind === 'minion') owners.push(minionCursor({ master: env.master, id: env.minionId }));
+    else if (env.kind === 'collection') reach.collections.add(env.collectionId);
+    else if (env.kind === 'plain' && scope !== 'base') envs.add(scope);
+    // No minion gets the defaults of a template.
+    else if (env.kind !== 'task_tpl') reach.isEverybody = true;
+  }
+  for (const master of envs.size === 0 ? [] : await fleet.listMasters())
+    if (master.envs.some((env) => envs.has(env))) reach.masters.add(master.id);
+  return owners;
+}
+
+async function readMinions(fleet: Fleet, keys: readonly string[]): Promise<(Memberships | undefined)[]> {
+  const found: (Memberships | undefined)[] = [];
+  for (let at = 0; at < keys.length; at += KEYS_AT_ONCE)
+    found.push(...(await fleet.pickMinions(keys.slice(at, at + KEYS_AT_ONCE))).values());
+  return found;
+}
+
+/** Gives a function that finds some collections and all below them. */
+function createSubtrees(collections: readonly Collection[]): (tops: Iterable<string>) => Set<string> {
+  const children = Map.groupBy(collections, ({ parentId }) => parentId);
+  return (tops) => {
+    const found = new Set(tops);
+    // A loop over a set also visits the items that it adds.
+    for (const id of found) for (const child of children.get(id) ?? []) found.add(child.id);
+    return found;
+  };
+}
+
+type Rule = { field?: string; all?: Rule[]; any?: Rule[] };
+
+/** Minions choose their own facts, so facts must not decide who is protected. @throws ColonnadeError conflict */
+export function checkProtectedRules(
+  protections: readonly ProtectionRecord[],
+  collections: readonly Collection[],
+): void {
+  const fieldsOf = ({ field, all = [], any = [] }: Rule): string[] =>
+    field === undefined ? [...all, ...any].flatMap(fieldsOf) : [field];
+  const below = createSubtrees(collections);
+  for (const protection of protections) {
+    const covered = below(protection.collection === undefined ? [] : [protection.collection]);
+    for (const { id, rule } of collections) {
+      if (rule === undefined || !covered.has(id)) continue;
+      const fact = fieldsOf(JSON.parse(rule)).find((field) => field !== 'minion_id' && field !== 'master');
+      if (fact === undefined) continue;
+      const why = `the rule of the collection ${id} uses ${fact}, which a minion chooses itself`;
+      throw new ColonnadeError(
+        'conflict',
+        `${why}. Under the protection ${protection.id}, rules may use only minion_id and master`,
+      );
+    }
+  }
+}

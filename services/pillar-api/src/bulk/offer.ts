@@ -1,0 +1,40 @@
+import type { Changed } from '@colonnade/audit';
+import { LIMITS } from '@colonnade/contracts';
+import type { ImportChange } from '@colonnade/estate-store';
+import type { Offered } from '../proposals/draft.ts';
+import { createImportEvents } from './import-events.ts';
+import type { Planned } from './planned.ts';
+import { auditedChange } from './report.ts';
+
+/**
+ * Keeps as many staged changes as a proposal can hold. Memberships by rule and unchanged scopes are left out, because
+ * the apply of a proposal finds them anew.
+ */
+export function createOffer(importId: string) {
+  const mutations: ImportChange[] = [];
+  const staged: Changed[] = [];
+  const events = createImportEvents(importId);
+  let bytes = 0;
+  let more = 0;
+  return {
+    addQuiet(some: readonly ImportChange[]): void {
+      mutations.push(...some.filter(({ kind }) => kind !== 'scope.requireUnchanged'));
+    },
+    add(planned: Planned, size: number): void {
+      const { change } = planned;
+      if (change === undefined || change.kind === 'minion.ruled') return;
+      bytes += size - LIMITS.importChangeBytes;
+      if (staged.length === LIMITS.proposalChanges || bytes > LIMITS.proposalBytes) {
+        more += 1;
+        return;
+      }
+      mutations.push(change);
+      events.add(planned);
+      staged.push(auditedChange(planned));
+    },
+    read: ({ isForced }: { isForced: boolean }): Offered => ({
+      content: { mutations, events: events.drafts(), staged, isForced },
+      more,
+    }),
+  };
+}

@@ -1,0 +1,61 @@
+import { type Authority, type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
+import type { Principal } from '../auth/authenticate.ts';
+import { everyRow } from '../estate/estate.ts';
+import type { Parts } from '../resources/parts.ts';
+import { findAllSlots } from './find.ts';
+import { hasOtherBundle, type Slot, showSlot, sourcesIn } from './slots.ts';
+
+type Needs = Pick<Parts, 'estate' | 'kms' | 'generator' | 'config'>;
+
+/** @returns the step that the CA is at @throws ColonnadeError `not_found` | `conflict` */
+export async function requireRotatable(
+  { estate, kms, generator }: Needs,
+  name: string,
+  call: Call,
+): Promise<number> {
+  const now = (await kms.listAuthorities(call)).find((one) => one.name === name);
+  if (now === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
+  const behind = await findBehind(estate.store, now);
+  if (behind === undefined) return now.step;
+  generator.ask();
+  const how = 'try again later; "colonnade health" shows certificates that cannot be issued';
+  throw new ColonnadeError('conflict', `the last step has not reached ${showSlot(behind)}: ${how}`);
+}
+
+/** Takes the step after this one. @throws ColonnadeError of crypto-kms */
+export async function rotateAuthority(
+  { kms, generator, config }: Needs,
+  principal: Principal,
+  at: { name: string; step: number },
+  call: Call,
+): Promise<Authority> {
+  // In a large estate, the search before it takes longer than a request may.
+  const next = await kms.rotateAuthority(principal, at, restartCall(config.requestBudgetMs, call));
+  generator.ask();
+  return next;
+}
+
+/** The pillarenvs that hold a recipe of a certificate from this CA. */
+export async function findScopesOfAuthority(
+  store: Parts['estate']['store'],
+  name: string,
+): Promise<string[]> {
+  const scopes = new Set<string>();
+  for await (const pillar of everyRow((page) => store.listOutlines(page)))
+    if (sourcesIn(pillar).some(({ recipe }) => recipe.type === 'certificate' && recipe.ca === name))
+      scopes.add(pillar.pillarenv);
+  return [...scopes];
+}
+
+/** A certificate of this CA that the next step would cut off from its peers. */
+async function findBehind(store: Parts['estate']['store'], { name, bundle }: Authority) {
+  const isBehind = (slot: Slot) => {
+    const { recipe } = slot.source;
+    return recipe.type === 'certificate' && recipe.ca === name && hasOtherBundle(slot, bundle);
+  };
+  for await (const slots of findAllSlots(store)) {
+    const behind = slots.find(isBehind);
+    if (behind !== undefined) return behind;
+  }
+  return undefined;
+}

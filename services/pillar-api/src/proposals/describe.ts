@@ -1,0 +1,168 @@
+import { type ChangeRow, nameScope, parseEnv, readOutline } from '@colonnade/contracts';
+import {
+  type CollectionRecord,
+  type EstateStore,
+  type Mutation,
+  namedCollections,
+  type PillarDraft,
+} from '@colonnade/estate-store';
+import { canonicalText, fromPlain, objectOf, parseValue, type Value } from '@colonnade/value';
+import { writeReference } from '@colonnade/value/outline';
+import { collectionAfter, pidOf, pillarAfter } from '../effects/mutated.ts';
+import { keyOf, type MinionKey } from '../minions/reach.ts';
+import { type Compared, changeRows } from '../review/change-rows.ts';
+import { pillarForm } from '../review/file-form.ts';
+
+type Store = Pick<
+  EstateStore,
+  | 'getPillar'
+  | 'getCollection'
+  | 'getMinion'
+  | 'getMaster'
+  | 'getRepository'
+  | 'getProtection'
+  | 'getInventory'
+>;
+
+/** `isSecret`: its secrets may get other values. */
+type Described = Compared & { isSecret?: boolean };
+
+/** What some mutations change in the records as they are now. Values are file forms, so they hold no secret. */
+export async function describeChanges(store: Store, mutations: readonly Mutation[]): Promise<ChangeRow[]> {
+  const rows: ChangeRow[] = [];
+  for (const mutation of mutations) {
+    const all = mutation.kind.startsWith('pillar.')
+      ? await comparePillar(store, mutation)
+      : await compareRecord(store, mutation);
+    rows.push(...all.flatMap(rowsOf));
+  }
+  return rows;
+}
+
+/** A new value of a secret has the same form as the old one, and must still show. */
+function rowsOf({ isSecret = false, ...compared }: Described): ChangeRow[] {
+  const rows = changeRows(compared);
+  const { kind, scope, name } = compared;
+  const path = name === undefined ? '' : writeReference(name, []);
+  const mayHideChange = isSecret && rows.every(({ secret }) => !secret);
+  return rows.length === 0 || mayHideChange
+    ? [...rows, { op: 'update', kind, scope, path, secret: isSecret }]
+    : rows;
+}
+
+async function comparePillar(store: Store, mutation: Mutation): Promise<Described[]> {
+  const pid = pidOf(mutation);
+  const before = pid === undefined ? undefined : await store.getPillar(pid);
+  const after = pillarAfter(mutation, before);
+  const compare = (place: PillarDraft, was?: PillarDraft, is?: PillarDraft): Described => {
+    const [old, now] = [was && pillarForm(was), is && pillarForm(is)];
+    const isSecret = was !== undefined && is !== undefined && hasOtherSecrets(was, is);
+    const sides = {
+      before: old?.form,
+      after: now?.form,
+      hidden: [old?.hidden ?? false, now?.hidden ?? false] as const,
+    };
+    return { kind: 'pillar', scope: nameEnv(place.pillarenv), name: place.name, isSecret, ...sides };
+  };
+  if (before?.pillarenv === after?.pillarenv && before?.name === after?.name)
+    return after === undefined ? [] : [compare(after, before, after)];
+  return [...(before ? [compare(before, before)] : []), ...(after ? [compare(after, undefined, after)] : [])];
+}
+
+/** A secret field keeps its id until it gets another value. */
+function hasOtherSecrets(was: PillarDraft, is: PillarDraft): boolean {
+  const secretsOf = ({ value, isSecret }: PillarDraft) =>
+    readOutline(value)
+      ?.sealed.map(({ id }) => id)
+      .sort()
+      .join() ?? (isSecret ? canonicalText(value) : '');
+  return secretsOf(was) !== secretsOf(is);
+}
+
+function nameEnv(pillarenv: string): string {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'plain') return nameScope({ kind: 'env', id: env.name });
+  if (env.kind === 'collection') return nameScope({ kind: 'collection', id: env.collectionId });
+  return env.kind === 'minion'
+    ? nameScope({ kind: 'minion', master: env.master, id: env.minionId })
+    : pillarenv;
+}
+
+async function compareRecord(store: Store, mutation: Mutation): Promise<Described[]> {
+  const [kind = ''] = mutation.kind.split('.');
+  const { id = '', master } = ('record' in mutation ? mutation.record : mutation) as Partial<MinionKey>;
+  const sides = await readSides(store, mutation, { id, master: master ?? '' });
+  if (sides === undefined) return [];
+  const scope = `${kind === 'inventory' ? 'inventory of' : kind} ${master === undefined ? id : keyOf({ master, id })}`;
+  return [{ kind, scope, before: sides[0], after: sides[1] }];
+}
+
+type Sides = readonly [before: Value | undefined, after: Value | undefined];
+
+/** Undefined: it changes nothing that a reviewer needs to see. */
+async function readSides(
+  store: Store,
+  mutation: Mutation,
+  { master, id }: MinionKey,
+): Promise<Sides | undefined> {
+  const record = 'record' in mutation ? mutation.record : undefined;
+  const fieldsOf = (before: object | undefined, ...names: string[]): Sides => [
+    before && pick(before, names),
+    record && pick(record, names),
+  ];
+  switch (mutation.kind) {
+    case 'collection.put':
+    case 'collection.rule':
+    case 'collection.delete': {
+      const before = await store.getCollection(id);
+      const after = collectionAfter(mutation, before);
+      return [before && collectionForm(before), after && collectionForm(after)];
+    }
+    case 'minion.put':
+    case 'minion.delete': {
+      const before = await store.getMinion(master, id);
+      return [
+        before && [...namedCollections(before)],
+        mutation.kind === 'minion.put' ? [...mutation.record.collections] : undefined,
+      ];
+    }
+    case 'inventory.put':
+      return [(await store.getInventory(master, id))?.facts, mutation.record.facts];
+    case 'master.put':
+      return fieldsOf(await store.getMaster(id), 'envs', 'onUnknownMinion', 'serve');
+    case 'repository.put':
+    case 'repository.delete':
+      return fieldsOf(await store.getRepository(id), 'owns', 'trusts');
+    case 'protection.put':
+    case 'protection.delete':
+      return fieldsOf(await store.getProtection(id), ...PROTECTION_FIELDS);
+    case 'authority.rotate':
+      return [fromPlain({ step: mutation.step }), fromPlain({ step: mutation.step + 1 })];
+    case 'minion.ruled':
+    case 'repository.applied':
+    case 'scope.requireUnchanged':
+      return undefined;
+    default:
+      // Templates, tasks and services of an import are only named.
+      return [null, null];
+  }
+}
+
+function collectionForm({ name, parentId, rule }: CollectionRecord): Value {
+  return objectOf([
+    ['name', name],
+    ['parent', parentId ?? null],
+    ['rule', rule === undefined ? null : parseValue(rule)],
+  ]);
+}
+
+const PROTECTION_FIELDS = ['collection', 'approvers', 'approvals', 'via', 'trusted', 'onCall', 'tokens'];
+
+/** The fields that a record has of these, under their names in the API. */
+function pick(record: object, names: readonly string[]): Value {
+  const given = names.flatMap((name) => {
+    const field = (record as Record<string, unknown>)[name];
+    return field === undefined ? [] : [[name.replace(/[A-Z]/gu, (c) => `_${c.toLowerCase()}`), field]];
+  });
+  return fromPlain(Object.fromEntries(given));
+}

@@ -1,0 +1,21 @@
+import { findHits, type Mutation, type ProtectionRecord } from '@colonnade/estate-store';
+import { both } from '../effects/compare.ts';
+import { readChange } from '../effects/read-change.ts';
+import type { Estate } from '../estate/estate.ts';
+
+/** The protections that would hold the changes of some files. Unlike a trial, this keeps no writer waiting. */
+export async function foreseeHeld(
+  store: Estate['store'],
+  mutations: readonly Mutation[],
+): Promise<ProtectionRecord[]> {
+  const protections = mutations.length === 0 ? [] : await store.listProtections();
+  if (protections.length === 0) return [];
+  await using view = await store.openView();
+  const { pillars, fleets, minions } = await readChange(view, mutations);
+  const touched = {
+    scopes: new Set([...pillars.removed, ...pillars.added].map(({ pillarenv }) => pillarenv)),
+    collections: both(fleets, ({ collections }) => [...collections.values()]),
+    minions: new Map([...minions[1]].map(([key, after]) => [key, [minions[0].get(key), after] as const])),
+  };
+  return (await findHits(protections, touched, store)).map(({ protection }) => protection);
+}

@@ -1,0 +1,142 @@
+import {
+  AUDIT_COUNTS_AS,
+  AUDIT_EMERGENCY,
+  AUDIT_PROPOSAL,
+  AUDIT_PROTECTIONS,
+  ColonnadeError,
+} from '@colonnade/contracts';
+import {
+  type Clearance,
+  type EstateStore,
+  HeldError,
+  type Pass,
+  type ProtectionRecord,
+} from '@colonnade/estate-store';
+import { annotate } from '../estate/reasons.ts';
+import type { Write } from '../http/records.ts';
+import { isTrustedToApply } from '../review/rights.ts';
+import { type Asked, presentAsked } from './asked.ts';
+import { draftProposal, type Offered, propose } from './draft.ts';
+import { nameOf, nameUnder, type Person, personOf } from './people.ts';
+import { putProposal, Waiting } from './proposal.ts';
+
+/** A write of a user, as a batch or as staged changes. */
+export type Attempt<R> = {
+  /** What a proposal would keep of it. */
+  offer(): Offered;
+  /** One try, with `also` in its transaction. */
+  commit(clearance: Clearance, also?: Write): Promise<R>;
+};
+
+/**
+ * Takes a write past the protections in the way that its request has asked for.
+ * @throws Waiting if it became a proposal; ColonnadeError `conflict` if it is held; what the write throws
+ */
+export type Gate = <R>(attempt: Attempt<R>) => Promise<R>;
+
+export function createGate(store: EstateStore, write: (by: string, write: Write) => Promise<number>): Gate {
+  /** @throws Waiting */
+  async function wait(
+    attempt: Attempt<unknown>,
+    author: Person,
+    held: readonly ProtectionRecord[],
+  ): Promise<never> {
+    const proposal = await propose(store, write, { ...attempt.offer(), author, protections: held });
+    annotate({ [AUDIT_PROPOSAL]: proposal.id });
+    throw new Waiting(proposal);
+  }
+
+  async function override<R>(attempt: Attempt<R>, { principal }: Asked, author: Person): Promise<R> {
+    annotate({ [AUDIT_EMERGENCY]: 'true' });
+    const held = await findHeld(store, attempt, author);
+    const isOnCall = (one: ProtectionRecord) => one.onCall.includes(nameUnder(one, author));
+    if (!principal.access.whole.has('review:write') && (held.length === 0 || !held.every(isOnCall))) {
+      const who = 'an admin, or a user who is on call for each protection that holds the change';
+      throw new ColonnadeError('forbidden', `emergency: needs ${who}`, { field: 'emergency' });
+    }
+    const proposal = await draftProposal(
+      store,
+      { ...attempt.offer(), author, protections: held },
+      'overridden',
+    );
+    annotate({ [AUDIT_PROPOSAL]: proposal.id });
+    const record = putProposal(proposal, { type: 'proposal.overridden', by: principal.sub });
+    return await attempt.commit({ passes: held.map(passOf) }, record);
+  }
+
+  /** The caller may be trusted, or be the CI of a repository whose review counts. */
+  async function writeHeld<R>(attempt: Attempt<R>, asked: Asked, first: HeldError): Promise<R> {
+    const { principal } = asked;
+    const person = await personOf(store, principal);
+    const held = await readProtections(store, first.protections, person);
+    const { repository } = attempt.offer();
+    const via = repository && isTrustedToApply(principal, repository) ? repository.id : undefined;
+    const passes = held.flatMap((one): Pass[] => {
+      if (via !== undefined && one.via === via) return [passOf(one)];
+      return one.trusted.includes(nameUnder(one, person)) ? [{ ...passOf(one), onlyRoutine: true }] : [];
+    });
+    const outcome = passes.length === 0 ? first : await orHeld(attempt.commit({ passes }));
+    if (!(outcome instanceof HeldError)) return outcome;
+    if (repository !== undefined) return await wait(attempt, person, held);
+    const how = asked.isReviewable
+      ? 'Propose it with --propose and --reason (?propose=true)'
+      : 'Only users that a protection trusts may do this; "colonnade protection list" names them';
+    throw new ColonnadeError('conflict', `${outcome.message}. Nothing was written. ${how}`, {
+      field: 'protection',
+    });
+  }
+
+  return async (attempt) => {
+    const asked = presentAsked();
+    if (asked === undefined) return await attempt.commit({});
+    if (asked.way === 'write') {
+      const outcome = await orHeld(attempt.commit({}));
+      return outcome instanceof HeldError ? await writeHeld(attempt, asked, outcome) : outcome;
+    }
+    const person = await personOf(store, asked.principal);
+    if (asked.way === 'emergency') return await override(attempt, asked, person);
+    return await wait(attempt, person, await findHeld(store, attempt, person));
+  };
+}
+
+export function passOf({ id, tick }: ProtectionRecord): Pass {
+  return { id, tick };
+}
+
+function orHeld<R>(write: Promise<R>): Promise<R | HeldError> {
+  return write.catch((thrown: unknown) => {
+    if (thrown instanceof HeldError) return thrown;
+    throw thrown;
+  });
+}
+
+/**
+ * The protections that hold a write. The store tries it and undoes it.
+ * @param caller for the audit record of a write
+ * @throws what the write would throw
+ */
+export async function findHeld(
+  store: Pick<EstateStore, 'listProtections'>,
+  { commit }: Pick<Attempt<unknown>, 'commit'>,
+  caller?: Person,
+): Promise<ProtectionRecord[]> {
+  const outcome = await orHeld(commit({ isTrial: true }));
+  if (!(outcome instanceof HeldError)) throw new ColonnadeError('internal', 'the store has kept a trial');
+  return await readProtections(store, outcome.protections, caller);
+}
+
+async function readProtections(
+  store: Pick<EstateStore, 'listProtections'>,
+  ids: readonly string[],
+  caller: Person | undefined,
+): Promise<ProtectionRecord[]> {
+  const held = (await store.listProtections()).filter(({ id }) => ids.includes(id));
+  if (caller !== undefined) annotateHeld(held, caller);
+  return held;
+}
+
+export function annotateHeld(held: readonly ProtectionRecord[], caller: Person): void {
+  if (held.length > 0) annotate({ [AUDIT_PROTECTIONS]: held.map(({ id }) => id).join() });
+  const others = new Set(held.map((one) => nameUnder(one, caller))).difference(new Set([nameOf(caller)]));
+  if (others.size > 0) annotate({ [AUDIT_COUNTS_AS]: [...others].join() });
+}

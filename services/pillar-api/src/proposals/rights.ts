@@ -1,0 +1,72 @@
+import { ColonnadeError, type SignInSettings } from '@colonnade/contracts';
+import type { ProtectionRecord } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import { isApprover, isSamePerson, nameOf, nameUnder, type Person } from './people.ts';
+import { mayApprove } from './plan.ts';
+import type { Proposal } from './proposal.ts';
+
+// Who may do what with a proposal. Each function gives the refusal, or undefined.
+
+export type Reviewer = { principal: Principal; person: Person; signInSettings: SignInSettings | undefined };
+type Refusal = ColonnadeError | undefined;
+
+export function readsAll({ access }: Principal): boolean {
+  return access.whole.has('estate:read');
+}
+
+export function isAuthor({ sub }: Principal, { author }: Proposal): boolean {
+  return nameOf(author) === sub;
+}
+
+/** The caller must be a second person for one of these protections. */
+export function refuseApproval(
+  { principal, person, signInSettings }: Reviewer,
+  { author }: Proposal,
+  protections: readonly ProtectionRecord[],
+): Refusal {
+  const [first] = protections;
+  if (first === undefined)
+    return new ColonnadeError('conflict', 'no protection holds this proposal, so it needs no approval');
+  if (signInSettings?.people !== undefined && principal.identity?.kind !== 'person')
+    return forbid('only a person who has signed in can do this: run "colonnade login"');
+  if (!readsAll(principal)) return forbid('an approver must be able to read the whole estate');
+  if (protections.some((one) => mayApprove(one, [author], person))) return undefined;
+  const name = nameUnder(first, person);
+  const younger =
+    name === principal.sub ? '' : ` Your token is younger than the protection, so it counts as ${name}.`;
+  if (protections.some((one) => isSamePerson(one, author, person)))
+    return forbid(`you are its author, and a second person must do this.${younger}`);
+  const approvers = new Set(protections.flatMap((one) => one.approvers));
+  return forbid(`you are not among its approvers: ${[...approvers].join(', ')}.${younger}`);
+}
+
+export function refuseApply(
+  { principal, person }: Reviewer,
+  proposal: Proposal,
+  protections: readonly ProtectionRecord[],
+): Refusal {
+  if (isAuthor(principal, proposal) || protections.some((one) => isApprover(one, person))) return undefined;
+  return forbid('only its author or an approver can do this');
+}
+
+export function refuseClose(
+  reviewer: Reviewer,
+  proposal: Proposal,
+  protections: readonly ProtectionRecord[],
+): Refusal {
+  return isAdmin(reviewer) ? undefined : refuseApply(reviewer, proposal, protections);
+}
+
+/** An emergency that no protection held has no approvers, so any admin will do. */
+export function refuseAcknowledgement(reviewer: Reviewer, proposal: Proposal): Refusal {
+  if (proposal.protections.length > 0) return refuseApproval(reviewer, proposal, proposal.protections);
+  return isAdmin(reviewer) ? undefined : forbid('only an admin can do this');
+}
+
+function isAdmin({ principal }: Reviewer): boolean {
+  return principal.access.whole.has('review:write');
+}
+
+function forbid(why: string): ColonnadeError {
+  return new ColonnadeError('forbidden', why.replace(/\.$/u, ''));
+}

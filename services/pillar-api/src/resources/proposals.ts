@@ -1,0 +1,180 @@
+import { AUDIT_DIGEST, AUDIT_PROPOSAL, ColonnadeError, type ProposalPlan } from '@colonnade/contracts';
+import type { Principal } from '../auth/authenticate.ts';
+import { whileRaced } from '../estate/estate.ts';
+import { annotate, presentReason } from '../estate/reasons.ts';
+import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { type InputOf, implement, type Route } from '../http/route.ts';
+import { applyProposal, isMet } from '../proposals/apply.ts';
+import { describeChanges } from '../proposals/describe.ts';
+import { annotateHeld } from '../proposals/gate.ts';
+import { nameOf, nameUnder, personOf } from '../proposals/people.ts';
+import { notOpen, type Planned, planProposal } from '../proposals/plan.ts';
+import {
+  endProposal,
+  isWaiting,
+  type Proposal,
+  putProposal,
+  readProposal,
+  viewProposal,
+} from '../proposals/proposal.ts';
+import {
+  isAuthor,
+  type Reviewer,
+  readsAll,
+  refuseAcknowledgement,
+  refuseApply,
+  refuseApproval,
+  refuseClose,
+} from '../proposals/rights.ts';
+import { showRows } from '../review/change-rows.ts';
+import { createTurns } from '../review/turns.ts';
+import type { Parts } from './parts.ts';
+
+type Input = Pick<InputOf<'GET /proposals/:id'>, 'principal' | 'params'>;
+
+/** Writes that wait for a second person. */
+export function proposalRoutes(parts: Parts): readonly Route[] {
+  const { estate, signInSettings } = parts;
+  const inTurn = createTurns();
+  const plan = (proposal: Proposal) => inTurn(() => planProposal(parts, proposal));
+  const isVisible = (principal: Principal, proposal: Proposal) =>
+    readsAll(principal) || isAuthor(principal, proposal);
+
+  async function find({
+    principal,
+    params: { id },
+  }: Input): Promise<{ proposal: Proposal; reviewer: Reviewer }> {
+    const record = await estate.store.getProposal(id);
+    const proposal = record && readProposal(record);
+    if (proposal === undefined || !isVisible(principal, proposal))
+      throw new ColonnadeError('not_found', 'there is no such proposal');
+    annotate({ [AUDIT_PROPOSAL]: id });
+    return {
+      proposal,
+      reviewer: { principal, signInSettings, person: await personOf(estate.store, principal) },
+    };
+  }
+
+  /** Changes a proposal, again if somebody else was faster. @param to returns a refusal, so that it is not tried again */
+  async function change(
+    input: Input,
+    to: (proposal: Proposal, reviewer: Reviewer) => Promise<Proposal | ColonnadeError>,
+  ) {
+    const changed = await whileRaced(async () => {
+      const { proposal, reviewer } = await find(input);
+      return await to(proposal, reviewer);
+    });
+    if (changed instanceof ColonnadeError) throw changed;
+    return { body: viewProposal(changed) };
+  }
+
+  async function store(proposal: Proposal, event: Parameters<typeof putProposal>[1]): Promise<Proposal> {
+    const { clock } = await estate.write({ by: event.by, ...putProposal(proposal, event) });
+    return { ...proposal, tick: clock.tick };
+  }
+
+  /** Plans for an approval or an apply, and says so in the audit record. */
+  async function planFor(proposal: Proposal, { person }: Reviewer) {
+    const planned = await plan(proposal);
+    const protections = planned.needs.map(({ protection }) => protection);
+    annotate({ [AUDIT_DIGEST]: planned.digest });
+    annotateHeld(protections, person);
+    return { planned, protections };
+  }
+
+  return [
+    implement('GET /proposals', async ({ principal, query }) => {
+      const { rows, next } = await fillPage<Proposal, string>(
+        pageOptions(query),
+        async (page) => {
+          const found = await estate.store.listProposals(query.state, page);
+          return { ...found, rows: found.rows.map(readProposal) };
+        },
+        (proposal) => isVisible(principal, proposal),
+        ({ id }) => id,
+        ({ changes }) => changes.map(({ scope, path }) => scope + path),
+      );
+      return { body: { items: rows.map(viewProposal), next_cursor: writeCursor(next) } };
+    }),
+    implement('GET /proposals/:id', async (input) => ({ body: viewProposal((await find(input)).proposal) })),
+    implement('GET /proposals/:id/effects', async (input) => {
+      const { proposal, reviewer } = await find(input);
+      const planned = await plan(proposal);
+      const rows = showRows(await describeChanges(estate.store, planned.content.mutations));
+      return { body: { ...rows, ...viewPlan(planned, proposal, reviewer) } };
+    }),
+    implement('POST /proposals/:id/approve', (input) =>
+      change(input, async (proposal, reviewer) => {
+        const { planned, protections } = await planFor(proposal, reviewer);
+        const { digest, problem } = planned;
+        const refusal = problem ?? refuseApproval(reviewer, proposal, protections);
+        if (refusal !== undefined) return refusal;
+        if (digest !== input.body.digest)
+          return new ColonnadeError(
+            'precondition_failed',
+            'the plan has changed since you read it; read it again',
+          );
+        const { person } = reviewer;
+        const others = proposal.approvals.filter((one) => nameOf(one.person) !== nameOf(person));
+        const approvals = [...others, { person, digest, atMs: Date.now() }];
+        return await store({ ...proposal, approvals }, { type: 'proposal.approved', by: nameOf(person) });
+      }),
+    ),
+    implement('POST /proposals/:id/apply', (input) =>
+      change(input, async (proposal, reviewer) => {
+        const { planned, protections } = await planFor(proposal, reviewer);
+        const refusal = planned.problem ?? refuseApply(reviewer, proposal, protections);
+        return refusal ?? (await applyProposal(parts, proposal, planned, input));
+      }),
+    ),
+    implement('POST /proposals/:id/close', (input) =>
+      change(input, async (proposal, reviewer) => {
+        if (proposal.state !== 'open') return notOpen(proposal);
+        const by = input.principal.sub;
+        const closed = endProposal(proposal, 'closed', by, presentReason());
+        return (
+          refuseClose(reviewer, proposal, proposal.protections) ??
+          (await store(closed, { type: 'proposal.closed', by }))
+        );
+      }),
+    ),
+    implement('POST /proposals/:id/acknowledge', (input) =>
+      change(input, async (proposal, reviewer) => {
+        if (proposal.state !== 'overridden' || !isWaiting(proposal))
+          return new ColonnadeError(
+            'conflict',
+            'this is no write in an emergency, or it is acknowledged already',
+          );
+        const by = input.principal.sub;
+        const seen = endProposal(proposal, 'overridden', by, presentReason());
+        return (
+          refuseAcknowledgement(reviewer, proposal) ?? (await store(seen, { type: 'proposal.closed', by }))
+        );
+      }),
+    ),
+  ];
+}
+
+function viewPlan(
+  { digest, effects, needs, problem }: Planned,
+  proposal: Proposal,
+  reviewer: Reviewer,
+): Omit<ProposalPlan, 'changes' | 'changes_more'> {
+  const protections = needs.map(({ protection }) => protection);
+  const hasApproved = needs.some(({ protection, approvedBy }) =>
+    approvedBy.includes(nameUnder(protection, reviewer.person)),
+  );
+  return {
+    digest,
+    effects: readsAll(reviewer.principal) ? effects : undefined,
+    needs: needs.map(({ protection: { id, approvers }, approvals, approvedBy }) => {
+      return { protection: id, approvals, approvers: [...approvers], approved_by: approvedBy };
+    }),
+    problems: problem === undefined ? [] : [problem.message],
+    may: {
+      approve: !problem && !hasApproved && !refuseApproval(reviewer, proposal, protections),
+      apply: !problem && needs.every(isMet) && !refuseApply(reviewer, proposal, protections),
+      close: !refuseClose(reviewer, proposal, proposal.protections),
+    },
+  };
+}

@@ -1,0 +1,113 @@
+import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
+import type { ProtectionDraft, ProtectionRecord } from '@colonnade/estate-store';
+import type { z } from 'zod';
+import { isLive, isSignIn } from '../auth/api-token.ts';
+import { estateEvent } from '../estate/estate-events.ts';
+import { checkPut, etagOf } from '../http/etag.ts';
+import { cutPage } from '../http/pages.ts';
+import { recordsOf } from '../http/records.ts';
+import { type Decoded, implement, type Route } from '../http/route.ts';
+import { holderOf, nameUnder } from '../proposals/people.ts';
+import type { Parts } from './parts.ts';
+
+/** Protections: what some minions get changes only with approvals. */
+export function protectionRoutes(parts: Parts): readonly Route[] {
+  const { estate } = parts;
+  const protections = recordsOf(estate, {
+    what: 'protection',
+    find: ({ id }: { id: string }) => estate.store.getProtection(id),
+    view: viewProtection,
+  });
+  return [
+    implement('PUT /protections/:id', async ({ principal, params: { id }, body, conditions }) => {
+      const before = await estate.store.getProtection(id);
+      checkPut('protection', conditions, before && viewProtection(before, await estate.incarnation()).etag);
+      const record = draftOf(id, body);
+      const { clock } = await estate.write({
+        by: principal.sub,
+        mutations: [{ kind: 'protection.put', expect: before?.tick ?? 'absent', record }],
+        events: [changedEvent(id, false)],
+      });
+      const written = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
+      const view = { ...viewProtection(written, clock.incarnation), notes: await notesOn(parts, written) };
+      return before === undefined
+        ? { body: view, location: `/protections/${id}` }
+        : { body: view, status: 200 };
+    }),
+    implement(
+      'GET /protections',
+      protections.list(async (page) => cutPage(await estate.store.listProtections(), page, ({ id }) => id)),
+    ),
+    implement('GET /protections/:id', protections.get),
+    implement(
+      'DELETE /protections/:id',
+      protections.remove(async ({ id, tick: expect }) => ({
+        mutations: [{ kind: 'protection.delete', id, expect }],
+        events: [changedEvent(id, true)],
+      })),
+    ),
+  ];
+}
+
+function changedEvent(id: string, isDeleted: boolean) {
+  return estateEvent('protection.changed', `/protections/${id}`, { id, is_deleted: isDeleted });
+}
+
+/** @throws ColonnadeError `unprocessable` */
+function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): ProtectionDraft {
+  const distinct = (names: readonly string[] = []) => [...new Set(names)];
+  const { collection, approvals = 1, via } = body;
+  const approvers = distinct(body.approvers);
+  if (approvals > approvers.length)
+    throw new ColonnadeError('unprocessable', 'approvals: there are fewer approvers', { field: 'approvals' });
+  return {
+    id,
+    ...(collection === null ? {} : { collection }),
+    approvers,
+    approvals,
+    ...(via ? { via } : {}),
+    trusted: distinct(body.trusted),
+    onCall: distinct(body.on_call),
+    tokens: distinct(body.tokens),
+  };
+}
+
+/** Says which tokens can act under the names of a protection, since an admin may have made them beforehand. */
+async function notesOn({ estate, signInSettings }: Parts, protection: ProtectionRecord): Promise<string[]> {
+  const { approvers, approvals, trusted, onCall } = protection;
+  const hasSignIn = signInSettings?.people !== undefined;
+  const names = new Set([...(hasSignIn ? [] : approvers), ...trusted, ...onCall]);
+  const tokens = (await estate.store.listTokens()).filter(
+    (token) => !isSignIn(token) && isLive(token, Date.now()),
+  );
+  const notes = [...names].flatMap((name) => {
+    const own = tokens.filter(({ sub }) => sub === name);
+    if (own.length === 0 && !hasSignIn)
+      return `No token is named ${name}. A later one counts as its maker, until the protection lists it.`;
+    return own.map((token) => {
+      const counted = nameUnder(protection, holderOf(token));
+      const how = counted === name ? 'is believed' : `counts as ${counted}, until the protection lists it`;
+      return `The token ${token.id} of ${name} ${how}.`;
+    });
+  });
+  const isTight = approvals === approvers.length;
+  return isTight
+    ? [...notes, 'It needs every approver, so a proposal of an approver or of CI can never be applied.']
+    : notes;
+}
+
+function viewProtection(protection: ProtectionRecord, incarnation: string): z.output<typeof zProtectionView> {
+  const { id, collection = null, approvals, via = null, tick } = protection;
+  return {
+    id,
+    collection,
+    approvers: [...protection.approvers],
+    approvals,
+    via,
+    trusted: [...protection.trusted],
+    on_call: [...protection.onCall],
+    tokens: [...protection.tokens],
+    clock: tick,
+    etag: etagOf(`protection:${id}`, incarnation, tick),
+  };
+}

@@ -1,0 +1,81 @@
+import { type ChangeRow, LIMITS, SECRET_MASK } from '@colonnade/contracts';
+import { canonicalBytes, type Value } from '@colonnade/value';
+import { isMarker, markersIn, writePath, writeReference } from '@colonnade/value/outline';
+import { stepsOf } from '../effects/rows.ts';
+import { diffValues } from '../history/diff.ts';
+
+// How plans and proposals show the changes of records.
+
+/** A record in its file form. A side is undefined where the record does not exist. */
+export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
+  /** Of a pillar. */
+  name?: string | undefined;
+  before: Value | undefined;
+  after: Value | undefined;
+  /** Whether a pillar is hidden, before and after. */
+  hidden?: readonly [boolean, boolean] | undefined;
+};
+
+const SECRET_TAGS = new Set(['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text']);
+
+/** The rows that an answer has room for. Deletions and secrets come first. */
+export function showRows(rows: readonly ChangeRow[]): { changes: ChangeRow[]; changes_more: number } {
+  const rank = ({ op, secret }: ChangeRow) => (op === 'delete' ? 0 : secret ? 1 : 2);
+  const first = rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, LIMITS.diffChanges);
+  return { changes: withinBytes(first), changes_more: rows.length - first.length };
+}
+
+export function opOf({
+  before,
+  after,
+}: {
+  before?: Value | undefined;
+  after?: Value | undefined;
+}): ChangeRow['op'] {
+  return before === undefined ? 'create' : after === undefined ? 'delete' : 'update';
+}
+
+export function changeRows({ kind, scope, name, before, after, hidden }: Compared): ChangeRow[] {
+  const row = (path: string, sides: Pick<ChangeRow, 'before' | 'after'>): ChangeRow => {
+    const [had, has] = [holdsSecret(sides.before), holdsSecret(sides.after)];
+    // The old value may be the one that becomes secret.
+    const shown = has && !had && sides.before !== undefined ? SECRET_MASK : sides.before;
+    return {
+      op: opOf(sides),
+      kind,
+      scope,
+      path,
+      before: shown,
+      after: sides.after,
+      secret: had || has,
+    };
+  };
+  const pathOf = (pointer: string) => {
+    const steps = stepsOf(pointer, before);
+    return name === undefined ? writePath(steps) : writeReference(name, steps);
+  };
+  if (kind === 'minion') return [row('collections', { before, after })];
+  if (before === undefined || after === undefined) return [row(pathOf(''), { before, after })];
+  const { changes, more } = diffValues(before, after, isMarker);
+  const rows = more ? [row(pathOf(''), { before, after })] : changes.map((one) => row(pathOf(one.path), one));
+  if (hidden === undefined || hidden[0] === hidden[1]) return rows;
+  return [
+    { ...row(`${pathOf('')} (hidden)`, { before: hidden[0], after: hidden[1] }), secret: holdsSecret(after) },
+    ...rows,
+  ];
+}
+
+function holdsSecret(form: Value = null): boolean {
+  return markersIn(form).some(({ tag }) => SECRET_TAGS.has(tag));
+}
+
+/** A few large values must not push other changes out, so rows beyond the limit lose only their values. */
+function withinBytes(rows: readonly ChangeRow[]): ChangeRow[] {
+  let left: number = LIMITS.diffBytes;
+  return rows.map(({ before, after, ...row }) => {
+    const bytes = canonicalBytes([before ?? null, after ?? null]).length;
+    if (bytes > left) return row;
+    left -= bytes;
+    return { ...row, before, after };
+  });
+}
