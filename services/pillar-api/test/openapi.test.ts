@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile, writeFile } from 'node:fs/promises';
-import path from 'node:path';
+import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import {
   type AnyEventType,
@@ -13,17 +12,15 @@ import {
   OPERATIONS,
   type Operation,
 } from '@colonnade/contracts';
-import type { ApiAnswer } from '@colonnade/embedded';
-import { canonicalText, fromPlain, type Value } from '@colonnade/value';
+import { canonicalText, type Value } from '@colonnade/value';
 import { z } from 'zod';
-import { stackForTests, type TestStack } from '../../../test/support/stack.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import type { TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { buildOpenApi, fillBody } from '../src/openapi/build.ts';
+import { buildOpenApi } from '../src/openapi/build.ts';
 import { allRoutes } from '../src/resources/index.generated.ts';
+import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { exampleSteps, type Step } from './examples.ts';
-import { startOidcIssuer } from './oidc-issuer.ts';
-import { etagOfAnswer, plain, sendPlain } from './support.ts';
+import { plain, sendPlain } from './support.ts';
 
 test('the document in the repository is that of the code, and every operation has its one route', async () => {
   const file = new URL('../openapi.generated.json', import.meta.url);
@@ -86,80 +83,23 @@ test('each event of /changes has a shape', () => {
 describe('the document, served', () => {
   let stack: TestStack;
   const owned = new AsyncDisposableStack();
-  /** What earlier examples kept. */
-  const kept = new Map<string, unknown>();
+  let examples: ExampleRunner;
 
   before(async () => {
-    const dir = owned.use(await tempDir('openapi'));
-    const issuer = owned.use(await startOidcIssuer('colonnade'));
-    const roles = path.join(dir.path, 'roles.json');
-    await writeFile(roles, '[{"group":"g","role":"viewer"}]');
-    const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
-    // With all its neighbours: some examples ask a merger or the hook-runner.
-    stack = owned.use(await stackForTests({ env, exchangePort: 0 }));
+    examples = owned.use(await startExampleRunner());
+    ({ stack } = examples);
   });
   after(() => owned.disposeAsync());
 
-  const fill = (text: string) => text.replace(/\$(\w+)/gu, (_, name: string) => String(kept.get(name) ?? ''));
-  const urlOf = ({ operation: { path: route }, example: { params = {}, query } }: Step) => {
-    const url = route.replace(/:(\w+)/gu, (_, name: string) => encodeURIComponent(fill(params[name] ?? '')));
-    if (query === undefined) return url;
-    const filled = Object.entries(query).map(([name, text]): [string, string] => [name, fill(text)]);
-    return `${url}?${new URLSearchParams(filled)}`;
-  };
-
-  const ask = async (step: Step, headers: Record<string, string>): Promise<ApiAnswer> => {
-    const { method } = step.operation;
-    const { text, body } = step.example;
-    if (text !== undefined) {
-      const { api, secrets } = stack.stack;
-      const response = await fetch(new URL(urlOf(step), api.url), {
-        method,
-        body: text.body,
-        headers: { authorization: `Bearer ${secrets.adminToken}`, ...headers, 'content-type': text.type },
-      });
-      return { status: response.status, headers: response.headers, value: fromPlain(await response.json()) };
-    }
-    const filled = body && fillBody(body, (name) => kept.get(name.slice(1)));
-    return sendPlain(stack.api, method, urlOf(step), filled, headers);
-  };
-
   for (const step of exampleSteps()) {
     const { operation, example } = step;
-    const { name: route, status } = operation;
-    test(`${route}: ${operation.summary}`, async () => {
-      const { refused, ifNoneMatch, keep = {} } = example;
-      const ifMatch = ifNoneMatch ? undefined : operation.ifMatch;
-      const headers: Record<string, string> = ifNoneMatch === true ? { 'if-none-match': '*' } : {};
-      if (ifMatch !== undefined) {
-        const record = urlOf({
-          operation: { ...operation, path: ifMatch },
-          example: { params: example.params },
-        });
-        headers['if-match'] = etagOfAnswer(await stack.api.send('GET', record));
-      }
-      if (example.bearer !== undefined) headers.authorization = `Bearer ${fill(example.bearer)}`;
-      if (ifMatch !== undefined && refused === undefined && requiresIfMatch(step)) {
-        const { 'if-match': _, ...without } = headers;
+    test(`${operation.name}: ${operation.summary}`, async () => {
+      if (example.refused === undefined && requiresIfMatch(step)) {
         const how =
           'the document says that If-Match is required; if it is not, give the operation `conditions`';
-        assert.equal((await ask(step, without)).status, 428, how);
+        assert.equal((await examples.send(step, { withoutIfMatch: true })).status, 428, how);
       }
-      const shows = (one: ApiAnswer, field: string) =>
-        field.split('.').reduce<unknown>((at, step) => (at as Record<string, unknown>)?.[step], plain(one));
-      let answer = await ask(step, headers);
-      if (example.later === true) {
-        await waitFor(route, async () => {
-          answer = await ask(step, headers);
-          return answer.status === status && Object.values(keep).every((field) => shows(answer, field));
-        });
-      }
-      assert.equal(answer.status, refused ?? status, JSON.stringify(plain(answer)));
-      for (const [name, field] of Object.entries(keep)) {
-        const found = shows(answer, field);
-        assert.ok(['string', 'number'].includes(typeof found), `${field} of ${route}`);
-        kept.set(name, found);
-      }
+      await examples.finish(step, await examples.send(step));
     });
   }
 
@@ -190,6 +130,28 @@ describe('the document, served', () => {
       { collections: ['above'] },
       { 'if-match': '*' },
     );
+
+    const approver = plain(await sendPlain(api, 'POST', '/tokens', { sub: 'lead', roles: ['viewer'] }));
+    const protection = { collection: 'above', approvers: ['lead'] };
+    await sendPlain(api, 'PUT', '/protections/prod', protection, { 'if-none-match': '*' });
+    const writeBy = async (way: string, name: string) => {
+      const pillar = { tgt_type: 'root', name, value: 1 };
+      return plain(
+        await sendPlain(api, 'POST', `/pillars?${way}=true`, pillar, { 'colonnade-reason': 'Why' }),
+      );
+    };
+    await writeBy('emergency', 'first');
+    await api.call('POST', `/proposals/${(await writeBy('propose', 'second')).id}/close`);
+    const proposal = `/proposals/${(await writeBy('propose', 'third')).id}`;
+    const { digest } = plain(await api.call('GET', `${proposal}/effects`));
+    await sendPlain(
+      api,
+      'POST',
+      `${proposal}/approve`,
+      { digest },
+      { authorization: `Bearer ${approver.token}` },
+    );
+    await api.call('POST', `${proposal}/apply`);
 
     const dataOf = async (type: AnyEventType) => {
       const { value } = await api.call('GET', `/events?match=${type}`);

@@ -1,0 +1,125 @@
+// Runs the example of every operation under a protection of all minions, so a new operation is tested by itself.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { OPERATIONS, type Operation } from '@colonnade/contracts';
+import type { ApiAnswer } from '@colonnade/embedded';
+import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
+import { exampleSteps, type Step } from './examples.ts';
+import { plain, sendPlain } from './support.ts';
+
+const REASON = { 'colonnade-reason': 'Testing' };
+const PROTECTION = { collection: null, approvers: ['lead'] };
+
+type Row = Record<string, unknown>;
+
+describe('under a protection, no operation changes what a minion gets without a second person', () => {
+  const owned = new AsyncDisposableStack();
+  const held = new Set<string>();
+  let examples: ExampleRunner;
+  let admin: string;
+  let tokens: Record<'editor' | 'approver', string>;
+
+  async function call(
+    method: string,
+    url: string,
+    body?: unknown,
+    headers?: Record<string, string>,
+  ): Promise<Row> {
+    const answer = await sendPlain(examples.stack.api, method, url, body, headers);
+    assert.ok(answer.status < 300, `${method} ${url}: ${JSON.stringify(plain(answer))}`);
+    return plain(answer);
+  }
+  const itemsOf = async (method: string, url: string, body?: unknown) =>
+    (await call(method, url, body)).items as Row[];
+
+  before(async () => {
+    examples = owned.use(await startExampleRunner());
+    admin = String((await call('GET', '/whoami')).sub);
+    const tokenOf = async (sub: string, role: string) =>
+      String((await call('POST', '/tokens', { sub, roles: [role] })).token);
+    // The editor has the admin's name, because some examples build on what their user saved earlier.
+    tokens = { editor: await tokenOf(admin, 'editor'), approver: await tokenOf('lead', 'admin') };
+    await call('PUT', '/review', { enabled: true });
+    await call('PUT', '/protections/all', PROTECTION, { 'if-none-match': '*' });
+  });
+  after(() => owned.disposeAsync());
+
+  /** All that decides the pillars of minions. The generator makes its own values at any time. */
+  async function readEstate() {
+    const pillars = await itemsOf('POST', '/pillars/search', { limit: 500 });
+    const minions = await itemsOf('GET', '/minions');
+    const masters = (await itemsOf('GET', '/masters')).filter(({ id }) =>
+      minions.some(({ master }) => master === id),
+    );
+    const tasks = (await itemsOf('GET', '/tasks')).filter(
+      ({ state }) => state === 'created' || state === 'running',
+    );
+    const reaches = ({ tgt_type, tgt_id, name }: Row) =>
+      tgt_type === 'task'
+        ? tasks.some(({ id }) => id === tgt_id)
+        : tgt_type !== 'task_tpl' && !String(name).startsWith('generated/');
+    return {
+      pillars: pillars.filter(reaches).map(({ pid, clock }) => [pid, clock]),
+      minions: minions.map(({ master, id, collections }) => [master, id, collections]),
+      masters: masters.map(({ id, envs, serve }) => [id, envs, serve]),
+      collections: (await itemsOf('GET', '/collections')).map(({ id, parent_id, rule }) => [
+        id,
+        parent_id,
+        rule,
+      ]),
+      tasks: tasks.map(({ id }) => id),
+    };
+  }
+
+  const isHeld = (answer: ApiAnswer) => answer.status === 409 && plain(answer).field === 'protection';
+
+  /** Makes a held write the proper way. Undefined: its answer is not that of its operation. */
+  async function pass(step: Step): Promise<ApiAnswer | undefined> {
+    const trust = (trusted: string[]) =>
+      call(
+        'PUT',
+        '/protections/all?emergency=true',
+        { ...PROTECTION, trusted },
+        { ...REASON, 'if-match': '*' },
+      );
+    if (!step.operation.reviewable) {
+      await trust([admin]);
+      return await examples.send(step).finally(() => trust([]));
+    }
+    const estate = await readEstate();
+    const proposed = await examples.send(step, { query: { propose: 'true' }, headers: REASON });
+    assert.equal(proposed.status, 202, JSON.stringify(plain(proposed)));
+    assert.deepEqual(await readEstate(), estate);
+    const proposal = `/proposals/${plain(proposed).id}`;
+    const { digest, changes } = await call('GET', `${proposal}/effects`);
+    assert.notDeepEqual(changes, []);
+    if (step.example.keep !== undefined)
+      return await examples.send(step, { query: { emergency: 'true' }, headers: REASON });
+    await call('POST', `${proposal}/approve`, { digest }, { authorization: `Bearer ${tokens.approver}` });
+    await call('POST', `${proposal}/apply`);
+    return undefined;
+  }
+
+  for (const step of exampleSteps()) {
+    const { name, method } = step.operation;
+    if (method === 'GET' && step.example.keep === undefined) continue;
+    test(name, async () => {
+      const estate = await readEstate();
+      let answer: ApiAnswer | undefined = await examples.send(step, { token: tokens.editor });
+      if (answer.status >= 400) answer = await examples.send(step);
+      assert.deepEqual(await readEstate(), estate);
+      if (isHeld(answer)) {
+        held.add(name);
+        answer = await pass(step);
+      }
+      if (answer !== undefined) await examples.finish(step, answer);
+    });
+  }
+
+  test('the examples have met the protection wherever an operation says that they can', () => {
+    const all: readonly Operation[] = OPERATIONS;
+    const unmet = all.filter(({ name, reviewable }) => reviewable && !held.has(name)).map(({ name }) => name);
+    assert.deepEqual(unmet, []);
+    assert.ok(held.has('POST /tasks'));
+  });
+});

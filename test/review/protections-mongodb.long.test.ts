@@ -1,0 +1,12 @@
+import { after, describe } from 'node:test';
+import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
+import { testProtections } from './protections-suite.ts';
+
+describe('protections and proposals, on MongoDB', { skip: await skipWithoutMongo() }, () => {
+  const owned = new AsyncDisposableStack();
+  testProtections(async () => {
+    const mongo = owned.use(await mongoForTests());
+    return storeEnv(mongo, mongo.freshDatabase());
+  });
+  after(() => owned.disposeAsync());
+});

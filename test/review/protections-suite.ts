@@ -1,0 +1,360 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import type { BridgeClient } from '@colonnade/embedded';
+import { toPlain } from '@colonnade/value';
+import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
+import { bundledCli, type Cli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { plain, sendPlain } from '../../services/pillar-api/test/support.ts';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+const SECRET = 'correct-horse-battery';
+const AUDIENCE = 'https://pillars.example';
+const PROD =
+  'protection set prod --collection prod --approver lead --approver deputy --trust tool --on-call night';
+const USERS = { lead: 'editor', deputy: 'viewer', author: 'editor', night: 'editor', tool: 'editor' };
+
+type Row = Record<string, unknown>;
+
+/** Protections and proposals, on the store that `env` names. Each test goes on where the last one ended. */
+export function testProtections(envOf: () => Promise<Record<string, string>>): void {
+  const owned = new AsyncDisposableStack();
+  const tokens = new Map<string, string>();
+  let world: TestStack;
+  let cli: Cli;
+  let bridge: BridgeClient;
+  let platform: Awaited<ReturnType<typeof startOidcIssuer>>;
+  let ntp: string;
+
+  before(async () => {
+    platform = owned.use(await startOidcIssuer(AUDIENCE));
+    const signIn = {
+      url: AUDIENCE,
+      ci: [{ name: 'estate', claims: { project_id: '42' }, issuer: platform.url, roles: [] }],
+    };
+    const SIGN_IN_FILE = await privateFile(
+      owned.use(await tempDir('protections')).path,
+      'sign-in.json',
+      JSON.stringify(signIn),
+    );
+    world = owned.use(await stackForTests({ env: { ...(await envOf()), SIGN_IN_FILE } }));
+    cli = owned.use(await bundledCli(environmentOf(world)));
+    await openShell(cli);
+    bridge = world.bridge(await world.addMaster('m1'));
+    tokens.set('admin', world.stack.secrets.adminToken);
+    for (const [sub, role] of Object.entries(USERS)) await addToken(sub, sub, role);
+    const write = writeEstate(world.api);
+    for (const [id, parent] of [
+      ['all'],
+      ['prod', 'all'],
+      ['web', 'prod'],
+      ['test', 'all'],
+      ['linux'],
+      ['bsd'],
+    ])
+      await write.collection(id as string, parent);
+    await setRule('web', { field: 'minion_id', op: 'glob', pattern: 'web-*' });
+    await setRule('bsd', { field: 'os.name', op: 'eq', value: 'FreeBSD' });
+    await write.minion('m1', 'web-1', ['linux']);
+    await write.minion('m1', 'test-1', ['test']);
+    ({ pid: ntp } = await write.pillar({ tgt_type: 'root' }, 'ntp', 'old.example'));
+    await run('admin', PROD, 5);
+    await run('admin', 'review enable');
+    assert.match(await run('admin', PROD), /The token \w+ of lead is believed/u);
+  });
+  after(() => owned.disposeAsync());
+
+  async function ask(user: string, request: string, body?: unknown, more: Record<string, string> = {}) {
+    const [method = '', url = ''] = request.split(' ');
+    const headers = { authorization: `Bearer ${tokens.get(user)}`, 'colonnade-reason': 'Why', ...more };
+    const answer = await sendPlain(world.api, method, url, body, headers);
+    assert.ok(!JSON.stringify(plain(answer)).includes(SECRET), request);
+    return { ...plain(answer), status: answer.status } as Row & { status: number };
+  }
+  const change = (user: string, request: string, body?: unknown) =>
+    ask(user, request, body, { 'if-match': '*' });
+  const setRule = (id: string, rule: object, query = '') =>
+    change('admin', `PUT /collections/${id}/rule${query}`, rule);
+  const addPillar = (user: string, target: object, name: string, query = '') =>
+    ask(user, `POST /pillars${query}`, { ...target, name, value: 1 });
+  async function addToken(user: string, sub: string, role: string, maker = 'admin'): Promise<string> {
+    const { id, token } = await ask(maker, 'POST /tokens', { sub, roles: [role] });
+    tokens.set(user, String(token));
+    return String(id);
+  }
+  async function run(user: string, line: string, code = 0, stdin?: string): Promise<string> {
+    const env = { COLONNADE_TOKEN_FILE: await privateFile(cli.dir, `${user}.token`, tokens.get(user) ?? '') };
+    const { code: ended, stdout, stderr } = await cli.pipe(splitWords(line), { env, stdin });
+    assert.equal(ended, code, `${line}\n${stdout}${stderr}`);
+    assert.ok(!(stdout + stderr).includes(SECRET), line);
+    return stdout + stderr;
+  }
+  const idIn = (text: string) => /The proposal (\w+) waits/u.exec(text)?.[1];
+  const planOf = (id: unknown) => ask('lead', `GET /proposals/${id}/effects`);
+  const approve = async (user: string, id: unknown) =>
+    await ask(user, `POST /proposals/${id}/approve`, { digest: (await planOf(id)).digest });
+  const apply = (user: string, id: unknown) => ask(user, `POST /proposals/${id}/apply`);
+  async function pass(id: unknown, approver = 'lead'): Promise<void> {
+    assert.equal((await approve(approver, id)).status, 200);
+    const applied = await apply(approver, id);
+    assert.equal(applied.state, 'applied', JSON.stringify(applied));
+  }
+  async function received(minionId: string): Promise<Row> {
+    const reply = await bridge.ask({ minionId, pillarenv: 'auto' });
+    assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
+    return toPlain(reply.pillar) as Row;
+  }
+  const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+  const ofMinion = (minion_id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id });
+  const isHeld = ({ status, field }: Row) => status === 409 && field === 'protection';
+
+  test('a protection holds what can reach its minions, and nothing else', async () => {
+    const register = (id: string, collections: string[]) =>
+      ask('admin', `PUT /masters/m1/minions/${id}`, { collections }, { 'if-none-match': '*' });
+    const master = (envs: string[]) =>
+      change('admin', 'PUT /masters/m1', { envs, on_unknown_minion: 'register' });
+    const writes: Record<string, [isHeld: boolean, write: () => Promise<Row>]> = {
+      base: [true, () => addPillar('admin', { tgt_type: 'root' }, 'a')],
+      'an environment that nobody lists': [
+        false,
+        () => addPillar('admin', { tgt_type: 'root', env: 'dev' }, 'a'),
+      ],
+      'the environments of their master': [true, () => master(['dev'])],
+      'a token of their master': [false, () => ask('admin', 'POST /masters/m1/tokens')],
+      'the collection': [true, () => addPillar('admin', inCollection('prod'), 'a')],
+      'one above': [true, () => addPillar('admin', inCollection('all'), 'a')],
+      'one below': [true, () => addPillar('admin', inCollection('web'), 'a')],
+      'one with a protected member': [true, () => addPillar('admin', inCollection('linux'), 'a')],
+      'one beside': [false, () => addPillar('admin', inCollection('test'), 'a')],
+      'its name': [false, () => change('admin', 'PATCH /collections/prod', { name: 'Production' })],
+      'a move out of the tree': [true, () => change('admin', 'PATCH /collections/web', { parent_id: null })],
+      'a new parent for a member': [
+        true,
+        () => change('admin', 'PATCH /collections/linux', { parent_id: 'test' }),
+      ],
+      'any rule': [true, () => setRule('test', { field: 'master', op: 'exists' })],
+      'a protected minion': [true, () => addPillar('admin', ofMinion('web-1'), 'a')],
+      'another minion': [false, () => addPillar('admin', ofMinion('test-1'), 'a')],
+      'joining by name': [true, () => register('db-1', ['prod'])],
+      'joining by rule': [true, () => register('web-2', [])],
+      'a rename into the rule': [
+        true,
+        () => change('admin', 'POST /masters/m1/minions/test-1/move', { id: 'web-3' }),
+      ],
+      'not joining': [false, () => register('test-2', ['test'])],
+      'the protection': [true, () => change('admin', 'DELETE /protections/prod')],
+    };
+    for (const [what, [expected, write]] of Object.entries(writes)) {
+      const answer = await write();
+      assert.ok(
+        expected ? isHeld(answer) : Number(answer.status) < 300,
+        `${what}: ${JSON.stringify(answer)}`,
+      );
+    }
+    const minion = '{kind: minion, master: m1, id: web-4}';
+    assert.match(await run('admin', 'import - --yes', 5, minion), /held by the protection prod.*--propose/su);
+    const onFacts = await setRule('web', { any: [{ field: 'hostname', op: 'exists' }] }, '?emergency=true');
+    assert.match(String(onFacts.detail), /uses hostname, which a minion chooses itself/u);
+    await run('admin', 'review disable', 5);
+  });
+
+  test('only trusted users move a protected minion by its inventory, give it tasks, or delete it', async () => {
+    const send = (user: string, name: string) =>
+      ask(user, 'POST /inventories', { master: 'm1', minion_id: 'web-1', os: { name } });
+    assert.equal((await send('author', 'Debian')).status, 201);
+    assert.ok(isHeld(await send('author', 'FreeBSD')));
+    assert.equal((await send('tool', 'FreeBSD')).status, 200);
+    await ask('admin', 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+    const task = { tpl_id: 'deploy', collections: ['linux'], pillars: [{ name: 'release', value: 2 }] };
+    assert.ok(isHeld(await ask('author', 'POST /tasks', task)));
+    const { id } = await ask('tool', 'POST /tasks', task);
+    assert.ok(isHeld(await ask('author', `POST /tasks/${id}/state`, { state: 'cancelled' })));
+    assert.equal((await ask('tool', `POST /tasks/${id}/state`, { state: 'cancelled' })).status, 200);
+    assert.ok(isHeld(await addPillar('tool', ofMinion('web-1'), 'a')));
+    await received('web-5');
+    assert.ok(isHeld(await change('author', 'DELETE /masters/m1/minions/web-5')));
+    assert.equal((await change('tool', 'DELETE /masters/m1/minions/web-5')).status, 204);
+  });
+
+  test('a second person reads the effects, approves and applies; the history names both', async () => {
+    const line = 'pillar set ntp --root --value new.example';
+    assert.match(await run('author', line, 5), /held by the protection prod/u);
+    await run('author', `${line} --propose`, 2);
+    const id = idIn(await run('author', `${line} --propose --reason 'New time servers'`, 9));
+    assert.match(await run('author', `proposal apply ${id}`, 5), /needs 1 approval, and has 0/u);
+    assert.match(await run('author', `proposal approve ${id}`, 4), /you are its author/u);
+    assert.equal((await received('web-1')).ntp, 'old.example');
+    const shown = await run('deputy', `proposal approve ${id} --apply`);
+    assert.match(shown, /Effects on 3 minions\n.*ntp +"old.example" -> "new.example"/u);
+    assert.equal((await received('web-1')).ntp, 'new.example');
+    const history = await run('author', 'pillar history ntp --root');
+    assert.match(
+      history,
+      new RegExp(`author .*New time servers \\(proposal ${id}, approved by deputy\\)`, 'u'),
+    );
+    assert.equal((await planOf(id)).status, 409);
+  });
+
+  test('nobody is a second person through a new token, until an approved change lists it', async () => {
+    const { id } = await addPillar('admin', inCollection('prod'), 'b', '?propose=true');
+    await addToken('middle', 'middle', 'admin');
+    const token = await addToken('invented', 'lead', 'editor', 'middle');
+    assert.match(String((await approve('invented', id)).detail), /you are its author.*it counts as/u);
+    const own = await addPillar('lead', inCollection('prod'), 'c', '?propose=true');
+    assert.equal((await approve('lead', own.id)).status, 403);
+    assert.equal((await approve('night', own.id)).status, 403);
+    assert.equal((await ask('night', `POST /proposals/${own.id}/close`)).status, 403);
+    assert.equal((await ask('deputy', `POST /proposals/${own.id}/close`)).state, 'closed');
+
+    await pass(idIn(await run('admin', `${PROD} --token ${token} --propose --reason 'A new token'`, 9)));
+    await pass(id, 'invented');
+  });
+
+  test('an approval outlasts a new minion, but no other effect; applies at once write once', async () => {
+    const { id } = await addPillar('author', { tgt_type: 'root' }, 'motd', '?propose=true');
+    const { digest } = await planOf(id);
+    await approve('lead', id);
+    await received('web-6');
+    assert.equal((await planOf(id)).digest, digest);
+    const rival = await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'third.example' });
+    await approve('lead', rival.id);
+    await run('author', 'pillar create clock --collection test --as yaml', 0, '!ref ntp');
+    assert.match(
+      String((await apply('author', rival.id)).detail),
+      /counts only for the plan that it was given for/u,
+    );
+    assert.equal((await ask('lead', `POST /proposals/${rival.id}/approve`, { digest })).status, 412);
+
+    const answers = await Promise.all(['author', 'lead', 'deputy'].map((user) => apply(user, id)));
+    assert.deepEqual(answers.map(({ status }) => status).sort(), [200, 409, 409]);
+    assert.equal((await received('web-1')).motd, 1);
+    await pass((await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'fourth.example' })).id);
+    assert.equal((await apply('author', rival.id)).status, 412);
+  });
+
+  test('a proposed rule shows its new members, and a proposed secret shows no value', async () => {
+    const { id } = await setRule('test', { field: 'minion_id', op: 'eq', value: 'web-1' }, '?propose=true');
+    assert.match(await run('lead', `proposal get ${id}`), /\+ clock .*m1\/web-1/u);
+    await pass(id);
+    assert.equal((await received('web-1')).clock, 'fourth.example');
+
+    const secret = { ...inCollection('prod'), name: 'key', value: SECRET, is_secret: true };
+    await pass((await ask('author', 'POST /pillars?propose=true', secret)).id);
+    const replacing = idIn(
+      await run(
+        'admin',
+        'pillar replace key --collection prod --yes --propose --reason New',
+        9,
+        `${SECRET}-2`,
+      ),
+    );
+    assert.match(
+      await run('lead', `proposal get ${replacing}`),
+      /~ collection prod +key +\(secret\).*secret changed/su,
+    );
+    await pass(replacing);
+    assert.equal((await received('web-1')).key, `${SECRET}-2`);
+  });
+
+  test('an emergency needs somebody on call, closes what would show a sealed value, and alerts until it is acknowledged', async () => {
+    const waiting = await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'fifth.example' });
+    const line = "pillar undo ntp --root --yes --emergency --reason 'Clocks drift'";
+    await run('author', line, 4);
+    await run('night', line);
+    assert.equal((await received('web-1')).ntp, 'new.example');
+    const emergencies = async () =>
+      JSON.stringify(await ask('admin', 'GET /health')).match(/acknowledge \w+/gu) ?? [];
+    const id = (await emergencies())[0]?.split(' ')[1];
+    assert.match(
+      await run('lead', `proposal get ${id}`),
+      /not acknowledged.*night.*Clocks drift.*update +base ntp/su,
+    );
+    await run('night', `proposal acknowledge ${id}`, 4);
+    await run('lead', `proposal acknowledge ${id}`);
+    assert.deepEqual(await emergencies(), []);
+
+    await run('author', 'pillar delete clock --collection test --yes --propose --reason Unused', 9).then(
+      (text) => pass(idIn(text)),
+    );
+    assert.equal((await change('admin', `POST /pillars/${ntp}/seal?emergency=true`)).status, 200);
+    assert.equal((await ask('author', `GET /proposals/${waiting.id}`)).state, 'closed');
+  });
+
+  test('a CA that protected minions use is rotated only with an approval', async () => {
+    for (const name of ['used', 'unused'])
+      await ask('admin', 'POST /authorities', { name, names: ['*.example'] });
+    const recipe = '!generate {type: certificate, ca: used, names: [www.example]}';
+    await pass(
+      idIn(
+        await run('admin', 'pillar create tls --collection prod --as yaml --propose --reason TLS', 9, recipe),
+      ),
+    );
+    assert.equal((await ask('admin', 'POST /authorities/unused/rotate')).status, 200);
+    assert.ok(isHeld(await ask('admin', 'POST /authorities/used/rotate')));
+    const { id } = await ask('admin', 'POST /authorities/used/rotate?propose=true');
+    await approve('lead', id);
+    assert.equal((await apply('lead', id)).status, 403);
+    const states = async () =>
+      ((await ask('admin', 'GET /authorities')).items as Row[]).map(({ state }) => state);
+    assert.equal(new Set(await states()).size, 2);
+    await apply('admin', id);
+    assert.equal(new Set(await states()).size, 1);
+  });
+
+  test('a held apply proposes by itself; from CI it needs one more approval, or none through --via', async () => {
+    const git = (...args: string[]) =>
+      execFileSync('git', args, { cwd: cli.dir, env: cli.env, encoding: 'utf8' });
+    const commit = (workers: number) => {
+      writeFileSync(
+        path.join(cli.dir, 'estate/collections/linux.yaml'),
+        `name: linux\npillars: {workers: ${workers}}\n`,
+      );
+      git('add', 'estate');
+      git('commit', '--quiet', '--message', `Use ${workers} workers`);
+    };
+    await run('admin', 'repository create main --collection linux');
+    await run('admin', 'repository trust main --ci estate --may apply');
+    const proof = await platform.sign({ sub: 'job', project_id: '42' });
+    tokens.set('job', String((await ask('admin', 'POST /sign-in', { ci: 'estate', token: proof })).token));
+    git('init', '--quiet', '--initial-branch=main');
+    await run('author', 'pull estate --repository main');
+    commit(8);
+    assert.match(await run('author', 'plan estate'), /Protection prod needs 1 approval\./u);
+    const id = idIn(await run('job', 'apply estate', 9));
+    assert.equal(idIn(await run('job', 'apply estate', 9)), id);
+    await run('lead', `proposal approve ${id} --apply`, 9);
+    await pass(id, 'deputy');
+    assert.equal((await received('web-1')).workers, 8);
+    assert.match(await run('author', 'plan estate --check'), /No changes/u);
+
+    await pass(idIn(await run('admin', `${PROD} --via main --propose --reason 'Git reviews'`, 9)));
+    await run('admin', 'repository trust main --ci other --may apply', 5);
+    commit(16);
+    await run('author', 'apply estate', 9);
+    await run('job', 'apply estate');
+    assert.equal((await received('web-1')).workers, 16);
+  });
+
+  test('the audit log says who approved and what was held, and no file holds the secret', async () => {
+    const written = () =>
+      globSync('**/*.{log,jsonl}', { cwd: world.stack.dir })
+        .map((file) => readFileSync(path.join(world.stack.dir, file), 'utf8'))
+        .join('');
+    await waitFor('the last apply in the audit log', () => written().includes('Use 16 workers'));
+    const text = written();
+    for (const note of [
+      'approvers":"lead,deputy',
+      'protections":"prod',
+      'emergency":"true',
+      'counts-as":"',
+      'proposal":"',
+    ])
+      assert.ok(text.includes(`"colonnade/${note}`), note);
+    assert.ok(!text.includes(SECRET));
+  });
+}
