@@ -24,6 +24,7 @@ const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pill
 const DEFAULTS = 'c template defaults deploy --values values.yaml';
 const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
 const NO_REPOSITORY = `c review enable; for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
+const NO_SCHEMA = 'c schema delete timezone --root -y; c schema delete motd --collection shop -y';
 const subscribe = (service: string) => `c subscription set ${service} 'pillar.*' --webhook "$SUBSCRIBER"`;
 const until = (line: string) => `until ${line}; do sleep 0.2; done`;
 
@@ -79,11 +80,14 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^ca rotate/u, `c ca create internal --names '*.svc.example' || :`],
   [/^(?:repository|review disable|pull|plan|apply)/u, NO_REPOSITORY],
   [/^(?:repository (?!create)|pull|plan|apply)/u, 'c repository create main --env staging'],
+  [/^review disable/u, NO_SCHEMA],
   [/^repository untrust/u, 'c repository trust main --ci estate-plan --may plan'],
   [/^(?:pull|plan|apply)/u, 'rm -rf estate; c pull estate --repository main'],
   [/^(?:plan|apply)/u, "mkdir -p estate/envs; echo 'pillars: {}' > estate/envs/staging.yaml"],
   [/^apply/u, 'git -C estate init -q; git -C estate add -A; git -C estate commit -qm Begin'],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
+  [/schema (?:set|get|list|delete)/u, 'c review enable'],
+  [/^schema (?:get|list|delete)/u, "echo 'type: string' | c schema set timezone --root --schema -"],
   [/^service create/u, 'c service delete shop -y'],
   [/^service unenrol/u, `c service enrol shop; ID=$(c service get shop | jq -r '.enrolment_ids[0]')`],
   [/^task \w+ 0198/u, 'ID=$(c task create deploy --minion salt-east/shop-1.example | jq -r .id)'],

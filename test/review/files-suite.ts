@@ -258,6 +258,63 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.equal((await received('web-1')).nginx?.user, 'httpd');
   });
 
+  test('a schema in a file refuses plans, overrides and imports that newly break it', async () => {
+    const schema = '{properties: {workers: {maximum: 2}, password: {const: x}}, required: [password]}';
+    edit(WEB, /$/u, `schemas:\n  nginx: {required: true, schema: ${schema}}   # by the cores\n`);
+    const misfit = /nginx:workers must be <= \d+, by the schema in collection web, for (\d) minions? \(m1\//u;
+    assert.equal(misfit.exec(await run('plan estate --format markdown', 7))?.[1], '2');
+    edit(WEB, 'maximum: 2', 'maximum: 32');
+    commit('Limit the workers');
+    assert.match(await run('apply estate'), /\+ collection web +schemas:nginx/u);
+
+    const override = 'pillar create nginx --minion web-1 --master m1 --as yaml --force';
+    assert.equal(misfit.exec(await run(override, 7, { stdin: 'workers: 64' }))?.[1], '1');
+    const stdin =
+      '{kind: pillar, tgt_type: minion, master: m1, minion_id: web-1, name: nginx, value: {workers: 64}}';
+    assert.match(await run('import - --dry-run', 7, { stdin }), /nginx:workers must be/u);
+    assert.match(await run('import - --yes', 7, { stdin }), misfit);
+    assert.equal((await received('web-1')).nginx?.workers, 4);
+  });
+
+  test('a schema set by hand is drift, is exported, and a hostile one is refused', async () => {
+    const set = 'schema set nginx --collection web --schema -';
+    assert.match(await run(set, 7, { stdin: '$ref: other.json' }), /only point into the schema itself/u);
+    const slow = `properties: {user: {pattern: '^${'(.*)*'.repeat(200)}!$'}}`;
+    assert.match(await run(set, 7, { stdin: slow }), /schema of nginx in collection web .* takes longer/u);
+    await run(`${set} --required --reason 'More cores'`, 0, {
+      stdin: 'properties: {workers: {maximum: 64}}',
+    });
+    assert.match(await run('schema get nginx --collection web'), /required +yes.*maximum: 64/su);
+    assert.match(
+      await run('plan estate', 5),
+      /the schema of nginx in collection web was changed by .*More cores/u,
+    );
+    await run('pull estate');
+    assert.match(textOf(WEB), /maximum: 64.*# by the cores/su);
+    commit('Take the schema over');
+    await run('apply estate');
+
+    const exported = (await run('export --secrets omit'))
+      .split('---\n')
+      .filter((one) => one.startsWith('kind: schema'));
+    await run('schema delete nginx --collection web --yes');
+    assert.match(await run('import - --yes', 0, { stdin: exported.join() }), /schemas: 1 new/u);
+  });
+
+  test('the nightly check finds a fault that came by a rule, and a file deletes a schema', async () => {
+    await writeEstate(world.api).collection('backup');
+    await run('schema set target --collection backup --required');
+    await run('collection rule set backup --file -', 0, {
+      stdin: '{field: minion_id, op: glob, pattern: "db-*"}',
+    });
+    await run('pull estate');
+    assert.match(await run('plan estate --check', 8), /target is required, but missing, .* for 2 minions/u);
+    save('estate/collections/backup.yaml', 'pillars: {}');
+    commit('Drop the schema');
+    assert.match(await run('apply estate'), /- collection backup +schemas:target/u);
+    assert.doesNotMatch(await run('schema list'), /backup/u);
+  });
+
   test('a repository of one tree changes nothing outside of it', async () => {
     await run('repository set main --collection web');
     assert.match(await run('plan estate', 5), /got its scopes after the last pull/u);

@@ -46,6 +46,7 @@ import { PILLAR_VALUES } from './resources/pillar-values.ts';
 import { PILLARS } from './resources/pillars.ts';
 import { usedByCommand } from './resources/references.ts';
 import { REPOSITORIES } from './resources/repositories.ts';
+import { SCHEMAS } from './resources/schemas.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
 import { SERVICES } from './resources/services.ts';
 import { TASKS } from './resources/tasks.ts';
@@ -102,6 +103,7 @@ export const FOUND_COMMANDS = [
   PILLARS,
   usedByCommand,
   REPOSITORIES,
+  SCHEMAS,
   scopeRestore,
   SERVICES,
   TASKS,

@@ -46,8 +46,10 @@ export const LIMITS = {
   collectionsPerTask: 64,
   /** Pillars in one request for a task or for defaults. */
   pillarsPerTask: 200,
-  /** The JSON Schema of a template or of an event type. */
+  /** The JSON Schema of a pillar, a template or an event type. */
   schemaBytes: 128 * 1024,
+  /** Schemas of pillars in one estate. */
+  pillarSchemas: 1000,
   /** Valid tokens of one master. */
   tokensPerMaster: 16,
   /** Scoped roles of one API token. */

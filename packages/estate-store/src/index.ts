@@ -7,6 +7,7 @@ export type { WriteBatch, WriteResult } from './mutations/batch.ts';
 export type { ImportChange } from './mutations/import.ts';
 export type { Mutation } from './mutations/mutations.ts';
 export type { RepositoryDraft } from './mutations/reviews.ts';
+export type { SchemaDraft } from './mutations/schemas.ts';
 export type { TaskCopy, TaskDraft } from './mutations/tasks.ts';
 export type { Expect, PillarDraft } from './mutations/tx.ts';
 export { type EstatePlace, openEstateReader, openEstateStore, parsePlace } from './place.ts';

@@ -11,7 +11,7 @@ test('a file from before subscriptions can be copied without being changed', asy
   const file = path.join(dir.path, 'estate.sqlite');
   await (await openSqliteStore({ path: file }))[Symbol.asyncDispose]();
   using db = new DatabaseSync(file);
-  db.exec(`ALTER TABLE services DROP COLUMN subscription; DROP TABLE former; DROP TABLE notes;
+  db.exec(`ALTER TABLE services DROP COLUMN subscription; DROP TABLE former; DROP TABLE notes; DROP TABLE schemas;
     INSERT INTO services (id, types, enrolment_ids, tick) VALUES ('shop', '[]', '[]', 1)`);
   await using source = await openSqliteSource(file);
   const pages = await Array.fromAsync(source.readRows('services'));

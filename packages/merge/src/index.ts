@@ -12,7 +12,7 @@ export {
   type Resolution,
   type Resolver,
 } from './outlines/resolve.ts';
-export { isStandIn } from './outlines/stand-ins.ts';
+export { GENERATED_TEXT, isStandIn } from './outlines/stand-ins.ts';
 export { type EstateView, type Plan, planMerge } from './plan.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { targetOfEnv } from './target.ts';

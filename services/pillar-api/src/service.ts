@@ -159,9 +159,9 @@ export async function createPillarApi(
     ),
   );
 
-  const checkReferences = createWriteCheck(store, references);
+  const checkEffects = createWriteCheck(store, references, schemas);
   const checkWrite = async (mutations: readonly Mutation[]) => {
-    await checkReferences(mutations);
+    await checkEffects(mutations);
     await checkCertificateNames({ store, kms }, mutations);
   };
   const estate = createEstate(store, checkWrite, (mutations) => {

@@ -49,6 +49,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /tokens': ['auditor', 'admin'],
   'GET /revocations': ['auditor', 'admin'],
   'DELETE /sign-in': ROLES,
+  'PUT /schemas/:id': ['editor', 'admin'],
+  'DELETE /schemas/:id': ['editor', 'admin'],
   'POST /tasks/templates': ['editor', 'admin'],
   'PUT /tasks/templates/:tpl_id': ['editor', 'admin'],
   'DELETE /tasks/templates/:tpl_id': ['editor', 'admin'],

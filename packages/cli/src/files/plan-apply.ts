@@ -36,15 +36,19 @@ const EXIT_OF_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], number>
   deletions: EXIT.refused,
   generated: EXIT.refused,
   broken: EXIT.refused,
+  schema: EXIT.refused,
 };
 
 const planCommand = defineCommand({
   path: 'plan',
   summary: 'show what the files of a folder would change, also for each minion',
   details:
-    'It reads the files as they are on the disk, and changes nothing. The exit code is 0 for a plan that can be applied, 2 for wrong files, 5 if it would overwrite changes made by hand, and 7 for broken references or too many deletions.',
+    'It reads the files as they are on the disk, and changes nothing. The exit code is 0 for a plan that can be applied, 2 for wrong files, 5 if it would overwrite changes made by hand, and 7 for broken references or schemas, or too many deletions.',
   args,
-  options: { ...SHARED_OPTIONS, check: { help: 'exit with 8 if files and estate differ in any way' } },
+  options: {
+    ...SHARED_OPTIONS,
+    check: { help: 'exit with 8 if files and estate differ in any way, or a minion breaks a schema' },
+  },
   examples: [
     ['plan estate', 'the changes, and their effects'],
     ['plan estate --format markdown', 'as a comment for a pull request'],
@@ -55,9 +59,10 @@ const planCommand = defineCommand({
     if (files.problems.length > 0) return await showPlan(session, planOfWrong(files), options);
     const after = await readApplied(session, files);
     await requireDescent(folder, after, options.after);
-    const plan = await sendFiles(session, files, { after });
+    const plan = await sendFiles(session, files, { after, check: options.check });
     const code = await showPlan(session, plan, options);
-    return options.check && code !== EXIT.usage && countChanges(plan) > 0 ? EXIT.differs : code;
+    const findings = countChanges(plan) + (plan.misfits?.length ?? 0);
+    return options.check && code !== EXIT.usage && findings > 0 ? EXIT.differs : code;
   },
 });
 

@@ -68,7 +68,7 @@ function summaryOf(
 
 function problemText({ code, file, line, detail }: PlacedPlan['problems'][number]): string {
   const place = file === undefined ? '' : `${file}${line === undefined ? '' : `:${line}`}: `;
-  return `! ${escapeLine(`${code === 'drift' ? 'drift: ' : ''}${place}${detail}`)}`;
+  return `! ${escapeLine(`${code === 'drift' || code === 'schema' ? `${code}: ` : ''}${place}${detail}`)}`;
 }
 
 /** Losses and secrets come first. */

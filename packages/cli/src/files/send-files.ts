@@ -108,7 +108,7 @@ export async function requireDescent(
 export async function sendFiles(
   session: Session,
   files: CheckedFiles,
-  commits: Pick<FilesHead, 'commit' | 'after'>,
+  { check, ...commits }: Pick<FilesHead, 'commit' | 'after'> & { check?: boolean },
   apply?: { confirm: string | undefined },
 ): Promise<PlacedPlan & Plan> {
   using progress = createProgress();
@@ -118,7 +118,7 @@ export async function sendFiles(
   ) as ReadableStream<Uint8Array>;
   const request = { body, headers: { 'content-type': BULK_MEDIA_TYPES.json } };
   const answer = await (apply === undefined
-    ? session.api().upload('POST /estate-files/plan', request)
+    ? session.api().upload('POST /estate-files/plan', { ...request, query: check ? { check: 'true' } : {} })
     : session.api().upload('POST /estate-files/apply', { ...request, query: apply }));
   const plan = decodeTree(zPlan.loose(), answer);
   const problems = plan.problems.map(({ line, ...problem }) => {

@@ -153,8 +153,10 @@ export async function showReport(
   const { out, json } = session;
   if (json) return await out.json(report);
   const { problems } = report;
-  const counted = Object.entries(report.counts).filter(
-    ([, count]) => count.created + count.updated + count.unchanged > 0,
+  const counted = Object.entries(report.counts).flatMap(([kind, count]) =>
+    count !== undefined && count.created + count.updated + count.unchanged > 0
+      ? [[kind, count] as const]
+      : [],
   );
   if (counted.length === 0 && problems.length > 0 && problems.every(lacksKind)) {
     const instead = "for a minion's own YAML use --minion-yaml, for a pillar tree --salt-tree";

@@ -26,8 +26,8 @@ const reviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
 
 export const REPOSITORIES = [
   apiCommand('review enable', {
-    group: 'the switch for repositories',
-    summary: 'enable reviews, which repositories need',
+    group: 'the switch for repositories and schemas',
+    summary: 'enable reviews, which repositories and schemas need',
     details:
       'From then on, services of earlier releases refuse the estate. So it is refused while one of them runs.',
     examples: [['review enable', 'after all services are upgraded']],
@@ -37,7 +37,7 @@ export const REPOSITORIES = [
   }),
   apiCommand('review disable', {
     summary: 'disable reviews, so that an earlier release opens the estate again',
-    details: 'Delete all repositories first.',
+    details: 'Delete all repositories and schemas first.',
     examples: [['review disable', 'before you go back to an earlier release']],
     calls: 'PUT /review',
     body: () => ({ enabled: false }),

@@ -20,6 +20,16 @@ const WHO = {
   new_minion: z.boolean(),
 };
 
+/** A place where merged pillars do not fit a schema. `scope` is that of the schema: `base` or `collection ID`. */
+export const zMisfit = z.strictObject({
+  name: z.string(),
+  path: z.string(),
+  reason: z.string(),
+  scope: z.string(),
+  ...WHO,
+});
+export type Misfit = z.output<typeof zMisfit>;
+
 /** What a change does to the merged pillars of all minions. */
 export const zEffects = z.strictObject({
   /** How many minions get another pillar, or a broken reference. */
@@ -36,6 +46,8 @@ export const zEffects = z.strictObject({
   ),
   /** The references that newly break. Such a minion gets an error in place of its pillar. */
   broken: z.array(z.strictObject({ path: z.string(), reason: z.string(), ...WHO })),
+  /** What newly breaks a schema. Left out: nothing does. */
+  misfits: z.array(zMisfit).optional(),
   /** Rows were left out. The counts are complete. */
   more: z.boolean(),
 });

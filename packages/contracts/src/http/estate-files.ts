@@ -3,10 +3,11 @@ import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zOwnEnv, zPillarName } from '../names.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
-import { zEffects } from './effects.ts';
+import { zEffects, zMisfit } from './effects.ts';
 import { BULK_MEDIA_TYPES } from './import.ts';
 import { operation } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
+import { zSchemaDemands } from './schemas.ts';
 
 /** The scope of one file. `base` is the environment of that name. */
 export const zFileScope = z.discriminatedUnion('kind', [
@@ -74,8 +75,9 @@ export const zFileRecord = z.discriminatedUnion(
       form: zValue,
       hidden: z.boolean(),
     }),
+    zSchemaDemands.extend({ kind: z.literal('schema'), scope: zFileScope, name: zPillarName }),
   ],
-  'kind: must be head, collection, minion or pillar',
+  'kind: must be head, collection, minion, pillar or schema',
 );
 export type FileRecord = Exclude<z.output<typeof zFileRecord>, FilesHead>;
 
@@ -87,6 +89,7 @@ export const PLAN_PROBLEMS = [
   'deletions',
   'generated',
   'broken',
+  'schema',
 ] as const;
 
 /** What the files would change, or have changed. */
@@ -95,13 +98,13 @@ export const zPlan = z.strictObject({
   clock: int(),
   /** Names these changes, the state that they meet, and their effects. Other writes and new minions do not change it. */
   digest: z.string(),
-  /** Pillars, collections, and minions whose memberships change. */
+  /** Pillars, schemas, collections, and minions whose memberships change. */
   counts: z.strictObject({ created: int(), updated: int(), deleted: int() }),
   /** Deletions and secrets come first. Values are file forms, so they hold no secret. */
   changes: z.array(
     z.strictObject({
       op: z.enum(['create', 'update', 'delete']),
-      kind: z.enum(['pillar', 'collection', 'minion']),
+      kind: z.enum(['pillar', 'collection', 'minion', 'schema']),
       /** `base`, `env NAME`, `collection ID` or `minion MASTER/ID`. */
       scope: z.string(),
       /** The path in a pillar, or the field of a collection or a minion. Empty: all of it. */
@@ -122,6 +125,8 @@ export const zPlan = z.strictObject({
   notes: z.array(z.string()),
   /** Left out if a record is not valid. */
   effects: zEffects.optional(),
+  /** With `check=true`: what breaks the schemas of these scopes already now. */
+  misfits: z.array(zMisfit).optional(),
 });
 export type Plan = z.output<typeof zPlan>;
 
@@ -157,6 +162,8 @@ export const ESTATE_FILE_OPERATIONS = [
     scope: 'none',
     floor: false,
     audited: { verb: 'get', resource: 'pillars', subresource: 'plan' },
+    query: z.strictObject({ check: z.enum(['true', 'false'], 'must be true or false').optional() }),
+    fields: { check: 'Also look for what breaks a schema already now. Default: `false`.' },
     accepts,
     answer: zPlan,
     example: { text: { type: BULK_MEDIA_TYPES.json, body: '{"kind":"head","records":0,"seen":0}\n' } },

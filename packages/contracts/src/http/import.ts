@@ -5,6 +5,7 @@ import {
   zMasterId,
   zMinionId,
   zNewTemplateId,
+  zPillarName,
   zTaskId,
   zTemplateId,
   zUserSub,
@@ -19,6 +20,7 @@ import { zMasterUpdate } from './masters.ts';
 import { zMinionPut } from './minions.ts';
 import { operation } from './operation.ts';
 import { zPillarCreate } from './pillars.ts';
+import { zSchemaDemands } from './schemas.ts';
 import { zServiceCreate } from './services.ts';
 import { taskTargets, zTaskState } from './tasks.ts';
 import { zTemplateUpdate } from './templates.ts';
@@ -101,14 +103,22 @@ export const zPillarRecord = zPillarCreate.omit({ created_by: true }).extend({
   key_order: z.string().regex(KEY_ORDER, 'is not from an export').optional(),
 });
 
+/** The schema of a pillar. Without a collection, it stands in `base`. */
+export const zSchemaRecord = zSchemaDemands.extend({
+  kind: z.literal('schema'),
+  collection_id: zCollectionId.optional(),
+  name: zPillarName,
+});
+
 /** One record of an import or an export. The records that it names must be in the estate, or come before it. */
 export const zBulkRecord = z.discriminatedUnion(
   'kind',
   [
     ...([zEstateRecord, zCollectionRecord, zMasterRecord, zMinionRecord] as const),
     ...([zInventoryRecord, zTemplateRecord, zTaskRecord, zServiceRecord, zPillarRecord] as const),
+    zSchemaRecord,
   ],
-  'kind: must be estate, collection, master, minion, inventory, template, task, service or pillar',
+  'kind: must be estate, collection, master, minion, inventory, template, task, service, schema or pillar',
 );
 export type BulkRecord = z.infer<typeof zBulkRecord>;
 
@@ -149,12 +159,24 @@ export const zImportReport = z.strictObject({
     tasks: zCounts,
     services: zCounts,
     pillars: zCounts,
+    /** Left out if the file has no schema. */
+    schemas: zCounts.optional(),
   }),
   /** The first changes, in the order of the file. The value of a secret is not shown. */
   diff: z.array(
     z.strictObject({
       line: int(),
-      kind: z.enum(['collection', 'master', 'minion', 'inventory', 'template', 'task', 'service', 'pillar']),
+      kind: z.enum([
+        'collection',
+        'master',
+        'minion',
+        'inventory',
+        'template',
+        'task',
+        'service',
+        'pillar',
+        'schema',
+      ]),
       op: z.enum(['create', 'update']),
       /** `scope name` of a pillar, the id of the others. */
       key: z.string(),

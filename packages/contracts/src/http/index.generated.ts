@@ -17,6 +17,7 @@ import { OVERVIEW_OPERATIONS } from './overview.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
 import { REPOSITORY_OPERATIONS } from './repositories.ts';
 import { ROTATION_OPERATIONS } from './rotation.ts';
+import { SCHEMA_OPERATIONS } from './schemas.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
@@ -49,6 +50,7 @@ export * from './pillars.ts';
 export * from './repositories.ts';
 export * from './roles.ts';
 export * from './rotation.ts';
+export * from './schemas.ts';
 export * from './search.ts';
 export * from './self.ts';
 export * from './services.ts';
@@ -88,6 +90,7 @@ export const OPERATIONS = [
   ...EXPOSURE_OPERATIONS,
   ...REPOSITORY_OPERATIONS,
   ...ROTATION_OPERATIONS,
+  ...SCHEMA_OPERATIONS,
   ...SIGN_IN_OPERATIONS,
 ] as const;
 

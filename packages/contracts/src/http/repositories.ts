@@ -62,7 +62,7 @@ export const REPOSITORY_OPERATIONS = [
     scope: 'estate',
     body: zReviewState,
     answer: zReviewState,
-    fields: { enabled: '`false` is refused while there is a repository.' },
+    fields: { enabled: '`false` is refused while there is a repository or a schema.' },
     example: { body: { enabled: true } },
   }),
   operation('GET /review', {

@@ -41,6 +41,10 @@ const WRONG: readonly (readonly [file: string, text: string, line: number | unde
   ['base.yaml', 'pillars:\n<<<<<<< HEAD\n  a: 1\n=======\n', 2, /conflict marker/u],
   ['base.yaml', '# x\npilars:\n  a: 1\n', 2, /pilars is none of/u],
   ['base.yaml', 'pillars:\n  a: 1\nhidden:\n  a: 2\n', 4, /a is in base\.yaml already/u],
+  ['base.yaml', 'schemas:\n  a: {type: string}\n', 2, /JSON Schema stands below "schema"/u],
+  ['base.yaml', 'schemas:\n  a: {schema: !ref b}\n', 2, /schema of a: it has a tag/u],
+  ['envs/dev.yaml', 'schemas:\n  a: {required: true}\n', 1, /only base and collections/u],
+  ['minions/m/a.yaml', 'schemas: {}\n', 1, /schemas is none of/u],
   ['estate.yaml', 'version: 1\nmax_deletions: many\n', 2, /max_deletions/u],
 ];
 
@@ -62,6 +66,18 @@ test('a pull changes only what differs, and keeps a byte order mark and CRLF', (
     },
   );
   assert.deepEqual(pull(CLEAN, {}), { 'collections/web.yaml': undefined });
+});
+
+test('a pull keeps the order, the defaults and the comments of schemas', () => {
+  const base = (text: string) => ({ ...CLEAN, 'base.yaml': text });
+  const text = 'schemas:\n  b: {required: false}\n  a:\n    schema: {maximum: 8}   # cores\n';
+  const estateOf = (most: number) => base(`schemas: {a: {schema: {maximum: ${most}}}, b: {}}`);
+  assert.deepEqual(pull(base(text), estateOf(8)), {});
+  assert.deepEqual(pull(base(text), estateOf(9)), { 'base.yaml': text.replace('8', '9') });
+  assert.deepEqual(pull(base(text), CLEAN), { 'base.yaml': 'pillars: {}\n' });
+  assert.deepEqual(pull(CLEAN, base('schemas: {a: {required: true}}')), {
+    'base.yaml': 'schemas:\n  a:\n    required: true\n',
+  });
 });
 
 test('an alias keeps its value when its anchor changes, and a lost anchor names its pillar', () => {

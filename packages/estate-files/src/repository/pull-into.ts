@@ -23,6 +23,7 @@ import {
   SECTIONS,
   sectionOf,
 } from './read-folder.ts';
+import { keepWritten, writeSchema } from './schemas.ts';
 import { FIRST_SETTINGS, FOLDER_VERSION, SETTINGS_FILE } from './settings.ts';
 
 type Section = (typeof SECTIONS)[number];
@@ -87,12 +88,16 @@ function nothingIn(scope: FileScope): Wanted {
 function groupByScope(records: readonly FileRecord[]): Map<string, Wanted> {
   const wanted = new Map<string, Wanted>();
   for (const record of records) {
-    const scope = record.kind === 'pillar' ? record.scope : record;
+    const scope = 'scope' in record ? record.scope : record;
     const stem = stemOf(scope);
     const want = wanted.get(stem) ?? nothingIn(scope);
     wanted.set(stem, want);
     if (record.kind === 'pillar')
       want[record.hidden ? 'hidden' : 'pillars'].set(writeKey(record.name), record.form);
+    if (record.kind === 'schema') {
+      const earlier = entriesOf((want.fields.get('schemas') ?? objectOf([])) as ValueObject);
+      want.fields.set('schemas', objectOf([...earlier, [writeKey(record.name), writeSchema(record)]]));
+    }
     if (record.kind === 'minion') want.fields.set('collections', [...record.collections]);
     if (record.kind !== 'collection') continue;
     if (record.name !== record.id) want.fields.set('name', record.name);
@@ -116,7 +121,8 @@ function shareOut(stem: string, files: ScopeFiles['files'], want: Wanted): Map<s
     ...takeKept(before, left, section),
     ...left[section],
   ]);
-  const saysSomething = countPillars(after) > 0 || want.fields.has('collections');
+  const saysSomething =
+    countPillars(after) > 0 || want.fields.has('collections') || want.fields.has('schemas');
   const isNeeded = want.scope.kind === 'collection' || (want.fields.has('id') && contents.size > 0);
   const stays = main !== undefined && (stem === 'base' || valuesIdentical(before, after));
   if (saysSomething || isNeeded || stays)
@@ -160,10 +166,13 @@ function withFields(content: ValueObject, { scope, fields }: Wanted): ValueObjec
     id: content.id,
     name: scope.id,
     collections: [],
+    schemas: objectOf([]),
   };
   const members = entriesOf(content).flatMap(([key, written]): [string, Value][] => {
     if (!FIELDS[scope.kind].includes(key)) return [[key, written]];
     const wanted = fields.get(key);
+    if (key === 'schemas' && wanted !== undefined)
+      return [[key, keepWritten(written, wanted as ValueObject)]];
     const meant = wanted ?? defaults[key] ?? null;
     if (valuesEqual(written ?? defaults[key] ?? null, meant)) return [[key, written]];
     return wanted === undefined ? [] : [[key, wanted]];

@@ -14,14 +14,15 @@ import { readKey, showPath } from '@colonnade/value/outline';
 import { hasKeys } from '../read-sls.ts';
 import { isDerived, placeOfFile, scopeAt, stemOf } from './places.ts';
 import { checked, type Findings, type ReadFile, readFile } from './read-file.ts';
+import { readSchema, schemasIn } from './schemas.ts';
 import { type Settings, zSettings } from './settings.ts';
 
 export const SECTIONS = ['pillars', 'hidden'] as const;
 
 /** What the main file of a scope may say beside its pillars. */
 export const FIELDS: Readonly<Record<FileScope['kind'], readonly string[]>> = {
-  env: ['id'],
-  collection: ['id', 'name', 'parent', 'rule'],
+  env: ['id', 'schemas'],
+  collection: ['id', 'name', 'parent', 'rule', 'schemas'],
   minion: ['id', 'collections'],
 };
 
@@ -112,6 +113,7 @@ function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Fin
         ? checked(read, problems, () => recordOfScope(scope, isMain ? content : {}))
         : undefined;
     if (own !== undefined) records.push({ record: own, file, line: () => undefined });
+    if (known.includes('schemas')) records.push(...schemaRecordsOf(scope, read, problems));
     for (const section of SECTIONS) {
       const pillars = checked(read, problems, () => sectionOf(content, section), [section]) ?? [];
       for (const [key, form] of pillars) {
@@ -127,11 +129,20 @@ function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Fin
   return records;
 }
 
+function schemaRecordsOf(scope: FileScope, read: ReadFile, problems: Findings['problems']): PlacedRecord[] {
+  const members = checked(read, problems, () => schemasIn(scope, read.content), ['schemas']) ?? [];
+  return members.flatMap(([key, written]) => {
+    const path = ['schemas', String(readKey(key))];
+    const record = checked(read, problems, () => readSchema(scope, key, written), path);
+    return record === undefined ? [] : { record, file: read.file, line: () => read.lineOf(path) };
+  });
+}
+
 /** An environment has no record of its own. @throws ColonnadeError */
 function recordOfScope(scope: FileScope, content: ValueObject): FileRecord | undefined {
   if (scope.kind === 'env') return undefined;
   const said = entriesOf(content).filter(
-    ([key, value]) => value !== null && FIELDS[scope.kind].includes(key),
+    ([key, value]) => value !== null && key !== 'schemas' && FIELDS[scope.kind].includes(key),
   );
   const defaults = scope.kind === 'minion' ? { collections: [] } : { name: scope.id };
   return decodeTree(

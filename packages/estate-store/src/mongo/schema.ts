@@ -131,7 +131,7 @@ const UNAUTHORIZED = 13;
  * @throws ColonnadeError `misconfigured` for the role of an earlier release
  */
 export async function addCollections(db: Db): Promise<void> {
-  for (const table of ['former', 'notes', 'repositories'] as const) {
+  for (const table of ['former', 'notes', 'repositories', 'schemas'] as const) {
     const name = TABLE_NAMES[table];
     try {
       await ensureCollection(db, table);

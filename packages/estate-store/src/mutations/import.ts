@@ -11,7 +11,7 @@ import type { Packed, Tx } from './tx.ts';
 type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
 /** Only the files of a repository make these. */
 type OfRepository =
-  | ('pillar.delete' | 'collection.delete' | 'minion.ruled')
+  | ('pillar.delete' | 'collection.delete' | 'schema.delete' | 'minion.ruled')
   | ('scope.requireUnchanged' | 'repository.applied');
 
 /** What an import may change. */

@@ -5,10 +5,17 @@ import { type CollectionMutation, collectionMutations } from './collections.ts';
 import { type FleetMutation, fleetMutations } from './fleet.ts';
 import { type PillarMutation, pillarMutations } from './pillars.ts';
 import { type ReviewMutation, reviewMutations } from './reviews.ts';
+import { type SchemaMutation, schemaMutations } from './schemas.ts';
 import { type TaskMutation, taskMutations } from './tasks.ts';
 import type { Handlers, Packed, Tx } from './tx.ts';
 
-export type Mutation = PillarMutation | CollectionMutation | FleetMutation | TaskMutation | ReviewMutation;
+export type Mutation =
+  | PillarMutation
+  | CollectionMutation
+  | FleetMutation
+  | TaskMutation
+  | SchemaMutation
+  | ReviewMutation;
 export type PackedMutation = Packed<Mutation>;
 
 const HANDLERS: Handlers<Mutation> = {
@@ -16,6 +23,7 @@ const HANDLERS: Handlers<Mutation> = {
   ...collectionMutations,
   ...fleetMutations,
   ...taskMutations,
+  ...schemaMutations,
   ...reviewMutations,
 };
 

@@ -7,7 +7,7 @@ import type { Expect, Handlers } from './tx.ts';
 export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts'>;
 
 export type ReviewMutation =
-  /** Switching them off is refused (conflict) while there is a repository. */
+  /** Switching them off is refused (conflict) while there is a repository or a schema. */
   | { kind: 'reviews.switch'; isOn: boolean }
   /** What it has applied stays. Refused (conflict) while reviews are off. */
   | { kind: 'repository.put'; expect: Expect; record: RepositoryDraft }
@@ -19,6 +19,8 @@ export const reviewMutations: Handlers<ReviewMutation> = {
   async 'reviews.switch'({ rows }, { isOn }) {
     if (!isOn && (await rows.has('repositories', {})))
       throw new ColonnadeError('conflict', 'there are repositories; delete them first');
+    if (!isOn && (await rows.has('schemas', {})))
+      throw new ColonnadeError('conflict', 'there are schemas; delete them first');
     if ((await rows.hasReviews()) !== isOn) await rows.switchReviews(isOn);
   },
 

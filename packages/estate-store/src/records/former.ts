@@ -1,10 +1,11 @@
-import type { CollectionRecord, MasterRecord, MinionRecord } from './records.ts';
+import type { CollectionRecord, MasterRecord, MinionRecord, SchemaRecord } from './records.ts';
 
 /** The records that have a history beside pillars, by their tables. */
 export type Remembered = {
   minions: MinionRecord;
   collections: CollectionRecord;
   masters: Omit<MasterRecord, 'tokenIds'>;
+  schemas: SchemaRecord;
 };
 
 /** A record that was changed or deleted. */

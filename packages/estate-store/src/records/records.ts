@@ -151,6 +151,22 @@ export type RepositoryRecord = {
   tick: number;
 };
 
+/** What the merged pillar of one name must be, for the minions of `base` or of a collection. */
+export type SchemaRecord = {
+  /** `schemaIdOf` its collection and its name. */
+  id: string;
+  /** Undefined: it stands in `base`. */
+  collectionId: string | undefined;
+  name: string;
+  isRequired: boolean;
+  /** The JSON Schema, as JSON. The store runs none. */
+  document: string;
+  updatedBy: string;
+  /** Milliseconds since the epoch. */
+  updatedAtMs: number;
+  tick: number;
+};
+
 /** What is kept alike: by a key, whole, with the tick of its last change. */
 export type Records = {
   collections: CollectionRecord;
@@ -161,6 +177,7 @@ export type Records = {
   tasks: TaskRecord;
   inventories: InventoryRecord;
   services: ServiceRecord;
+  schemas: SchemaRecord;
   repositories: RepositoryRecord;
   former: FormerRow;
   notes: NoteRow;
@@ -263,6 +280,16 @@ const TABLES = {
     tick: 'number',
   },
   services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
+  schemas: {
+    id: 'text',
+    collectionId: 'text?',
+    name: 'text',
+    isRequired: 'flag',
+    document: 'text',
+    updatedBy: 'text',
+    updatedAtMs: 'time',
+    tick: 'number',
+  },
   repositories: {
     id: 'text',
     owner: 'text',

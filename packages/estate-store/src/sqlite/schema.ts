@@ -298,6 +298,16 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   ) STRICT, WITHOUT ROWID`,
   notes:
     'CREATE TABLE notes (id TEXT NOT NULL PRIMARY KEY, reason TEXT NOT NULL, tick INTEGER NOT NULL) STRICT',
+  schemas: `CREATE TABLE schemas (
+    id TEXT NOT NULL PRIMARY KEY,
+    collection_id TEXT,
+    name TEXT NOT NULL,
+    is_required INTEGER NOT NULL,
+    document TEXT NOT NULL,
+    updated_by TEXT NOT NULL,
+    updated_at_ms INTEGER NOT NULL,
+    tick INTEGER NOT NULL
+  ) STRICT`,
   repositories: `CREATE TABLE repositories (
     id TEXT NOT NULL PRIMARY KEY,
     owner TEXT NOT NULL,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { collectionEnv, schemaIdOf } from '@colonnade/contracts';
 import type { Mutation, RepositoryDraft } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
@@ -7,6 +8,51 @@ const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root
 const reviews = (isOn: boolean): Mutation => ({ kind: 'reviews.switch', isOn });
 
 export function testReviews(create: h.CreateHarness): void {
+  test('a schema needs reviews, files the key of its scope, is remembered, and goes with its collection', async () => {
+    await h.withStore(create, async (store) => {
+      const put = (collectionId: string | undefined, expect: number | 'absent', document = 'true') => {
+        const id = schemaIdOf({ collectionId, name: 'a' });
+        return {
+          kind: 'schema.put',
+          expect,
+          record: { id, collectionId, name: 'a', isRequired: true, document },
+        } as const;
+      };
+      const keysOf = async (mutation: Mutation) => {
+        const { clock: since } = await h.look(store);
+        await h.writeTick(store, mutation);
+        return [...(await h.look(store, { since })).changed].sort();
+      };
+      await h.assertRefused(store.write(h.batch([put(undefined, 'absent')])), 'conflict', 'without reviews');
+      await h.writeTick(store, reviews(true), h.putCollection('web'));
+      await h.assertRefused(
+        store.write(h.batch([put('db', 'absent')])),
+        'not_found',
+        'without its collection',
+      );
+      const ofWeb = `scope:${collectionEnv('web', (await store.getCollection('web'))?.owner)}`;
+      assert.deepEqual(await keysOf(put(undefined, 'absent')), ['scope:base']);
+      assert.deepEqual(await keysOf(put('web', 'absent')), [ofWeb]);
+      await store.stageImport('i', [put(undefined, 2, 'false')]);
+      await store.applyImport('i', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [] });
+      const written = { updatedBy: 'ada', updatedAtMs: h.NOW_MS, tick: 4 };
+      assert.deepEqual(await store.getSchema('root:a'), { ...put(undefined, 2, 'false').record, ...written });
+
+      assert.deepEqual(await keysOf({ kind: 'collection.delete', id: 'web', expect: 1 }), [
+        'collections',
+        ofWeb,
+      ]);
+      const states = await store.readStates('schemas', 'collection:web:a');
+      assert.deepEqual(
+        states.map(({ end }) => end?.isDeleted),
+        [true],
+      );
+      await h.assertRefused(store.write(h.batch([reviews(false)])), 'conflict', 'with a schema');
+      assert.deepEqual(await keysOf({ kind: 'schema.delete', id: 'root:a', expect: 4 }), ['scope:base']);
+      assert.equal(await store.hasSchemas(), false);
+    });
+  });
+
   test('a repository needs reviews, keeps what it applied, and notes when its scopes changed', async () => {
     await h.withStore(create, async (store) => {
       const put = (expect: number | 'absent', more: Partial<RepositoryDraft> = {}): Mutation => ({

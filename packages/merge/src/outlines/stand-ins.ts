@@ -16,7 +16,7 @@ export function isStandIn(value: Value | undefined): boolean {
 }
 
 /** What stands for a public part of a generated value that is not read. */
-const GENERATED_TEXT = '(generated)';
+export const GENERATED_TEXT = '(generated)';
 
 /** An outline in the shape of what a `!generate` will make. */
 export function supposeMade(marker: ValueObject): Value {

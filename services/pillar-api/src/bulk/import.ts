@@ -4,10 +4,12 @@ import {
   type Call,
   ColonnadeError,
   type ImportReport,
+  type Misfit,
   zBulkRecord,
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { describeMisfits } from '../effects/describe.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
@@ -26,8 +28,10 @@ export type ImportAsk = {
   dryRun: boolean;
   replaceSecrets: boolean;
   confirm: string | undefined;
-  /** For a dry run: gets each change. A secret that is not sealed yet has lost its value. */
+  /** Gets each change. A secret that is not sealed yet has lost its value. */
   onChange?: ((change: ImportChange) => void) | undefined;
+  /** Is asked after the last record, unless one is refused: what would newly break a schema. */
+  findMisfits(): Promise<readonly Misfit[] | undefined>;
   /** Stops the import, unless it is taking effect already. */
   signal: AbortSignal;
 };
@@ -35,7 +39,7 @@ export type ImportAsk = {
 type Parts = {
   store: EstateStorePart;
   kms: Kms;
-  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   newCall: () => Call;
   /** What one transaction of the store takes, MiB. Undefined: any size. */
@@ -44,7 +48,7 @@ type Parts = {
 type EstateStorePart = Pick<
   EstateStore,
   | ('findPillar' | 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate')
-  | ('getInventory' | 'getService' | 'snapshot')
+  | ('getInventory' | 'getService' | 'getSchema' | 'hasReviews' | 'snapshot')
   | ('stageImport' | 'applyImport' | 'dropImport')
 >;
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
@@ -74,6 +78,7 @@ export async function importEstate(
       await setImmediate();
       ask.signal.throwIfAborted();
     });
+    await checkFit(ask, reporting);
     if (dryRun) return reporting.report({ dry_run: true, clock: compared.tick });
     checkConfirmed(ask.confirm, reporting);
     return reporting.report({ dry_run: false, clock: (await staging.apply()) ?? compared.tick });
@@ -81,6 +86,15 @@ export async function importEstate(
     if (!dryRun) await staging.drop();
     throw thrown;
   }
+}
+
+/** Several records can break a schema together, so a dry run reports that at the first line. */
+async function checkFit({ findMisfits, dryRun }: ImportAsk, reporting: Reporting): Promise<void> {
+  const misfits = reporting.refused === 0 ? await findMisfits() : undefined;
+  if (misfits === undefined) return;
+  const why = describeMisfits(misfits);
+  if (!dryRun) throw new ColonnadeError('unprocessable', `${why}; nothing was imported`);
+  reporting.refuse(1, new ColonnadeError('unprocessable', why));
 }
 
 function withoutPlaintext(change: ImportChange, { seal }: Planned): ImportChange {
@@ -115,6 +129,8 @@ async function* plan(
       }
       whole.count();
       if (record instanceof ColonnadeError) throw record;
+      if (record.kind === 'schema' && !(await store.hasReviews()))
+        throw new ColonnadeError('conflict', 'a schema needs reviews; run "colonnade review enable" first');
       const planned = await planRecord({ principal, store, lookup, ...checks, replaceSecrets }, record);
       const identity = identityOf(planned);
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');

@@ -58,7 +58,7 @@ export type Planning = {
   principal: Principal;
   store: Pick<EstateStore, 'findPillar'>;
   lookup: Lookup;
-  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   replaceSecrets: boolean;
 };
@@ -88,7 +88,14 @@ export function unknownMaster(): ColonnadeError {
 
 type Store = Pick<
   EstateStore,
-  'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate' | 'getInventory' | 'getService'
+  | 'getMaster'
+  | 'getMinion'
+  | 'getCollection'
+  | 'getTask'
+  | 'getTemplate'
+  | 'getInventory'
+  | 'getService'
+  | 'getSchema'
 >;
 
 /** The estate as it will be after the changes planned so far, so that later records can refer to earlier ones. */
@@ -114,6 +121,7 @@ export function createLookup(store: Store): Lookup {
     // No record depends on these, so they come straight from the store.
     getInventory: (master, id) => store.getInventory(master, id),
     getService: (id) => store.getService(id),
+    getSchema: (id) => store.getSchema(id),
     note(change) {
       if (change.kind === 'master.put') masters.set(change.record.id, { ...change.record, tick: PLANNED });
       if (change.kind === 'minion.put') {

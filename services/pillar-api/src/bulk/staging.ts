@@ -91,6 +91,7 @@ function sizeOf({ change }: Planned): number {
 function contentOf(change: ImportChange): Value {
   if (change.kind === 'pillar.create') return change.record.value;
   if (change.kind === 'pillar.update') return change.value;
+  if (change.kind === 'schema.put') return change.record.document;
   return change.kind === 'inventory.put' ? change.record.facts : null;
 }
 

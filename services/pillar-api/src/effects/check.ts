@@ -1,21 +1,22 @@
 import { ColonnadeError, hasOutline, hasWrittenOutline } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { isForced } from '../estate/force.ts';
-import { describeBroken } from './describe.ts';
+import { isForced, isUnchecked } from '../estate/force.ts';
+import { describeBroken, describeMisfits } from './describe.ts';
 import { findEffects } from './effects.ts';
 import { targetsOf } from './graph.ts';
+import type { SchemaRunner } from './misfits.ts';
 import { namesOf, pidOf, reachesMinions } from './mutated.ts';
 import { readPillarChanges } from './read-change.ts';
 import { hasOutlines, type ReferenceCache } from './reference-cache.ts';
 
-type Store = Pick<EstateStore, 'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions'>;
+type Store = Pick<EstateStore, 'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas'>;
 
 /**
- * Gives the check of writes. It refuses a change of pillars that newly breaks a reference for any minion.
- * The check throws ColonnadeError `conflict`, or `unavailable`.
+ * Gives the check of writes. It refuses a change that newly breaks a reference or a schema for any minion.
+ * The check throws ColonnadeError `conflict` (a reference), `unprocessable` (a schema), or `unavailable`.
  */
-export function createWriteCheck(store: Store, references: ReferenceCache) {
+export function createWriteCheck(store: Store, references: ReferenceCache, schemas: SchemaRunner) {
   async function touchesReferences(mutations: readonly Mutation[]): Promise<boolean> {
     if (mutations.some((mutation) => targetsOf({ value: newValueOf(mutation) })?.length !== 0)) return true;
     if (!(await hasOutlines(store))) return false;
@@ -25,15 +26,40 @@ export function createWriteCheck(store: Store, references: ReferenceCache) {
     return namesOf([...removed, ...added]).some((name) => targets.has(name) || referrers.has(name));
   }
 
+  async function touchesSchemas(mutations: readonly Mutation[]): Promise<boolean> {
+    if (mutations.some(({ kind }) => kind === 'schema.put')) return true;
+    return (
+      mutations.some((one) => changesWrittenPillar(one) || changesScopes(one)) && (await store.hasSchemas())
+    );
+  }
+
   return async (mutations: readonly Mutation[]): Promise<void> => {
     // A minion that is deleted or moved takes its pillars along.
-    if (isForced() || mutations.some(({ kind }) => kind === 'minion.delete')) return;
-    if (!mutations.some(changesWrittenPillar) || !(await touchesReferences(mutations))) return;
-    const { broken } = await findEffects(store, references, mutations, { firstBroken: true });
-    if (broken.length === 0) return;
-    const advice = 'Nothing was written. Mend these first, or write anyway with --force (?force=true)';
-    throw new ColonnadeError('conflict', `this would break references: ${describeBroken(broken)}. ${advice}`);
+    if (isUnchecked() || mutations.some(({ kind }) => kind === 'minion.delete')) return;
+    const firstBroken =
+      !isForced() && mutations.some(changesWrittenPillar) && (await touchesReferences(mutations));
+    const fitting = (await touchesSchemas(mutations)) ? { schemas, onlyMisfits: !firstBroken } : undefined;
+    if (!firstBroken && fitting === undefined) return;
+    const { broken, misfits } = await findEffects(store, references, mutations, { firstBroken, ...fitting });
+    if (firstBroken && broken.length > 0) {
+      const advice = 'Nothing was written. Mend these first, or write anyway with --force (?force=true)';
+      throw new ColonnadeError(
+        'conflict',
+        `this would break references: ${describeBroken(broken)}. ${advice}`,
+      );
+    }
+    if (misfits === undefined) return;
+    const advice = 'Nothing was written. Mend the values, or change the schema';
+    throw new ColonnadeError('unprocessable', `${describeMisfits(misfits)}. ${advice}`);
   };
+}
+
+/** Whether a user may give minions other scopes by it. Only a master's registration has a quota. */
+function changesScopes(mutation: Mutation): boolean {
+  if (mutation.kind === 'minion.put') return mutation.maxOfMaster === undefined;
+  return (
+    (mutation.kind === 'collection.put' || mutation.kind === 'master.put') && mutation.expect !== 'absent'
+  );
 }
 
 /** Minions' own generated values do not count. */

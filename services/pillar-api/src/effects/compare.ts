@@ -1,7 +1,9 @@
+import type { SchemaDraft } from '@colonnade/estate-store';
 import { AUTO_ENV, type CollectionTree, isRunaway, type LayeredKey, resolveScopes } from '@colonnade/merge';
 import { showPath } from '@colonnade/value/outline';
 import { follow, type Graph } from './graph.ts';
 import { createMerger, type Merging, type Scope } from './merging.ts';
+import type { Trial } from './misfits.ts';
 import { namesOf } from './mutated.ts';
 import { diffName, type Row } from './rows.ts';
 
@@ -15,6 +17,7 @@ export type Side = {
   tree: CollectionTree;
   envs: ReadonlyMap<string, readonly string[]>;
   scopes: ReadonlyMap<string, Scope>;
+  schemas: ReadonlyMap<string, readonly SchemaDraft[]>;
 };
 
 export type Question = {
@@ -22,7 +25,7 @@ export type Question = {
   /** The names to compare. */
   names: ReadonlySet<string>;
   graphs: readonly Graph[];
-  /** The scopes whose pillars change. */
+  /** The scopes whose pillars or schemas change. */
   changed: ReadonlySet<string>;
   /** Values are not compared. */
   onlyBroken: boolean;
@@ -34,6 +37,7 @@ export type Outcome = {
   env: string | undefined;
   rows: readonly Row[];
   broken: readonly Broken[];
+  trials: readonly Trial[];
   more: boolean;
 };
 type ByName = ReadonlyMap<string, Outcome>;
@@ -42,6 +46,8 @@ type ByName = ReadonlyMap<string, Outcome>;
 type Group = {
   env: string | undefined;
   scopes: Both<readonly Scope[]>;
+  /** By the names of their pillars. */
+  schemas: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
   outcomes?: ByName;
 };
@@ -52,7 +58,8 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
   const merge = createMerger();
   const byMemberships = new Map<string, Groups>();
   const byScopes = new Map<string, Group>();
-  const hasLayers = (scope: string) => sides.some(({ scopes }) => scopes.has(scope));
+  const hasLayers = (scope: string) =>
+    sides.some(({ scopes, schemas }) => scopes.has(scope) || schemas.has(scope));
 
   function groupOf(collections: Both<readonly string[]>, env: string | undefined, master?: string): Group {
     const [before, after] = both(sides, ({ tree, envs }, i) => {
@@ -65,6 +72,12 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     const group = byScopes.get(key) ?? {
       env,
       scopes: both([before, after], (all, i) => all.flatMap((scope) => sides[i].scopes.get(scope) ?? [])),
+      schemas: both([before, after], (all, i) =>
+        Map.groupBy(
+          all.flatMap((scope) => sides[i].schemas.get(scope) ?? []),
+          ({ name }) => name,
+        ),
+      ),
       isTouched: before.join() !== after.join() || after.some((scope) => changed.has(scope)),
     };
     byScopes.set(key, group);
@@ -83,7 +96,7 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     return groups;
   }
 
-  function compareNames({ env, scopes }: Group, some: Iterable<string>, evenHidden = false): ByName {
+  function compareNames({ env, scopes, schemas }: Group, some: Iterable<string>, evenHidden = false): ByName {
     let mergings = both(scopes, merge);
     const outcomes = new Map<string, Outcome>();
     for (const name of some) {
@@ -91,9 +104,12 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
       // A minion's own pillars may mend the faults so far, so these must not hide those of other names.
       if (mergings.some((one) => one.hasGivenUp())) mergings = both(scopes, merge);
       const refers = graphs.some(({ targets }) => targets.has(name));
-      if (!refers && (onlyBroken || isSame(mergings[0].find(name), mergings[1].find(name)))) continue;
-      const outcome = compareName(name, mergings, { onlyBroken: onlyBroken || evenHidden, evenHidden });
-      if (outcome.rows.length + outcome.broken.length > 0 || outcome.more)
+      const held = both(schemas, (byName) => (evenHidden ? undefined : byName.get(name)) ?? []);
+      if (!refers && onlyBroken && held[1].length === 0) continue;
+      const hasNewSchema = held[1].some((schema) => !held[0].includes(schema));
+      if (!refers && !hasNewSchema && isSame(mergings[0].find(name), mergings[1].find(name))) continue;
+      const outcome = compareName(name, mergings, held, { onlyBroken: onlyBroken || evenHidden, evenHidden });
+      if (outcome.rows.length + outcome.broken.length + outcome.trials.length > 0 || outcome.more)
         outcomes.set(name, { env, ...outcome });
     }
     return outcomes;
@@ -134,6 +150,7 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
 function compareName(
   name: string,
   mergings: Both<Merging>,
+  schemas: Both<readonly SchemaDraft[]>,
   { onlyBroken, evenHidden }: { onlyBroken: boolean; evenHidden: boolean },
 ): Omit<Outcome, 'env'> {
   const [before, after] = both(mergings, (merging) => merging.resolve(name, evenHidden));
@@ -144,8 +161,20 @@ function compareName(
     const { reason } = fault;
     return known.has(path) ? [] : { key: `${path}\0${reason}`, path, reason, isRunaway: isRunaway(fault) };
   });
-  const hasNoValue = onlyBroken || after.faults.length > 0 || mergings[1].hasGivenUp();
-  return { broken, ...(hasNoValue ? { rows: [], more: false } : diffName(name, before.value, after.value)) };
+  const fails = after.faults.length > 0 || mergings[1].hasGivenUp();
+  const trials = (fails ? [] : schemas[1]).map(
+    (schema): Trial => ({
+      schemas: [schemas[0].find(({ id }) => id === schema.id), schema],
+      values: [before.value, after.value],
+      hasMarkers: mergings.some((one) => one.find(name)?.layers.some(({ isSecret }) => isSecret)),
+    }),
+  );
+  const hasNoValue = onlyBroken || fails;
+  return {
+    broken,
+    trials,
+    ...(hasNoValue ? { rows: [], more: false } : diffName(name, before.value, after.value)),
+  };
 }
 
 function isSame(before: LayeredKey | undefined, after: LayeredKey | undefined): boolean {
@@ -157,8 +186,8 @@ function isSame(before: LayeredKey | undefined, after: LayeredKey | undefined): 
   );
 }
 
-function namesIn({ scopes }: Group): Set<string> {
-  return new Set(scopes.flat().flatMap((scope) => [...scope.keys()]));
+function namesIn({ scopes, schemas }: Group): Set<string> {
+  return new Set([...scopes.flat(), schemas[1]].flatMap((scope) => [...scope.keys()]));
 }
 
 export function both<T, U>([before, after]: Both<T>, map: (one: T, side: 0 | 1) => U): Both<U> {

@@ -1,7 +1,26 @@
-import type { Effects } from '@colonnade/contracts';
+import { type Effects, type Misfit, quantity } from '@colonnade/contracts';
 import { MINIONS_NAMED } from './tally.ts';
 
 const PATHS_NAMED = 10;
+const MISFITS_NAMED = 5;
+const SAMPLES = 3;
+
+/** One place that breaks a schema, with the number of its minions and some of them. */
+export function describeMisfit({ path, reason, scope, env, count, minions, new_minion }: Misfit): string {
+  const samples = [...minions.slice(0, SAMPLES), ...(count > SAMPLES ? ['…'] : [])].join(', ');
+  const who = [
+    ...(count > 0 ? [`${quantity(count, 'minion')} (${samples})`] : []),
+    ...(new_minion ? ['new minions'] : []),
+  ];
+  const where = env === undefined ? '' : ` in the environment ${env}`;
+  return `${path} ${reason}, by the schema in ${scope}, for ${who.join(' and ')}${where}`;
+}
+
+/** The first places that would break a schema, in one line. */
+export function describeMisfits(misfits: readonly Misfit[]): string {
+  const more = misfits.length > MISFITS_NAMED ? [`and ${misfits.length - MISFITS_NAMED} more`] : [];
+  return `the merged pillars would not fit: ${[...misfits.slice(0, MISFITS_NAMED).map(describeMisfit), ...more].join('; ')}`;
+}
 
 /** Names the first ten broken paths, and the first ten minions, in one line. */
 export function describeBroken(broken: Effects['broken']): string {

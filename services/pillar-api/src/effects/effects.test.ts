@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { collectionTarget, joinOutline, minionTarget, rootTarget, SECRET_MASK } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore, type PillarDraft } from '@colonnade/estate-store';
 import {
@@ -17,8 +17,11 @@ import { showPath } from '@colonnade/value/outline';
 import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
+import { runForced, runUnchecked } from '../estate/force.ts';
+import { draftSchema } from '../estate/schema-form.ts';
+import { createSchemas } from '../schemas/schemas.ts';
 import { createWriteCheck } from './check.ts';
-import { findAllBroken, findEffects } from './effects.ts';
+import { findAllBroken, findAllMisfits, findEffects } from './effects.ts';
 import { createReferenceCache } from './reference-cache.ts';
 import { diffName } from './rows.ts';
 
@@ -57,6 +60,20 @@ const place = (id: string, parentId: string | undefined, expect?: 'absent'): Mut
 };
 const ref = (to: string) => ({ '!ref': to });
 
+const REVIEWS: Mutation = { kind: 'reviews.switch', isOn: true };
+const demand = (scope: string, name: string, schema: unknown, required = false): Mutation => {
+  const at = { collectionId: scope === 'base' ? undefined : scope, name };
+  return {
+    kind: 'schema.put',
+    expect: 'absent',
+    record: draftSchema(at, { required, schema: fromPlain(schema) }),
+  };
+};
+
+// A slow machine must not pass the limit with a harmless schema.
+const schemas = createSchemas({ timeLimitMs: 20_000 });
+after(() => schemas[Symbol.asyncDispose]());
+
 async function openEstate(...pillars: Mutation[]) {
   await using stack = new AsyncDisposableStack();
   const dir = stack.use(await tempDir('effects'));
@@ -81,7 +98,16 @@ async function openEstate(...pillars: Mutation[]) {
     references,
     write,
     effects,
-    check: (...mutations: Mutation[]) => createWriteCheck(store, references)(mutations),
+    check: (...mutations: Mutation[]) => createWriteCheck(store, references, schemas)(mutations),
+    /** Each new fault as its path, the scope of its schema, and who has it. */
+    misfits: async (...mutations: Mutation[]) =>
+      ((await findEffects(store, references, mutations, { schemas })).misfits ?? []).map((row) =>
+        [
+          row.env === undefined ? row.path : `${row.path} in ${row.env}`,
+          row.scope,
+          [...row.minions.map((key) => key.slice(2)), ...(row.new_minion ? ['new'] : [])].join(),
+        ].join(' | '),
+      ),
     /** Each row as its path, old value, new value, and who gets it. */
     rows: async (...mutations: Mutation[]) =>
       (await effects(...mutations)).changes.map((row) => [
@@ -197,9 +223,9 @@ test('a write that no reference depends on reads no minion', async () => {
   const store = new Proxy(estate.store, {
     get: (real, name) => asked.push(String(name)) && Reflect.get(real, name),
   });
-  const check = createWriteCheck(store, createReferenceCache(store));
+  const check = createWriteCheck(store, createReferenceCache(store), schemas);
   await check([remove('base/db')]);
-  assert.deepEqual(asked, ['listOutlines']);
+  assert.deepEqual(asked, ['listOutlines', 'hasSchemas']);
   await estate.write(create('base', 'motd', ref('db')));
   await check([remove('base/ntp')]);
   assert.ok(!asked.includes('openView'));
@@ -288,4 +314,106 @@ test('the effects equal the difference of whole merges before and after the writ
       );
     }
   }
+});
+
+const PORT = { properties: { port: { type: 'integer' } } };
+
+test('a schema holds for the merged value, through overrides, references, environments and memberships', async () => {
+  await using estate = await openEstate(
+    REVIEWS,
+    create('base', 'net', { port: 80 }),
+    create('base', 'app', { port: ref('net:port') }),
+    create('db', 'app', { user: 'pg' }),
+    create('d', 'app', { port: 'http' }),
+    demand('eu', 'app', { ...PORT, additionalProperties: false }),
+    demand('idle', 'tls', true, true),
+  );
+  const { misfits } = estate;
+  assert.deepEqual(await misfits(create('a', 'app', { port: '80' })), ['app:port | collection eu | a']);
+  assert.deepEqual(await misfits(create('c', 'app', { port: '80' })), []);
+  assert.deepEqual(await misfits(update('base', 'net', { port: 'x' })), ['app:port | collection eu | a']);
+  assert.deepEqual(await misfits(create('dev', 'net', { port: 'x' })), [
+    'app:port in dev | collection eu | a',
+  ]);
+  assert.deepEqual(await misfits(join('d', ['web'])), ['app:port | collection eu | d']);
+  assert.deepEqual(await misfits(place('db', 'eu')), ['app:user | collection eu | c']);
+  assert.deepEqual(await misfits(join('c', ['db', 'idle'])), ['tls | collection idle | c']);
+  assert.deepEqual(await misfits(join('c', ['db', 'idle']), create('c', 'tls', 1)), []);
+  assert.deepEqual(await misfits(join('c', ['idle']), create('c', 'tls', 1, true)), [
+    'tls | collection idle | c',
+  ]);
+  assert.deepEqual(await misfits(demand('base', 'app', PORT)), ['app:port | base | d']);
+});
+
+test('only new faults refuse, also behind many old ones, and a new minion may lack keys', async () => {
+  const many = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`k${i}`, 'old']));
+  await using estate = await openEstate(
+    REVIEWS,
+    create('base', 'ports', { ...many, z: 1 }),
+    demand('base', 'ports', { additionalProperties: { type: 'integer' } }),
+    demand('base', 'absent', true, true),
+    ...Object.keys(MINIONS).map((id) => create(id, 'host', { name: id })),
+    create('base', 'host', {}),
+  );
+  const { misfits, store, references } = estate;
+  assert.deepEqual(await misfits(update('base', 'ports', { ...many, k0: 'other', z: 2 })), []);
+  assert.deepEqual(await misfits(update('base', 'ports', { ...many, z: 'x' })), [
+    'ports:z | base | a,b,c,d,new',
+  ]);
+  assert.deepEqual(await misfits(demand('base', 'host', { required: ['name'] }, true)), []);
+  assert.deepEqual(await misfits(demand('base', 'host', { required: ['name'] }), remove('a/host')), [
+    'host | base | a',
+  ]);
+  const options = { schemas, signal: new AbortController().signal };
+  const present = await findAllMisfits(store, references, ({ name }) => name === 'absent', options);
+  assert.deepEqual(
+    present.map(({ path, count }) => [path, count]),
+    [['absent', 4]],
+  );
+});
+
+test('secrets count as text without faults, and facts are those of a real minion', async () => {
+  const secret = { '!secret': null };
+  const whole = { ...draft('base', 'licence', { $enc: { ct_b64: 'AA' } }), isSecret: true };
+  const pin = { type: 'string', pattern: '^[0-9]{4}$' };
+  await using estate = await openEstate(REVIEWS);
+  const judge = (schema: unknown, value: unknown) =>
+    estate.misfits(demand('db', 'x', schema), create('db', 'x', value));
+  const keys = Array.from({ length: 12 }, () => secret);
+  assert.deepEqual(await judge({ items: pin, uniqueItems: true }, [...keys, 'no']), [
+    'x:12 | collection db | b,c',
+  ]);
+  assert.deepEqual(
+    await judge({ anyOf: [{ properties: { pin } }, { required: ['key'] }] }, { pin: secret }),
+    [],
+  );
+  assert.deepEqual(await judge({ required: ['pin', 'user'] }, { pin: secret }), ['x | collection db | b,c']);
+  const name = { '!text': ['$', '{colonnade:master}-$', '{colonnade:host}'].join('') };
+  assert.deepEqual(
+    await estate.misfits(demand('base', 'x', { pattern: '^m-[a-d]$' }), create('base', 'x', name)),
+    [],
+  );
+  assert.deepEqual(await judge({ const: 'other' }, name), ['x | collection db | b,c']);
+  assert.deepEqual(await judge({ properties: { 80: pin } }, { '!int 80': { '!int': '18446744073709551615' } }), [
+    "x:'80' | collection db | b,c",
+  ]);
+  const licence = demand('base', 'licence', { type: 'object', required: ['key'] }, true);
+  assert.deepEqual(await estate.misfits(licence, { kind: 'pillar.create', record: whole }), []);
+});
+
+test('a schema refuses a forced write, but no automatic one', async () => {
+  await using estate = await openEstate(REVIEWS, demand('web', 'app', PORT, true), create('a', 'app', {}));
+  const bad = update('a', 'app', { port: 'x' });
+  const message = /app:port must be integer, by the schema in collection web, for 1 minion \(m\/a\)/u;
+  await assert.rejects(estate.check(bad), { code: 'unprocessable', message });
+  await assert.rejects(
+    runForced(() => estate.check(bad)),
+    { message },
+  );
+  await runUnchecked(() => estate.check(bad));
+  await assert.rejects(estate.check(join('e', ['web'], 'absent')), {
+    message: /app is required, but missing/u,
+  });
+  await estate.check({ ...join('e', ['web'], 'absent'), maxOfMaster: 10 } as Mutation);
+  await estate.check({ kind: 'minion.ruled', master: 'm', id: 'd', expect: undefined, collections: ['web'] });
 });

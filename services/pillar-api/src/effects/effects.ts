@@ -1,11 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type Effects, minionEnv, parseEnv } from '@colonnade/contracts';
-import type { EstateStore, EstateView, Mutation } from '@colonnade/estate-store';
+import { ColonnadeError, type Effects, type Misfit, minionEnv, parseEnv } from '@colonnade/contracts';
+import type { EstateStore, EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store';
 import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
 import { keyOf } from '../minions/reach.ts';
 import { type Both, both, createComparer, type Outcome } from './compare.ts';
 import { addPillar, createGraph, follow, type Graph } from './graph.ts';
 import type { Scope } from './merging.ts';
+import { createJudge, type SchemaRunner } from './misfits.ts';
 import type { Minion } from './mutated.ts';
 import { inPieces, KEYS_AT_ONCE } from './pieces.ts';
 import {
@@ -15,6 +16,13 @@ import {
   readMinions,
   sharedScopesOf,
 } from './read-change.ts';
+import {
+  compareSchemas,
+  NO_SCHEMAS,
+  readSchemaChange,
+  readSchemas,
+  type SchemaChange,
+} from './read-schemas.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { createTally, MINIONS_NAMED } from './tally.ts';
 
@@ -23,6 +31,10 @@ type Store = Pick<EstateStore, 'openView'>;
 type Options = {
   /** Compares no values, and stops when more minions break than a message names. */
   firstBroken?: boolean;
+  /** Runs the schemas of pillars. Without it, they are not checked. */
+  schemas?: SchemaRunner;
+  /** Compares no values, and only the names that have a schema. */
+  onlyMisfits?: boolean;
   signal?: AbortSignal;
 };
 
@@ -35,7 +47,7 @@ const NO_SCOPE: Scope = new Map();
 /**
  * What some mutations would do to the pillar of every minion, in the estate as it is now. It never decrypts. A minion
  * that they create is compared with one that has no memberships.
- * @throws ColonnadeError `unavailable`, also after a minute
+ * @throws ColonnadeError `unavailable`, also after a minute; `unprocessable` for a schema that cannot be run
  */
 export async function findEffects(
   store: Store,
@@ -47,7 +59,8 @@ export async function findEffects(
   const change = await readChange(view, mutations);
   const added = createGraph();
   for (const pillar of change.pillars.added) addPillar(added, pillar);
-  return await compareAll(view, change, [await references(), added], options);
+  const held = options.schemas && (await readSchemaChange(view, mutations, change));
+  return await compareAll(view, change, [await references(), added], options, held);
 }
 
 /** All references that are broken now. @throws ColonnadeError as `findEffects` */
@@ -58,20 +71,37 @@ export async function findAllBroken(store: Store, references: ReferenceCache): P
   return await compareAll(view, change, [graph], { fromNothing: true });
 }
 
+/** All that breaks the wanted schemas now. @throws ColonnadeError as `findEffects` */
+export async function findAllMisfits(
+  store: Store,
+  references: ReferenceCache,
+  isWanted: (schema: SchemaDraft) => boolean,
+  options: Required<Pick<Options, 'schemas' | 'signal'>>,
+): Promise<Misfit[]> {
+  await using view = await store.openView();
+  const change = await readChange(view, []);
+  const held = compareSchemas([[], (await readSchemas(view)).filter(isWanted)], change);
+  const all = { ...options, fromNothing: true, onlyMisfits: true };
+  return (await compareAll(view, change, [await references()], all, held)).misfits ?? [];
+}
+
 /** @param options `fromNothing`: compares with an estate without pillars, so that every fault is new */
 async function compareAll(
   view: EstateView,
   change: EstateChange,
   graphs: readonly Graph[],
-  { firstBroken = false, fromNothing = false, signal }: Options & { fromNothing?: boolean },
+  options: Options & { fromNothing?: boolean },
+  held: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
+  const { firstBroken = false, fromNothing = false, onlyMisfits = false, signal } = options;
   const tally = createTally();
   const pause = createPause(signal);
-  const onlyBroken = firstBroken || fromNothing;
-  const affected = [...follow(graphs, 'referrers', change.names)];
-  const names = new Set(
-    affected.filter((name) => !onlyBroken || graphs.some(({ targets }) => targets.has(name))),
-  );
+  const judge = createJudge(options.schemas, tally, pause);
+  const onlyBroken = firstBroken || fromNothing || onlyMisfits;
+  const affected = [...follow(graphs, 'referrers', change.names), ...held.moved];
+  const mayBreak = (name: string) =>
+    held.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
+  const names = new Set(affected.filter((name) => !onlyBroken || mayBreak(name)));
   if (names.size === 0) return tally.result();
 
   const readBoth = createScopeReader(view, follow(graphs, 'targets', names), change.pillars);
@@ -82,11 +112,12 @@ async function compareAll(
   const shared = sharedScopesOf(change.fleets);
   const scopes = await read([...shared]);
   const { removed, added } = change.pillars;
-  const changed = new Set([...removed, ...added].map(({ pillarenv }) => pillarenv));
+  const changed = new Set([...removed, ...added].map(({ pillarenv }) => pillarenv).concat(held.changed));
   const sides = both(change.fleets, ({ collections, envs }, i) => ({
     tree: createCollectionTree([...collections.values()]),
     envs,
     scopes: scopes[i],
+    schemas: held.sides[i],
   }));
   const comparer = createComparer({
     sides,
@@ -104,7 +135,9 @@ async function compareAll(
     await pause();
   }
   tally.add('nobody', runaways);
-  tally.add('new', comparer.compare(comparer.groupsOf([[], []])));
+  const ofNew = comparer.compare(comparer.groupsOf([[], []]));
+  tally.add('new', ofNew);
+  await judge.judgeNew(ofNew);
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
   const isWide = fromNothing || change.movesScopes || !changed.isDisjointFrom(shared);
@@ -119,11 +152,14 @@ async function compareAll(
     for (const { minion, scope, groups } of reached) {
       const hasOwn = own.some((side) => side.has(scope));
       const layers = hasOwn ? both(own, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
-      tally.add({ minion: keyOf(minion) }, comparer.compare(groups, layers));
+      const outcomes = comparer.compare(groups, layers);
+      tally.add({ minion: keyOf(minion) }, outcomes);
+      judge.add(minion, outcomes);
       if (firstBroken && tally.affected() > MINIONS_NAMED) return tally.result();
       await pause();
     }
     if (firstBroken && hasRunaway) break;
+    await judge.flush();
     await pause();
   }
   return tally.result();

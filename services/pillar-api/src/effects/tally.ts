@@ -1,4 +1,4 @@
-import { type Effects, LIMITS } from '@colonnade/contracts';
+import { type Effects, LIMITS, type Misfit } from '@colonnade/contracts';
 import type { Outcome } from './compare.ts';
 
 export const MINIONS_NAMED = 10;
@@ -7,10 +7,13 @@ export const MINIONS_NAMED = 10;
 type Who = { minion: string } | 'new' | 'nobody';
 type Counted = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
 
+export type Tally = ReturnType<typeof createTally>;
+
 /** Counts the minions of each distinct row. It keeps as many rows as a diff has. */
 export function createTally() {
   const changes = new Map<string, Effects['changes'][number]>();
   const broken = new Map<string, Effects['broken'][number]>();
+  const misfits = new Map<string, Misfit>();
   let bytes = 0;
   let affected = 0;
   let more = false;
@@ -51,12 +54,16 @@ export function createTally() {
       }
       if (isAffected && typeof who === 'object') affected += 1;
     },
+    addMisfit(who: Who, key: string, found: Omit<Misfit, keyof Counted>, env: string | undefined): void {
+      count(misfits, key, found, 0, env, who);
+    },
     affected: () => affected,
     /** The rows with the most minions come first. */
     result(): Effects {
       const sorted = <T extends Counted>(rows: Map<string, T>) =>
         [...rows.values()].sort((a, b) => b.count - a.count);
-      return { affected, changes: sorted(changes), broken: sorted(broken), more };
+      const unfit = misfits.size === 0 ? {} : { misfits: sorted(misfits) };
+      return { affected, changes: sorted(changes), broken: sorted(broken), ...unfit, more };
     },
   };
 }

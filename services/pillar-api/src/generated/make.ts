@@ -15,7 +15,7 @@ import { entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/va
 import { mapMarkers, recipeOf, sealedIn, stateOf, withState } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
-import { runForced } from '../estate/force.ts';
+import { runUnchecked } from '../estate/force.ts';
 import { PROBLEMS } from '../http/problem.ts';
 import type { Kms, PlacedChange } from '../kms/kms.ts';
 import { changeState, fillMade, recipeAt, retireValue } from '../secrets/outlines/made.ts';
@@ -82,7 +82,7 @@ export async function makeValues(parts: MakeParts, slots: readonly Slot[], asked
       const mutations = some.map(({ mutation }) => mutation);
       const events = some.map(({ event }) => event);
       // A new value has the shape of the old one, so it breaks no reference.
-      await runForced(() => parts.estate.write({ by: asked.by, mutations, events }));
+      await runUnchecked(() => parts.estate.write({ by: asked.by, mutations, events }));
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
       if (some.length === 1) fail(some[0]?.slots ?? [], thrown);

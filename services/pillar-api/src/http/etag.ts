@@ -48,6 +48,33 @@ export function checkIfMatch(conditions: Conditions, etag: string): void {
   });
 }
 
+/**
+ * The conditions of a PUT that creates a record or changes it, so that nobody overwrites what they have not read.
+ * @param etag undefined: the record does not exist
+ * @throws ColonnadeError `precondition_required` or `precondition_failed`
+ */
+export function checkPut(
+  what: string,
+  conditions: Conditions,
+  etag: string | undefined,
+  verb = 'create',
+): void {
+  if (etag !== undefined && conditions.ifNoneMatch !== undefined) {
+    throw new ColonnadeError('precondition_failed', `the ${what} exists`, { field: 'If-None-Match' });
+  }
+  if (etag !== undefined) {
+    checkIfMatch(conditions, etag);
+    return;
+  }
+  if (conditions.ifMatch !== undefined) {
+    throw new ColonnadeError('precondition_failed', `the ${what} does not exist`, { field: 'If-Match' });
+  }
+  if (conditions.ifNoneMatch === undefined) {
+    const how = `the ${what} does not exist: send If-None-Match: * to ${verb} it`;
+    throw new ColonnadeError('precondition_required', how, { field: 'If-None-Match' });
+  }
+}
+
 /** Turns `already_exists` into the failed precondition that a client with If-None-Match: * expects. */
 export function asFailedCreate(thrown: unknown, conditions: Conditions): unknown {
   if (conditions.ifNoneMatch === undefined || !(thrown instanceof ColonnadeError)) return thrown;

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { BULK_MEDIA_TYPES, ColonnadeError, restartCall } from '@colonnade/contracts';
+import { BULK_MEDIA_TYPES, ColonnadeError, type Effects, restartCall } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
 import { requirePermission } from '../auth/rights.ts';
 import { exportEstate } from '../bulk/export.ts';
@@ -39,7 +39,22 @@ export function bulkRoutes({
       }
       if (query.effects === 'true' && query.dry_run !== 'true')
         throw new ColonnadeError('unprocessable', 'effects: needs dry_run=true', { field: 'effects' });
-      const changes: ImportChange[] | undefined = query.effects === 'true' ? [] : undefined;
+      const showsEffects = query.effects === 'true';
+      // Only an estate with reviews has schemas, or takes them.
+      const changes: ImportChange[] | undefined =
+        showsEffects || (await estate.store.hasReviews()) ? [] : undefined;
+      let effects: Effects | undefined;
+      const findMisfits = async () => {
+        if (changes === undefined) return undefined;
+        const options = { schemas, onlyMisfits: !showsEffects, signal: body.left };
+        if (
+          showsEffects ||
+          changes.some(({ kind }) => kind === 'schema.put') ||
+          (await estate.store.hasSchemas())
+        )
+          effects = await findEffects(estate.store, references, changes, options);
+        return effects?.misfits;
+      };
       if (running >= IMPORTS_AT_ONCE)
         throw new ColonnadeError('overloaded', 'another import is under way; try again when it has ended');
       running += 1;
@@ -62,6 +77,7 @@ export function bulkRoutes({
             confirm: query.confirm,
             signal: body.left,
             onChange: changes && ((change) => changes.push(change)),
+            findMisfits,
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
           },
@@ -70,9 +86,7 @@ export function bulkRoutes({
           generator.ask();
           await settleAll(estate, principal.sub);
         }
-        if (changes === undefined || !report.acceptable) return { body: report };
-        const effects = await findEffects(estate.store, references, changes, { signal: body.left });
-        return { body: { ...report, effects } };
+        return { body: showsEffects && effects !== undefined ? { ...report, effects } : report };
       } finally {
         running -= 1;
       }

@@ -16,6 +16,7 @@ import { implementStreamed } from '../http/streamed-route.ts';
 import { settleAll } from '../minions/membership/settle.ts';
 import { applyFiles } from '../review/apply.ts';
 import { type PlanParts, planFiles } from '../review/plan.ts';
+import { addPresentMisfits } from '../review/present-misfits.ts';
 import { pullFiles } from '../review/pull.ts';
 import { openFiles } from '../review/read-files.ts';
 import { asApplier, asPlanner, requireReading } from '../review/rights.ts';
@@ -63,11 +64,14 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
         stream: Readable.from(lines, { objectMode: false }),
       };
     }),
-    implementStreamed('POST /estate-files/plan', async ({ principal, body, call }) => {
+    implementStreamed('POST /estate-files/plan', async ({ principal, query, body, call }) => {
       const { readRest, ask } = await receive(body, principal, asPlanner);
-      const { report } = await inTurn(async () =>
-        planFiles(planParts(call), { ...ask, records: await readRest() }),
-      );
+      const report = await inTurn(async () => {
+        const plan = await planFiles(planParts(call), { ...ask, records: await readRest() });
+        return query.check === 'true'
+          ? await addPresentMisfits(planParts(call), plan, ask.signal)
+          : plan.report;
+      });
       annotate({ [AUDIT_DIGEST]: report.digest });
       return { body: report };
     }),

@@ -23,6 +23,7 @@ import { relocateRoutes } from './relocate.ts';
 import { repositoryRoutes } from './repositories.ts';
 import { revocationRoutes } from './revocations.ts';
 import { rotateRoutes } from './rotate.ts';
+import { schemaRoutes } from './schemas.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
 import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
@@ -60,6 +61,7 @@ export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...repositoryRoutes(parts),
   ...revocationRoutes(parts),
   ...rotateRoutes(parts),
+  ...schemaRoutes(parts),
   ...scopeRestoreRoutes(parts),
   ...searchRoutes(parts),
   ...selfRoutes(parts),

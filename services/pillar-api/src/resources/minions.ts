@@ -7,7 +7,7 @@ import { minionEvent } from '../estate/estate-events.ts';
 import { withReasons } from '../estate/reasons.ts';
 import { removeGenerated } from '../generated/remove.ts';
 import { viewMemberships } from '../history/memberships.ts';
-import { type Conditions, checkIfMatch } from '../http/etag.ts';
+import { checkPut } from '../http/etag.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -29,7 +29,12 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
         await requireOn(principal, permission, { tgtType: 'minion', tgtId: id });
         const named = before === undefined ? [] : namedCollections(before);
         await requireMemberships(principal, named, body.collections);
-        checkPut(conditions, before, await estate.incarnation());
+        checkPut(
+          'minion',
+          conditions,
+          before && viewMinion(before, await estate.incarnation()).etag,
+          'register',
+        );
         const registeredBy = before?.registeredBy ?? principal.sub;
         const record = { master, id, collections: body.collections, registeredBy };
         const facts = await lifecycle.factsOf(master, id);
@@ -105,27 +110,6 @@ export async function settledView(
   await settleMinion(estate, master, id, by);
   const settled = (await estate.store.getMinion(master, id)) ?? { ...written, tick };
   return viewMinion(settled, incarnation);
-}
-
-/**
- * If-Match changes an existing minion, and If-None-Match: * creates a new one. So a client never overwrites what it has
- * not read.
- */
-function checkPut(conditions: Conditions, before: MinionRecord | undefined, incarnation: string): void {
-  if (before !== undefined && conditions.ifNoneMatch !== undefined) {
-    throw new ColonnadeError('precondition_failed', 'the minion exists', { field: 'If-None-Match' });
-  }
-  if (before !== undefined) {
-    checkIfMatch(conditions, viewMinion(before, incarnation).etag);
-    return;
-  }
-  if (conditions.ifMatch !== undefined) {
-    throw new ColonnadeError('precondition_failed', 'the minion does not exist', { field: 'If-Match' });
-  }
-  if (conditions.ifNoneMatch === undefined) {
-    const how = 'the minion does not exist: send If-None-Match: * to register it';
-    throw new ColonnadeError('precondition_required', how, { field: 'If-None-Match' });
-  }
 }
 
 /**

@@ -26,6 +26,7 @@ const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = 
   deletions: 'unprocessable',
   generated: 'unprocessable',
   broken: 'unprocessable',
+  schema: 'unprocessable',
 };
 
 /**

@@ -1,4 +1,4 @@
-import { type FileScope, nameScope } from '@colonnade/contracts';
+import { type FileScope, nameScope, type SchemaPlace, schemaIdOf } from '@colonnade/contracts';
 import {
   type ChangeKey,
   type EstateStore,
@@ -9,9 +9,10 @@ import {
   type RepositoryRecord,
   type State,
 } from '@colonnade/estate-store';
-import { valuesIdentical } from '@colonnade/value';
+import { canonicalText, valuesIdentical } from '@colonnade/value';
 import { showPath } from '@colonnade/value/outline';
 import { readChanges } from '../effects/reference-cache.ts';
+import { schemaForm } from '../estate/schema-form.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { keyOf } from '../minions/reach.ts';
 import { pillarForm } from './file-form.ts';
@@ -24,8 +25,12 @@ type Store = Pick<
   'snapshot' | 'readScopePage' | 'getVersion' | 'listVersions' | 'readStates' | 'readReasons'
 >;
 
-/** A pillar, or without a name the collection or the minion itself. */
-export type Subject = { scope: FileScope; pillar?: { name: string; pillarenv: string } };
+/** A pillar, a schema, or without either the collection or the minion itself. */
+export type Subject = {
+  scope: FileScope;
+  pillar?: { name: string; pillarenv: string };
+  schema?: SchemaPlace;
+};
 
 /** The files know all ticks up to a clock, and the tick of their own last apply. Others may lie in between. */
 export type Baseline = { upTo: number; applied: number | undefined };
@@ -56,6 +61,7 @@ export async function* findDrift<S extends Subject>(
   const keys = changed === 'all' ? undefined : new Set<string>(changed);
   const suspects = subjects.filter((subject) => {
     const tick = presentOf(estate, subject)?.tick;
+    if (tick === undefined && subject.schema !== undefined) return true;
     return tick === undefined ? (keys?.has(changeKeyOf(subject)) ?? true) : !knows(baseline, tick);
   });
   for (const [pillarenv, some] of Map.groupBy(suspects, ({ pillar }) => pillar?.pillarenv)) {
@@ -63,14 +69,15 @@ export async function* findDrift<S extends Subject>(
     const past = pillarenv === undefined ? undefined : await readPast(store, baseline, pillarenv, names);
     for (const subject of some) {
       const culprit = await (past === undefined
-        ? judgeRecord(store, baseline, subject.scope)
+        ? judgeRecord(store, baseline, subject)
         : judgePillar(store, past, subject, presentOf(estate, subject) as PillarRecord | undefined));
       if (culprit !== undefined) yield { subject, detail: await describe(store, subject, culprit) };
     }
   }
 }
 
-function presentOf(estate: OwnedEstate, { scope, pillar }: Subject): { tick: number } | undefined {
+function presentOf(estate: OwnedEstate, { scope, pillar, schema }: Subject): { tick: number } | undefined {
+  if (schema !== undefined) return estate.schemas.get(schemaIdOf(schema));
   if (pillar !== undefined) return estate.pillars.get(placeOf(scope, pillar.name))?.pillar;
   return scope.kind === 'minion' ? estate.minions.get(keyOf(scope)) : estate.collections.get(scope.id);
 }
@@ -153,7 +160,15 @@ function hasSameForm(known: PillarVersion, other: PillarRecord): boolean {
   return left.hidden === right.hidden && valuesIdentical(left.form, right.form);
 }
 
-function judgeRecord(store: Store, baseline: Baseline, scope: FileScope): Promise<Culprit | undefined> {
+function judgeRecord(
+  store: Store,
+  baseline: Baseline,
+  { scope, schema }: Subject,
+): Promise<Culprit | undefined> {
+  if (schema !== undefined)
+    return judgeStates(store.readStates('schemas', schemaIdOf(schema)), baseline, (one) =>
+      one === undefined ? '' : canonicalText(schemaForm(one)),
+    );
   if (scope.kind === 'minion')
     return judgeStates(store.readStates('minions', keyOf(scope)), baseline, (minion) =>
       minion === undefined ? '' : namedCollections(minion).join(),
@@ -164,7 +179,7 @@ function judgeRecord(store: Store, baseline: Baseline, scope: FileScope): Promis
 }
 
 /** @param formOf gets undefined for a record that does not exist */
-async function judgeStates<R extends Remembered['minions' | 'collections']>(
+async function judgeStates<R extends Remembered['minions' | 'collections' | 'schemas']>(
   reading: Promise<readonly State<R>[]>,
   baseline: Baseline,
   formOf: (record: R | undefined) => string,
@@ -182,6 +197,8 @@ async function judgeStates<R extends Remembered['minions' | 'collections']>(
   const { by, atMs, tick, isDeleted = true } = (record === undefined ? last : states[next - 1])?.end ?? {};
   if (record === undefined) return { verb: 'deleted', by, atMs, tick };
   if (!isDeleted) return { verb: 'changed', by, atMs, tick };
+  if ('document' in record)
+    return { verb: 'created', by: record.updatedBy, atMs: record.updatedAtMs, tick: record.tick };
   return {
     verb: 'created',
     by: 'registeredBy' in record ? record.registeredBy : undefined,
@@ -189,9 +206,9 @@ async function judgeStates<R extends Remembered['minions' | 'collections']>(
   };
 }
 
-async function describe(store: Store, { scope, pillar }: Subject, { verb, by, atMs, tick }: Culprit) {
-  const what =
-    pillar === undefined ? nameScope(scope) : `${showPath([], pillar.name)} in ${nameScope(scope)}`;
+async function describe(store: Store, { scope, pillar, schema }: Subject, { verb, by, atMs, tick }: Culprit) {
+  const name = schema ? `the schema of ${showPath([], schema.name)}` : pillar && showPath([], pillar.name);
+  const what = name === undefined ? nameScope(scope) : `${name} in ${nameScope(scope)}`;
   if (tick === undefined) return `${what} was ${verb}`;
   const reason = (await store.readReasons([tick])).get(tick);
   return [

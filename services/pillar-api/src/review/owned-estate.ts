@@ -18,8 +18,10 @@ import type {
   MasterRecord,
   MinionRecord,
   PillarRecord,
+  SchemaRecord,
 } from '@colonnade/estate-store';
 import { inPieces } from '../effects/pieces.ts';
+import { scopeOfSchema } from '../effects/read-schemas.ts';
 import { keyOf } from '../minions/reach.ts';
 import { createOwnership, namedIn, ownsAll } from './ownership.ts';
 
@@ -33,6 +35,8 @@ export type OwnedEstate = {
   masters: ReadonlyMap<string, MasterRecord>;
   /** By `master/id`. */
   minions: ReadonlyMap<string, MinionRecord>;
+  /** By their ids. */
+  schemas: ReadonlyMap<string, SchemaRecord>;
   /** By `placeOf`. Minions' own generated values are left out. */
   pillars: ReadonlyMap<string, { scope: FileScope; pillar: PillarRecord }>;
 };
@@ -56,7 +60,9 @@ export async function readOwnedEstate(
   if (ownsAll(owns) || namedIn(owns, 'master').length > 0)
     for await (const page of view.pages('minions'))
       for (const minion of page) if (isOwned(scopeOfMinion(minion))) minions.set(keyOf(minion), minion);
-  const estate = { clock: view.clock, owns, isOwned, collections, masters, minions };
+  const all = await Array.fromAsync(view.pages('schemas'));
+  const schemas = byId(all.map((page) => page.filter((schema) => isOwned(scopeOfSchema(schema)))));
+  const estate = { clock: view.clock, owns, isOwned, collections, masters, minions, schemas };
   return { ...estate, pillars: await readPillars(view, estate) };
 }
 

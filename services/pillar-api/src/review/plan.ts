@@ -2,7 +2,7 @@ import { type Call, type FilesHead, nameScope, type Plan } from '@colonnade/cont
 import type { EstateStore, ImportChange, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { createLookup, type Planned, type Planning, type Step } from '../bulk/planned.ts';
-import { describeBroken } from '../effects/describe.ts';
+import { describeBroken, describeMisfit } from '../effects/describe.ts';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -12,6 +12,7 @@ import { requireAuthorities } from '../secrets/outlines/write.ts';
 import { compareCollections, deleteCollections } from './compare-collections.ts';
 import { compareMinions, hasOtherRules, planRuled } from './compare-minions.ts';
 import { comparePillars } from './compare-pillars.ts';
+import { compareSchemas } from './compare-schemas.ts';
 import { attempt, type Comparison, type Problem } from './comparison.ts';
 import { baselineOf, findDrift } from './drift.ts';
 import type { FileOf } from './file-form.ts';
@@ -69,13 +70,15 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
 
   const changes = steps.map(({ planned }) => planned.change as ImportChange);
   const effects = isValid
-    ? await findEffects(store, parts.references, changes, { signal: ask.signal })
+    ? await findEffects(store, parts.references, changes, { schemas: parts.schemas, signal: ask.signal })
     : undefined;
   if (effects !== undefined && effects.broken.length > 0)
     problems.push({
       code: 'broken',
       detail: `this would break references: ${describeBroken(effects.broken)}`,
     });
+  for (const misfit of effects?.misfits ?? [])
+    problems.push({ code: 'schema', detail: describeMisfit(misfit) });
   return { report: reportPlan(comparison, effects), estate, steps, changesRules };
 }
 
@@ -89,6 +92,7 @@ async function compareAll(
   const tree = await compareCollections(comparison, ofKind('collection'), repository?.owner ?? principal.sub);
   await compareMinions(comparison, ofKind('minion'), tree);
   await comparePillars(comparison, ofKind('pillar'), tree);
+  await compareSchemas(comparison, ofKind('schema'), tree);
   await deleteCollections(comparison, store, tree);
   const ruled = await planRuled(comparison, store, tree);
   const steps = [
@@ -110,6 +114,7 @@ function planningOf(
   const lookup = createLookup({
     ...store,
     getCollection: async (id) => estate.collections.get(id),
+    getSchema: async (id) => estate.schemas.get(id),
     getMaster: async (id) => estate.masters.get(id),
     getMinion: async (master, id) => estate.minions.get(keyOf({ master, id })),
   });
@@ -146,7 +151,7 @@ function findTwins(records: readonly Lined[]): Problem[] {
   return records.flatMap(({ line, record }): Problem[] => {
     const key = identityOf(record);
     if (seen.has(key))
-      return [{ code: 'invalid', line, detail: `${key.replace('\n', ': ')} is there twice` }];
+      return [{ code: 'invalid', line, detail: `${key.replace(/\n+/u, ': ')} is there twice` }];
     seen.add(key);
     return [];
   });
@@ -154,6 +159,7 @@ function findTwins(records: readonly Lined[]): Problem[] {
 
 function identityOf(record: Lined['record']): string {
   if (record.kind === 'pillar') return placeOf(record.scope, record.name);
+  if (record.kind === 'schema') return placeOf(record.scope, `\nthe schema of ${record.name}`);
   return nameScope(record.kind === 'minion' ? scopeOfMinion(record) : record);
 }
 

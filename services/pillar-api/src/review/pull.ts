@@ -1,6 +1,8 @@
 import { encodeOrdered, type FileRecord, LIMITS, zFileRecord } from '@colonnade/contracts';
 import { namedCollections, type RepositoryRecord } from '@colonnade/estate-store';
+import { scopeOfSchema } from '../effects/read-schemas.ts';
 import type { Estate } from '../estate/estate.ts';
+import { demandsOf } from '../estate/schema-form.ts';
 import { baselineOf, findDrift } from './drift.ts';
 import { collectionFile, pillarForm } from './file-form.ts';
 import { type OwnedEstate, readOwnedEstate, scopeOfMinion, tooManyRecords } from './owned-estate.ts';
@@ -24,7 +26,7 @@ export async function pullFiles(
   return [head, ...records].map((record) => `${encodeOrdered(zFileRecord, record)}\n`);
 }
 
-function recordsOf({ collections, minions, pillars, isOwned }: OwnedEstate): FileRecord[] {
+function recordsOf({ collections, minions, pillars, schemas, isOwned }: OwnedEstate): FileRecord[] {
   return [
     ...[...collections.values()].filter(({ id }) => isOwned({ kind: 'collection', id })).map(collectionFile),
     ...[...minions.values()]
@@ -40,6 +42,9 @@ function recordsOf({ collections, minions, pillars, isOwned }: OwnedEstate): Fil
       .filter(({ collections: named }) => named.length > 0),
     ...[...pillars.values()].map(
       ({ scope, pillar }) => ({ kind: 'pillar', scope, name: pillar.name, ...pillarForm(pillar) }) as const,
+    ),
+    ...[...schemas.values()].map(
+      (one) => ({ kind: 'schema', scope: scopeOfSchema(one), name: one.name, ...demandsOf(one) }) as const,
     ),
   ];
 }
@@ -60,6 +65,7 @@ async function needsNewClock(
     ...[...estate.minions.values()].map(scopeOfMinion),
   ];
   const records = scopes.filter(estate.isOwned).map((scope) => ({ scope }));
-  const drift = findDrift(store, estate, baseline, [...estate.pillars.values(), ...records]);
+  const schemas = [...estate.schemas.values()].map((schema) => ({ scope: scopeOfSchema(schema), schema }));
+  const drift = findDrift(store, estate, baseline, [...estate.pillars.values(), ...records, ...schemas]);
   return (await drift.next()).done !== true;
 }

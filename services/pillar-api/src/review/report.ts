@@ -36,7 +36,7 @@ function opOf({ before, after }: { before?: Value | undefined; after?: Value | u
   return before === undefined ? 'create' : after === undefined ? 'delete' : 'update';
 }
 
-function rowsOf({ scope, pillar, planned, before, after, hidden }: Difference): Row[] {
+function rowsOf({ scope, pillar, schema, planned, before, after, hidden }: Difference): Row[] {
   const kind = planned.kind as Row['kind'];
   const row = (path: string, sides: Pick<Row, 'before' | 'after'>): Row => {
     const [had, has] = [holdsSecret(sides.before), holdsSecret(sides.after)];
@@ -54,6 +54,7 @@ function rowsOf({ scope, pillar, planned, before, after, hidden }: Difference): 
   };
   const pathOf = (pointer: string) => {
     const steps = stepsOf(pointer, before);
+    if (schema !== undefined) return `schemas:${writeReference(schema.name, steps)}`;
     return pillar === undefined ? writePath(steps) : writeReference(pillar.name, steps);
   };
   if (kind === 'minion') return [row('collections', { before, after })];

@@ -91,7 +91,7 @@ function checkKeywords(
   anchors: Map<string, string>,
 ): void {
   const refused = REFUSED.find((keyword) => Object.hasOwn(schema, keyword));
-  if (refused !== undefined) throw refuse(pointer(location, refused), 'is not supported in a template');
+  if (refused !== undefined) throw refuse(pointer(location, refused), 'is not supported');
   for (const keyword of location === '' ? [] : ['$id', '$schema']) {
     if (Object.hasOwn(schema, keyword))
       throw refuse(pointer(location, keyword), 'is allowed only at the top level of the schema');

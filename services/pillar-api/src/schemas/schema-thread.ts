@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
+import type { Cases } from './new-faults.ts';
 import { createPatternNote, type PatternNote, readPatternNote } from './pattern-watch.ts';
 import type { Fault } from './validator.ts';
 import type { LeftOut } from './with-defaults.ts';
@@ -8,9 +9,11 @@ import type { LeftOut } from './with-defaults.ts';
 export type SchemaJob =
   | { kind: 'check'; schema: string }
   | { kind: 'faults'; schema: string; instance: string }
+  | ({ kind: 'cases' } & Cases)
   | { kind: 'put'; schema: string; saved: [string, string][] };
 export type SchemaAnswer =
   | { faults: readonly Fault[] }
+  | { cases: readonly (readonly Fault[])[] }
   | { schema: string; applied: string[]; leftOut: LeftOut[] };
 export type SchemaReply =
   | { ok: true; answer: SchemaAnswer }
@@ -67,7 +70,7 @@ function askOnce(worker: Worker, job: SchemaJob, limitMs: number, note: PatternN
     const { code, message, field } = reply;
     done.reject(new SchemaRefusal(code, message, field === undefined ? {} : { field }));
   };
-  const onEnd = () => fail('it needs more memory than is allowed for a template');
+  const onEnd = () => fail('it needs more memory than is allowed');
   const onLate = () => {
     const pattern = readPatternNote(note);
     const what = pattern === undefined ? 'it' : `the pattern ${JSON.stringify(pattern)}`;

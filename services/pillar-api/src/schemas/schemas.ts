@@ -3,6 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { orderedText, parseValue, type Value } from '@colonnade/value';
 import { createFairQueue } from './fair-queue.ts';
 import type { Defaults } from './fitting.ts';
+import type { Cases } from './new-faults.ts';
 import {
   type SchemaAnswer,
   type SchemaJob,
@@ -24,6 +25,8 @@ export type Schemas = AsyncDisposable & {
   check(caller: string, schema: Value): Promise<void>;
   /** What is wrong with an instance; empty when it fits. @throws ColonnadeError as check */
   faultsOf(caller: string, schema: Value, instance: Value): Promise<readonly Fault[]>;
+  /** For each case, see `findNewFaults`. Without cases, it only checks the schema. @throws ColonnadeError as check */
+  newFaultsOf(caller: string, cases: Cases): Promise<readonly (readonly Fault[])[]>;
   /** See `putDefaults`. @throws ColonnadeError as check */
   putDefaults(
     caller: string,
@@ -110,6 +113,10 @@ function questions(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer
       const job = { schema: orderedText(schema), instance: orderedText(instance) };
       const answer = await run(caller, { kind: 'faults', ...job });
       return 'faults' in answer ? answer.faults : [];
+    },
+    async newFaultsOf(caller: string, cases: Cases) {
+      const answer = await run(caller, { kind: 'cases', ...cases });
+      return 'cases' in answer ? answer.cases : [];
     },
     async putDefaults(caller: string, schema: Value, saved: Defaults) {
       const texts = [...saved].map(([name, value]): [string, string] => [name, orderedText(value)]);

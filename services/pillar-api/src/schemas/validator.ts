@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { canonicalText, type Value } from '@colonnade/value';
-import { Ajv, type Options } from 'ajv';
+import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { type Dialect, fragmentOf, isObject } from './keywords.ts';
 import { type PatternNote, watchPatterns } from './pattern-watch.ts';
@@ -13,6 +13,8 @@ export type Validator = {
   fits(location: string, value: Value): boolean;
   /** What is wrong with an instance, at most a few faults; they name places and keywords and never repeat a value. */
   faultsOf(instance: Value): readonly Fault[];
+  /** All that is wrong with parsed JSON, as the library says it. */
+  errorsOf(data: unknown): readonly ErrorObject[];
 };
 
 export type Fault = { path: string; message: string };
@@ -63,17 +65,24 @@ export function openSchema(schema: Value, note?: PatternNote): Validator {
     const why = thrown instanceof Error ? thrown.message.slice(0, 200) : 'it cannot be compiled';
     throw new ColonnadeError('unprocessable', `schema: ${why}`, { field: 'schema' });
   }
+  let validate: ValidateFunction | undefined;
+  const errorsOf = (data: unknown) => {
+    validate ??= newAjv(index.dialect, { ...patterns, allErrors: true })
+      .addSchema(document, DOCUMENT)
+      .compile<unknown>({ $ref: `${DOCUMENT}#` });
+    return validate(data) ? [] : (validate.errors ?? []);
+  };
   return {
     index,
+    errorsOf,
     fits: (location, value) => compile(location)(toInstance(value)),
     faultsOf(instance) {
-      const whole = newAjv(index.dialect, { ...patterns, allErrors: true });
-      const validate = whole.addSchema(document, DOCUMENT).compile<unknown>({ $ref: `${DOCUMENT}#` });
-      if (validate(toInstance(instance))) return [];
-      return (validate.errors ?? []).slice(0, MAX_FAULTS).map(({ instancePath, message, keyword }) => ({
-        path: instancePath,
-        message: message ?? `breaks ${keyword}`,
-      }));
+      return errorsOf(toInstance(instance))
+        .slice(0, MAX_FAULTS)
+        .map(({ instancePath, message, keyword }) => ({
+          path: instancePath,
+          message: message ?? `breaks ${keyword}`,
+        }));
     },
   };
 }

@@ -1,10 +1,11 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { toColonnadeError } from '@colonnade/contracts/basics';
 import { orderedText, parseValue, type Value } from '@colonnade/value';
+import { type Cases, findNewFaults } from './new-faults.ts';
 import type { PatternNote } from './pattern-watch.ts';
 import type { SchemaAnswer, SchemaJob, SchemaReply } from './schema-thread.ts';
 import { refuseUnreliable } from './unreliable.ts';
-import { openSchema } from './validator.ts';
+import { openSchema, type Validator } from './validator.ts';
 import { putDefaults } from './with-defaults.ts';
 
 /** The thread in which schemas and patterns of users are run; `schema-thread.ts` ends it when one takes too long. */
@@ -23,6 +24,7 @@ function reply(job: SchemaJob): SchemaReply {
 }
 
 function run(job: SchemaJob): SchemaAnswer {
+  if (job.kind === 'cases') return runCases(job);
   const validator = openSchema(read(job.schema), workerData as PatternNote);
   if (job.kind === 'check') {
     refuseUnreliable(validator.index);
@@ -32,6 +34,25 @@ function run(job: SchemaJob): SchemaAnswer {
   const saved = new Map(job.saved.map(([name, text]) => [name, read(text)]));
   const { schema, ...rest } = putDefaults(validator, saved);
   return { ...rest, schema: orderedText(schema) };
+}
+
+function runCases({ schema, former, cases }: Cases): SchemaAnswer {
+  const now = openKept(schema);
+  return { cases: cases.map((one) => findNewFaults(now, () => openKept(former), one)) };
+}
+
+/** The same few schemas come again for each page of minions. */
+const kept = new Map<string, Validator>();
+const MOST_KEPT = 16;
+
+function openKept(text: string): Validator {
+  const known = kept.get(text);
+  if (known !== undefined) return known;
+  const validator = openSchema(read(text), workerData as PatternNote);
+  refuseUnreliable(validator.index);
+  if (kept.size === MOST_KEPT) kept.clear();
+  kept.set(text, validator);
+  return validator;
 }
 
 /** A stored schema need not meet today's limits. One with copies in it may be deeper than what was sent. */

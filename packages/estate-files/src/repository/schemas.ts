@@ -1,0 +1,61 @@
+import {
+  ColonnadeError,
+  decodeTree,
+  type FileRecord,
+  type FileScope,
+  type SchemaDemands,
+  zPillarName,
+  zSchemaDemands,
+} from '@colonnade/contracts';
+import { entriesOf, objectOf, type Value, type ValueObject, valuesEqual } from '@colonnade/value';
+import { outlineOf, plainOf, readKey, showPath } from '@colonnade/value/outline';
+import { hasKeys } from '../read-sls.ts';
+
+// The field `schemas` in the main file of `base` or of a collection.
+
+const DEFAULTS: Readonly<Record<string, Value>> = { required: false, schema: true };
+
+/** The members of the field, by their keys as they are written. @throws ColonnadeError */
+export function schemasIn(scope: FileScope, { schemas = null }: ValueObject): [string, Value][] {
+  if (schemas === null) return [];
+  if (scope.kind === 'env' && scope.id !== 'base')
+    throw refuse('schemas: only base and collections have schemas; those of base hold in every environment');
+  if (hasKeys(schemas)) return entriesOf(schemas);
+  throw refuse('schemas: must be a mapping from names of pillars to {required, schema}');
+}
+
+/** @throws ColonnadeError */
+export function readSchema(scope: FileScope, key: string, written: Value): FileRecord {
+  const name = readKey(key);
+  if (typeof name !== 'string') throw refuse(`the name ${name} is a number; put it in quotes`);
+  const wrong = (why: string) => refuse(`the schema of ${showPath([], name)}: ${why}`);
+  const plain = plainOf(written);
+  if (plain === undefined) throw wrong('it has a tag, or a key that is a number; put that in quotes');
+  if (!hasKeys(plain) || Object.keys(plain).some((field) => !Object.hasOwn(DEFAULTS, field)))
+    throw wrong('it may have only "required" and "schema"; the JSON Schema stands below "schema"');
+  return { kind: 'schema', scope, name: decodeTree(zPillarName, name), ...decodeTree(zSchemaDemands, plain) };
+}
+
+/** A member of the field. What has its default is left out. */
+export function writeSchema({ required = false, schema = true }: SchemaDemands): Value {
+  return withoutDefaults(objectOf(Object.entries({ required, schema: outlineOf(schema) })));
+}
+
+/** The wanted field, in the order of the written one. A member that means the same stays as it is written. */
+export function keepWritten(written: Value, wanted: ValueObject): ValueObject {
+  const kept = (hasKeys(written) ? entriesOf(written) : []).flatMap(([key, member]): [string, Value][] => {
+    const meant = wanted[key];
+    if (meant === undefined) return [];
+    return [[key, hasKeys(member) && valuesEqual(withoutDefaults(member), meant) ? member : meant]];
+  });
+  const known = new Set(kept.map(([key]) => key));
+  return objectOf([...kept, ...entriesOf(wanted).filter(([key]) => !known.has(key))]);
+}
+
+function withoutDefaults(member: ValueObject): ValueObject {
+  return objectOf(entriesOf(member).filter(([field, value]) => value !== DEFAULTS[field]));
+}
+
+function refuse(why: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', why);
+}

@@ -1,0 +1,57 @@
+import { ColonnadeError, collectionEnv, LIMITS } from '@colonnade/contracts/basics';
+import type { SchemaRecord } from '../records/records.ts';
+import { checkExpect } from '../rules/expect.ts';
+import { keepFormer } from './former.ts';
+import type { Expect, Handlers, Tx } from './tx.ts';
+
+export type SchemaDraft = Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>;
+
+/** Each files the change key of its scope, as a pillar of that scope does. */
+export type SchemaMutation =
+  /** Refused (conflict) while reviews are off, because earlier programs would write past the schema. */
+  | { kind: 'schema.put'; expect: Expect; record: SchemaDraft }
+  | { kind: 'schema.delete'; id: string; expect: number | undefined };
+
+export const schemaMutations: Handlers<SchemaMutation> = {
+  /** @throws ColonnadeError conflict | too_large | already_exists | not_found | precondition_failed */
+  async 'schema.put'(tx, { expect, record }) {
+    const { rows, by: updatedBy, atMs: updatedAtMs, tick } = tx;
+    if (!(await rows.hasReviews()))
+      throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
+    const found = await rows.get('schemas', record.id);
+    checkExpect('schema', found, expect);
+    const most = LIMITS.pillarSchemas;
+    if (found === undefined && (await rows.count('schemas', {}, most)) === most)
+      throw new ColonnadeError('too_large', `an estate has at most ${most} schemas; delete some first`);
+    await changeScope(tx, record);
+    await keepFormer(tx, 'schemas', found);
+    await rows.put('schemas', { ...record, updatedBy, updatedAtMs, tick });
+  },
+
+  /** @throws ColonnadeError not_found | precondition_failed */
+  async 'schema.delete'(tx, { id, expect }) {
+    const found = await tx.rows.get('schemas', id);
+    checkExpect('schema', found, expect);
+    if (found !== undefined) await deleteSchema(tx, found);
+  },
+};
+
+/** Call it while the collection still exists. */
+export async function deleteSchemasOf(tx: Tx, collectionId: string): Promise<void> {
+  for (const found of await tx.rows.find('schemas', { where: { collectionId } }))
+    await deleteSchema(tx, found);
+}
+
+async function deleteSchema(tx: Tx, found: SchemaRecord): Promise<void> {
+  await changeScope(tx, found);
+  await keepFormer(tx, 'schemas', found, { isDeleted: true });
+  await tx.rows.delete('schemas', found.id);
+}
+
+/** @throws ColonnadeError not_found */
+async function changeScope(tx: Tx, { collectionId }: SchemaDraft): Promise<void> {
+  if (collectionId === undefined) return tx.change('scope:base');
+  const collection = await tx.rows.get('collections', collectionId);
+  if (collection === undefined) throw new ColonnadeError('not_found', 'there is no such collection');
+  tx.change(`scope:${collectionEnv(collectionId, collection.owner)}`);
+}

@@ -1,0 +1,30 @@
+import { valuesEqual } from '@colonnade/value';
+import { draftSchema, schemaForm } from '../estate/schema-form.ts';
+import { may, type Of, type Planned, type Planning, refuse } from './planned.ts';
+
+/** @throws ColonnadeError unprocessable (no JSON Schema, no such collection) | forbidden */
+export async function planSchema(
+  { principal, lookup, schemas }: Planning,
+  asked: Of<'schema'>,
+): Promise<Planned> {
+  const { collection_id: collectionId, name } = asked;
+  const record = draftSchema({ collectionId, name }, asked);
+  const found = await lookup.getSchema(record.id);
+  const [before, after] = [found && schemaForm(found), schemaForm(record)];
+  const planned = {
+    kind: 'schema',
+    key: record.id,
+    ...(before === undefined ? {} : { before }),
+    after,
+  } as const;
+  if (before !== undefined && valuesEqual(before, after)) return { ...planned, change: undefined };
+  may(principal, 'pillar:write');
+  if (collectionId !== undefined && (await lookup.getCollection(collectionId)) === undefined)
+    throw refuse('collection_id', 'no such collection; it must be in the estate, or come before this record');
+  await schemas.newFaultsOf(principal.rateKey, {
+    schema: record.document,
+    former: record.document,
+    cases: [],
+  });
+  return { ...planned, change: { kind: 'schema.put', expect: found?.tick ?? 'absent', record } };
+}

@@ -1,0 +1,65 @@
+import { collectionEnv, type FileScope, type SchemaPlace } from '@colonnade/contracts';
+import type { EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
+import { type Both, both } from './compare.ts';
+import type { Fleet } from './mutated.ts';
+import type { EstateChange } from './read-change.ts';
+
+/** What some mutations mean for the schemas of the estate. */
+export type SchemaChange = {
+  /** By pillarenv. A schema that stays is the same object on both sides. */
+  sides: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
+  /** The pillarenvs with a new or changed schema. */
+  changed: readonly string[];
+  /** The names whose schemas may reach other minions than before, or demand something else. */
+  moved: readonly string[];
+  /** All names that have a schema afterwards. */
+  names: ReadonlySet<string>;
+};
+
+export const NO_SCHEMAS = compareSchemas([[], []], undefined);
+
+export function scopeOfSchema({ collectionId }: Pick<SchemaPlace, 'collectionId'>): FileScope {
+  return collectionId === undefined
+    ? { kind: 'env', id: BASE_ENV }
+    : { kind: 'collection', id: collectionId };
+}
+
+export async function readSchemas(view: EstateView): Promise<SchemaDraft[]> {
+  return (await Array.fromAsync(view.pages('schemas'))).flat();
+}
+
+export async function readSchemaChange(
+  view: EstateView,
+  mutations: readonly Mutation[],
+  change: EstateChange,
+): Promise<SchemaChange> {
+  const before = await readSchemas(view);
+  const after = new Map(before.map((schema) => [schema.id, schema]));
+  for (const mutation of mutations) {
+    if (mutation.kind === 'schema.put') after.set(mutation.record.id, mutation.record);
+    if (mutation.kind === 'schema.delete') after.delete(mutation.id);
+  }
+  return compareSchemas([before, [...after.values()]], change);
+}
+
+export function compareSchemas(
+  schemas: Both<readonly SchemaDraft[]>,
+  change: EstateChange | undefined,
+): SchemaChange {
+  const [stored, after] = [new Set(schemas[0]), schemas[1]];
+  const written = after.filter((schema) => !stored.has(schema));
+  const movesMinions = change !== undefined && (change.movesScopes || change.minions[1].size > 0);
+  const ofCollections = movesMinions ? after.filter(({ collectionId }) => collectionId !== undefined) : [];
+  return {
+    sides: both(schemas, (some, i) => Map.groupBy(some, (schema) => envOf(schema, change?.fleets[i]))),
+    changed: written.map((schema) => envOf(schema, change?.fleets[1])),
+    moved: [...written, ...ofCollections].map(({ name }) => name),
+    names: new Set(after.map(({ name }) => name)),
+  };
+}
+
+function envOf({ collectionId }: SchemaDraft, fleet: Fleet | undefined): string {
+  if (collectionId === undefined) return BASE_ENV;
+  return collectionEnv(collectionId, fleet?.collections.get(collectionId)?.owner);
+}

@@ -1,0 +1,75 @@
+import { ROOT_TGT_ID, readSchemaId } from '@colonnade/contracts';
+import type { SchemaRecord } from '@colonnade/estate-store';
+import type { Target } from '../auth/rights.ts';
+import { demandsOf, draftSchema } from '../estate/schema-form.ts';
+import { viewTime } from '../estate/view-fields.ts';
+import { asFailedCreate, checkPut, etagOf } from '../http/etag.ts';
+import { recordsOf } from '../http/records.ts';
+import { implement, type Route } from '../http/route.ts';
+import type { Parts } from './parts.ts';
+
+/**
+ * The schemas that merged pillars must fit. A change needs the right for the whole estate, because a refusal tells
+ * about the values of other scopes.
+ */
+export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
+  const records = recordsOf(estate, {
+    what: 'schema',
+    find: ({ id }: { id: string }) => estate.store.getSchema(id),
+    view: viewSchema,
+    target: targetOf,
+    large: { cursorOf: ({ id }) => id, shown: ({ document }) => document },
+  });
+  return [
+    implement('PUT /schemas/:id', async ({ principal, params: { id }, body, conditions }) => {
+      const before = await estate.store.getSchema(id);
+      checkPut('schema', conditions, before && viewSchema(before, await estate.incarnation()).etag);
+      const record = draftSchema(readSchemaId(id), body);
+      await schemas.check(principal.rateKey, demandsOf(record).schema);
+      const mutations = [{ kind: 'schema.put', expect: before?.tick ?? 'absent', record }] as const;
+      const { clock, atMs } = await estate
+        .write({ by: principal.sub, mutations, events: [] })
+        .catch((thrown) => {
+          throw asFailedCreate(thrown, conditions);
+        });
+      const written = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
+      const view = viewSchema({ ...record, ...written }, clock.incarnation);
+      if (before !== undefined) return { status: 200, body: view };
+      return { body: view, location: `/schemas/${encodeURIComponent(id)}` };
+    }),
+    implement(
+      'GET /schemas',
+      records.list((page) => estate.store.listSchemas(page)),
+    ),
+    implement('GET /schemas/:id', records.get),
+    implement(
+      'DELETE /schemas/:id',
+      records.remove(async ({ id, tick: expect }) => ({
+        mutations: [{ kind: 'schema.delete', id, expect }],
+        events: [],
+      })),
+    ),
+  ];
+}
+
+function targetOf({ collectionId, name }: SchemaRecord): Target {
+  return {
+    tgtType: collectionId === undefined ? 'root' : 'collection',
+    tgtId: collectionId ?? ROOT_TGT_ID,
+    name,
+  };
+}
+
+function viewSchema(record: SchemaRecord, incarnation: string) {
+  const { id, collectionId, name, updatedBy, updatedAtMs, tick } = record;
+  return {
+    id,
+    collection_id: collectionId ?? null,
+    name,
+    ...demandsOf(record),
+    updated_by: updatedBy,
+    updated_at: viewTime(updatedAtMs),
+    clock: tick,
+    etag: etagOf(id, incarnation, tick),
+  };
+}

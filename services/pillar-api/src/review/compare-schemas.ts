@@ -1,0 +1,57 @@
+import { ColonnadeError, schemaIdOf } from '@colonnade/contracts';
+import type { SchemaRecord } from '@colonnade/estate-store';
+import { outlineOf, showPath } from '@colonnade/value/outline';
+import { planSchema } from '../bulk/plan-schema.ts';
+import { may } from '../bulk/planned.ts';
+import { scopeOfSchema } from '../effects/read-schemas.ts';
+import { schemaForm } from '../estate/schema-form.ts';
+import type { Tree } from './compare-collections.ts';
+import { attempt, type Comparison, invalid, notOwned } from './comparison.ts';
+import type { FileOf } from './file-form.ts';
+import { createOwnership } from './ownership.ts';
+import type { Lined } from './read-files.ts';
+
+/** Plans deleted, new and changed schemas. Deletions come first, because the number of schemas has a limit. */
+export async function compareSchemas(
+  comparison: Comparison,
+  files: readonly Lined<FileOf<'schema'>>[],
+  tree: Tree,
+) {
+  const { estate, planning, differences } = comparison;
+  const isOwned = createOwnership(estate.owns, tree.values());
+  const filed = new Set(files.map(({ record }) => schemaIdOf(placeOf(record))));
+  for (const found of estate.schemas.values())
+    if (!filed.has(found.id)) await planDeletion(comparison, found);
+  for (const { line, record } of files) {
+    const { scope } = record;
+    const place = placeOf(record);
+    await attempt(comparison, { line, scope }, async () => {
+      if (place.collectionId === undefined && (scope.kind !== 'env' || scope.id !== 'base'))
+        throw invalid('only base and collections have schemas');
+      if (!isOwned(scope)) throw notOwned();
+      const asked = { ...record, collection_id: place.collectionId };
+      const planned = await planSchema(planning, asked).catch((thrown: unknown) => {
+        if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unprocessable') throw thrown;
+        throw invalid(`${showPath([], place.name)}: ${thrown.message}`);
+      });
+      if (planned.change === undefined) return;
+      const [before, after] = [planned.before, planned.after].map((form) => form && outlineOf(form));
+      differences.push({ scope, schema: place, line, planned, before, after });
+    });
+  }
+}
+
+function placeOf({ scope, name }: FileOf<'schema'>) {
+  return { collectionId: scope.kind === 'collection' ? scope.id : undefined, name };
+}
+
+async function planDeletion(comparison: Comparison, schema: SchemaRecord): Promise<void> {
+  const { id, tick: expect } = schema;
+  const scope = scopeOfSchema(schema);
+  await attempt(comparison, { scope }, () => {
+    may(comparison.planning.principal, 'pillar:write');
+    const planned = { kind: 'schema', key: id, change: { kind: 'schema.delete', id, expect } } as const;
+    const before = outlineOf(schemaForm(schema));
+    comparison.differences.push({ scope, schema, line: undefined, planned, before, after: undefined });
+  });
+}

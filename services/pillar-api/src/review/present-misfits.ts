@@ -1,0 +1,21 @@
+import type { Plan } from '@colonnade/contracts';
+import { describeMisfit } from '../effects/describe.ts';
+import { findAllMisfits } from '../effects/effects.ts';
+import type { FilesPlan, PlanParts } from './plan.ts';
+
+const MISFITS_NOTED = 100;
+
+/** Adds to a plan what breaks the schemas of its scopes already now. That refuses nothing. */
+export async function addPresentMisfits(
+  { store, references, schemas }: PlanParts,
+  { report, estate }: FilesPlan,
+  signal: AbortSignal,
+): Promise<Plan> {
+  if (estate.schemas.size === 0) return report;
+  const misfits = await findAllMisfits(store, references, ({ id }) => estate.schemas.has(id), {
+    schemas,
+    signal,
+  });
+  const notes = misfits.slice(0, MISFITS_NOTED).map((misfit) => `Already now, ${describeMisfit(misfit)}.`);
+  return { ...report, notes: [...notes, ...report.notes], misfits };
+}
