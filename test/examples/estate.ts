@@ -82,6 +82,7 @@ export async function resetEstate(api: ApiClient): Promise<void> {
     (toPlain((await api.call(method, path, body)).value ?? null) as { items: Record<string, string>[] })
       .items;
   const remove = (path: string) => api.send('DELETE', path, undefined, { 'if-match': '*' });
+  for (const { id = '' } of await list('GET', '/schemas')) await remove(`/schemas/${encodeURIComponent(id)}`);
   for (const { pid } of await list('POST', '/pillars/search', {})) await remove(`/pillars/${pid}?force=true`);
   for (const { master, id } of await list('GET', '/minions'))
     await remove(`/masters/${master}/minions/${id}`);

@@ -24,7 +24,6 @@ const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pill
 const DEFAULTS = 'c template defaults deploy --values values.yaml';
 const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
 const NO_REPOSITORY = `c review enable; for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
-const NO_SCHEMA = 'c schema delete timezone --root -y; c schema delete motd --collection shop -y';
 const subscribe = (service: string) => `c subscription set ${service} 'pillar.*' --webhook "$SUBSCRIBER"`;
 const until = (line: string) => `until ${line}; do sleep 0.2; done`;
 
@@ -80,7 +79,6 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^ca rotate/u, `c ca create internal --names '*.svc.example' || :`],
   [/^(?:repository|review disable|pull|plan|apply)/u, NO_REPOSITORY],
   [/^(?:repository (?!create)|pull|plan|apply)/u, 'c repository create main --env staging'],
-  [/^review disable/u, NO_SCHEMA],
   [/^repository untrust/u, 'c repository trust main --ci estate-plan --may plan'],
   [/^(?:pull|plan|apply)/u, 'rm -rf estate; c pull estate --repository main'],
   [/^(?:plan|apply)/u, "mkdir -p estate/envs; echo 'pillars: {}' > estate/envs/staging.yaml"],

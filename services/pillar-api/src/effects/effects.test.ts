@@ -394,9 +394,10 @@ test('secrets count as text without faults, and facts are those of a real minion
     [],
   );
   assert.deepEqual(await judge({ const: 'other' }, name), ['x | collection db | b,c']);
-  assert.deepEqual(await judge({ properties: { 80: pin } }, { '!int 80': { '!int': '18446744073709551615' } }), [
-    "x:'80' | collection db | b,c",
-  ]);
+  assert.deepEqual(
+    await judge({ properties: { 80: pin } }, { '!int 80': { '!int': '18446744073709551615' } }),
+    ["x:'80' | collection db | b,c"],
+  );
   const licence = demand('base', 'licence', { type: 'object', required: ['key'] }, true);
   assert.deepEqual(await estate.misfits(licence, { kind: 'pillar.create', record: whole }), []);
 });
