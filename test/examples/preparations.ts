@@ -84,6 +84,8 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^(?:plan|apply)/u, "mkdir -p estate/envs; echo 'pillars: {}' > estate/envs/staging.yaml"],
   [/^apply/u, 'git -C estate init -q; git -C estate add -A; git -C estate commit -qm Begin'],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
+  [/schema (?:set|get|list|delete)/u, 'c review enable'],
+  [/^schema (?:get|list|delete)/u, "echo 'type: string' | c schema set timezone --root --schema -"],
   [/^service create/u, 'c service delete shop -y'],
   [/^service unenrol/u, `c service enrol shop; ID=$(c service get shop | jq -r '.enrolment_ids[0]')`],
   [/^task \w+ 0198/u, 'ID=$(c task create deploy --minion salt-east/shop-1.example | jq -r .id)'],

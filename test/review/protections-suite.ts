@@ -48,7 +48,10 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     bridge = world.bridge(await world.addMaster('m1'));
     tokens.set('admin', world.stack.secrets.adminToken);
     for (const [sub, role] of Object.entries(USERS)) await addToken(sub, sub, role);
+    await change('admin', 'PUT /masters/m1', { envs: ['live'], on_unknown_minion: 'register' });
+    await ask('admin', 'POST /masters', { id: 'm2', envs: ['dev'] });
     const write = writeEstate(world.api);
+    await write.minion('m2', 'test-1', []);
     for (const [id, parent] of [
       ['all'],
       ['prod', 'all'],
@@ -120,10 +123,15 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       change('admin', 'PUT /masters/m1', { envs, on_unknown_minion: 'register' });
     const writes: Record<string, [isHeld: boolean, write: () => Promise<Row>]> = {
       base: [true, () => addPillar('admin', { tgt_type: 'root' }, 'a')],
-      'an environment that nobody lists': [
+      'an environment of their master': [
+        true,
+        () => addPillar('admin', { tgt_type: 'root', env: 'live' }, 'a'),
+      ],
+      'an environment of another master': [
         false,
         () => addPillar('admin', { tgt_type: 'root', env: 'dev' }, 'a'),
       ],
+      'a schema': [true, () => ask('admin', 'PUT /schemas/root:a', { schema: {} }, { 'if-none-match': '*' })],
       'the environments of their master': [true, () => master(['dev'])],
       'a token of their master': [false, () => ask('admin', 'POST /masters/m1/tokens')],
       'the collection': [true, () => addPillar('admin', inCollection('prod'), 'a')],
@@ -190,7 +198,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.match(await run('author', `proposal approve ${id}`, 4), /you are its author/u);
     assert.equal((await received('web-1')).ntp, 'old.example');
     const shown = await run('deputy', `proposal approve ${id} --apply`);
-    assert.match(shown, /Effects on 3 minions\n.*ntp +"old.example" -> "new.example"/u);
+    assert.match(shown, /Effects on 4 minions\n.*ntp +"old.example" -> "new.example"/u);
     assert.equal((await received('web-1')).ntp, 'new.example');
     const history = await run('author', 'pillar history ntp --root');
     assert.match(
@@ -285,6 +293,30 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await ask('author', `GET /proposals/${waiting.id}`)).state, 'closed');
   });
 
+  test('a restore of a scope is proposed whole, and only an emergency breaks a schema', async () => {
+    const { clock } = await addPillar('admin', inCollection('web'), 'first', '?emergency=true');
+    await addPillar('admin', inCollection('web'), 'second', '?emergency=true');
+    await pass(
+      idIn(
+        await run('author', `scope restore --collection web --at ${clock} --yes --propose --reason Back`, 9),
+      ),
+    );
+    assert.equal((await received('web-1')).second, undefined);
+
+    const waiting = await addPillar('author', inCollection('web'), 'second', '?propose=true');
+    const schema = await ask(
+      'author',
+      'PUT /schemas/root:second?propose=true',
+      { schema: { type: 'string' } },
+      { 'if-none-match': '*' },
+    );
+    assert.match(await run('lead', `proposal get ${schema.id}`), /\+ base +schemas:second/u);
+    await pass(schema.id);
+    assert.equal((await approve('lead', waiting.id)).status, 422);
+    assert.equal((await addPillar('author', inCollection('web'), 'second', '?propose=true')).status, 422);
+    assert.equal((await addPillar('night', inCollection('web'), 'second', '?emergency=true')).status, 201);
+  });
+
   test('a CA that protected minions use is rotated only with an approval', async () => {
     for (const name of ['used', 'unused'])
       await ask('admin', 'POST /authorities', { name, names: ['*.example'] });
@@ -334,10 +366,13 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
 
     await pass(idIn(await run('admin', `${PROD} --via main --propose --reason 'Git reviews'`, 9)));
     await run('admin', 'repository trust main --ci other --may apply', 5);
+    await run('admin', 'repository delete main --yes', 5);
     commit(16);
     await run('author', 'apply estate', 9);
     await run('job', 'apply estate');
     assert.equal((await received('web-1')).workers, 16);
+    await run('admin', 'repository delete main --yes --emergency --reason Gone');
+    await run('admin', 'repository create main --all', 5);
   });
 
   test('the audit log says who approved and what was held, and no file holds the secret', async () => {

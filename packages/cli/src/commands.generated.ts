@@ -48,6 +48,7 @@ import { PROPOSALS } from './resources/proposals.ts';
 import { PROTECTIONS } from './resources/protections.ts';
 import { usedByCommand } from './resources/references.ts';
 import { REPOSITORIES } from './resources/repositories.ts';
+import { SCHEMAS } from './resources/schemas.ts';
 import { scopeRestore } from './resources/scope-restore.ts';
 import { SERVICES } from './resources/services.ts';
 import { TASKS } from './resources/tasks.ts';
@@ -106,6 +107,7 @@ export const FOUND_COMMANDS = [
   PROTECTIONS,
   usedByCommand,
   REPOSITORIES,
+  SCHEMAS,
   scopeRestore,
   SERVICES,
   TASKS,

@@ -8,6 +8,7 @@ export type { ImportChange } from './mutations/import.ts';
 export type { Mutation } from './mutations/mutations.ts';
 export type { ProtectionDraft } from './mutations/protections.ts';
 export type { RepositoryDraft } from './mutations/reviews.ts';
+export type { SchemaDraft } from './mutations/schemas.ts';
 export type { TaskCopy, TaskDraft } from './mutations/tasks.ts';
 export type { Expect, PillarDraft } from './mutations/tx.ts';
 export { type EstatePlace, openEstateReader, openEstateStore, parsePlace } from './place.ts';

@@ -81,7 +81,7 @@ function protectionText({ id, approvals, via }: NonNullable<Plan['protections']>
 
 function problemText({ code, file, line, detail }: PlacedPlan['problems'][number]): string {
   const place = file === undefined ? '' : `${file}${line === undefined ? '' : `:${line}`}: `;
-  return `! ${escapeLine(`${code === 'drift' ? 'drift: ' : ''}${place}${detail}`)}`;
+  return `! ${escapeLine(`${code === 'drift' || code === 'schema' ? `${code}: ` : ''}${place}${detail}`)}`;
 }
 
 /** Losses and secrets come first. */

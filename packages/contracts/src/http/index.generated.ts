@@ -19,6 +19,7 @@ import { PROPOSAL_OPERATIONS } from './proposals.ts';
 import { PROTECTION_OPERATIONS } from './protections.ts';
 import { REPOSITORY_OPERATIONS } from './repositories.ts';
 import { ROTATION_OPERATIONS } from './rotation.ts';
+import { SCHEMA_OPERATIONS } from './schemas.ts';
 import { SEARCH_OPERATIONS } from './search.ts';
 import { SELF_OPERATIONS } from './self.ts';
 import { SERVICE_OPERATIONS } from './services.ts';
@@ -53,6 +54,7 @@ export * from './protections.ts';
 export * from './repositories.ts';
 export * from './roles.ts';
 export * from './rotation.ts';
+export * from './schemas.ts';
 export * from './search.ts';
 export * from './self.ts';
 export * from './services.ts';
@@ -94,6 +96,7 @@ export const OPERATIONS = [
   ...PROTECTION_OPERATIONS,
   ...REPOSITORY_OPERATIONS,
   ...ROTATION_OPERATIONS,
+  ...SCHEMA_OPERATIONS,
   ...SIGN_IN_OPERATIONS,
 ] as const;
 

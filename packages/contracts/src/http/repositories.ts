@@ -63,7 +63,7 @@ export const REPOSITORY_OPERATIONS = [
     body: zReviewState,
     answer: zReviewState,
     fields: {
-      enabled: '`false` is refused while there is a repository, a protection, or a proposal that waits.',
+      enabled: '`false` is refused while there is a repository, a schema, a protection or an open proposal.',
     },
     example: { body: { enabled: true } },
   }),

@@ -132,7 +132,15 @@ const UNAUTHORIZED = 13;
  * @throws ColonnadeError `misconfigured` for the role of an earlier release
  */
 export async function addCollections(db: Db): Promise<void> {
-  for (const table of ['former', 'notes', 'repositories', 'protections', 'proposals', 'proposed'] as const) {
+  for (const table of [
+    'former',
+    'notes',
+    'repositories',
+    'schemas',
+    'protections',
+    'proposals',
+    'proposed',
+  ] as const) {
     const name = TABLE_NAMES[table];
     try {
       await ensureCollection(db, table);

@@ -6,6 +6,7 @@ import { type FleetMutation, fleetMutations } from './fleet.ts';
 import { type PillarMutation, pillarMutations } from './pillars.ts';
 import { type ProtectionMutation, protectionMutations } from './protections.ts';
 import { type ReviewMutation, reviewMutations } from './reviews.ts';
+import { type SchemaMutation, schemaMutations } from './schemas.ts';
 import { type TaskMutation, taskMutations } from './tasks.ts';
 import type { Handlers, Packed, Tx } from './tx.ts';
 
@@ -14,6 +15,7 @@ export type Mutation =
   | CollectionMutation
   | FleetMutation
   | TaskMutation
+  | SchemaMutation
   | ReviewMutation
   | ProtectionMutation;
 export type PackedMutation = Packed<Mutation>;
@@ -23,6 +25,7 @@ const HANDLERS: Handlers<Mutation> = {
   ...collectionMutations,
   ...fleetMutations,
   ...taskMutations,
+  ...schemaMutations,
   ...reviewMutations,
   ...protectionMutations,
 };

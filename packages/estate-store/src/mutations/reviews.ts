@@ -19,7 +19,7 @@ export const reviewMutations: Handlers<ReviewMutation> = {
   /** @throws ColonnadeError conflict */
   async 'reviews.switch'({ rows }, { isOn }) {
     if (!isOn) {
-      for (const table of ['repositories', 'protections'] as const)
+      for (const table of ['repositories', 'schemas', 'protections'] as const)
         if (await rows.has(table, {}))
           throw new ColonnadeError('conflict', `there are ${table}; delete them first`);
       if (await rows.has('proposals', { state: 'open' }))

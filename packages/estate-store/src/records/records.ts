@@ -192,6 +192,22 @@ export type ProposalRecord = {
 /** What an open proposal would write, under its id. It stands apart, so that lists do not read values. */
 export type ProposedRow = { id: string; content: string; tick: number };
 
+/** What the merged pillar of one name must be, for the minions of `base` or of a collection. */
+export type SchemaRecord = {
+  /** `schemaIdOf` its collection and its name. */
+  id: string;
+  /** Undefined: it stands in `base`. */
+  collectionId: string | undefined;
+  name: string;
+  isRequired: boolean;
+  /** The JSON Schema, as JSON. The store runs none. */
+  document: string;
+  updatedBy: string;
+  /** Milliseconds since the epoch. */
+  updatedAtMs: number;
+  tick: number;
+};
+
 /** What is kept alike: by a key, whole, with the tick of its last change. */
 export type Records = {
   collections: CollectionRecord;
@@ -202,6 +218,7 @@ export type Records = {
   tasks: TaskRecord;
   inventories: InventoryRecord;
   services: ServiceRecord;
+  schemas: SchemaRecord;
   repositories: RepositoryRecord;
   protections: ProtectionRecord;
   proposals: ProposalRecord;
@@ -308,6 +325,16 @@ const TABLES = {
     tick: 'number',
   },
   services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
+  schemas: {
+    id: 'text',
+    collectionId: 'text?',
+    name: 'text',
+    isRequired: 'flag',
+    document: 'text',
+    updatedBy: 'text',
+    updatedAtMs: 'time',
+    tick: 'number',
+  },
   repositories: {
     id: 'text',
     owner: 'text',

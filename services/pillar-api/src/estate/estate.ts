@@ -9,7 +9,6 @@ import {
   type WriteResult,
 } from '@colonnade/estate-store';
 import { inSpan } from '@colonnade/service-kit/spans';
-import { isEmergency } from '../proposals/asked.ts';
 import { createGate, type Gate } from '../proposals/gate.ts';
 import { notePillars } from './audit-changes.ts';
 import { isForced } from './force.ts';
@@ -29,7 +28,7 @@ type Batch = {
 export type Estate = {
   store: Omit<EstateStore, 'write' | keyof AsyncDisposable>;
   incarnation(): Promise<string>;
-  /** Refuses mutations for what they would do to minions. @throws ColonnadeError `conflict` | `unavailable` */
+  /** Refuses mutations for what they would do to minions. @throws ColonnadeError `conflict` | `unprocessable` | `unavailable` */
   check(mutations: readonly Mutation[]): Promise<void>;
   /** One transaction, at `atMs`. @throws as `Gate`; the fields of the store's errors are named as in HTTP bodies */
   write(batch: Batch): Promise<WriteResult & { atMs: number }>;
@@ -75,7 +74,7 @@ export function createEstate(
         if (one.kind === 'pillar.create' || one.kind === 'pillar.restore') checkMergeOptions(one.record);
         if (one.kind === 'pillar.move') checkMergeOptions({ ...one.place, value: one.value });
       }
-      if (!isEmergency()) await check(mutations);
+      await check(mutations);
       return await gate({
         offer: () => ({ content: { mutations, events, isForced: isForced() }, more: 0 }),
         commit: (clearance, also = { mutations: [], events: [] }) =>

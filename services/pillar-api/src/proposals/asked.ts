@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ColonnadeError, type Operation } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
+import { runUnchecked } from '../estate/force.ts';
 import { presentReason } from '../estate/reasons.ts';
 
 /** How the running request wants to get past protections. */
@@ -25,7 +26,7 @@ export async function runAsked<T>(
     asked: { principal, isReviewable, way: isReviewable ? readWay(query) : 'write' },
   };
   try {
-    return await running.run(held, handle);
+    return await running.run(held, held.asked?.way === 'emergency' ? () => runUnchecked(handle) : handle);
   } finally {
     held.asked = undefined;
   }
@@ -45,8 +46,4 @@ function readWay(query: unknown): Asked['way'] {
 /** Undefined: no request runs. */
 export function presentAsked(): Asked | undefined {
   return running.getStore()?.asked;
-}
-
-export function isEmergency(): boolean {
-  return presentAsked()?.way === 'emergency';
 }

@@ -7,8 +7,9 @@ import {
   type PillarDraft,
 } from '@colonnade/estate-store';
 import { canonicalText, fromPlain, objectOf, parseValue, type Value } from '@colonnade/value';
-import { writeReference } from '@colonnade/value/outline';
+import { outlineOf, writeReference } from '@colonnade/value/outline';
 import { collectionAfter, pidOf, pillarAfter } from '../effects/mutated.ts';
+import { schemaForm } from '../estate/schema-form.ts';
 import { keyOf, type MinionKey } from '../minions/reach.ts';
 import { type Compared, changeRows } from '../review/change-rows.ts';
 import { pillarForm } from '../review/file-form.ts';
@@ -22,6 +23,7 @@ type Store = Pick<
   | 'getRepository'
   | 'getProtection'
   | 'getInventory'
+  | 'getSchema'
 >;
 
 /** `isSecret`: its secrets may get other values. */
@@ -31,12 +33,21 @@ type Described = Compared & { isSecret?: boolean };
 export async function describeChanges(store: Store, mutations: readonly Mutation[]): Promise<ChangeRow[]> {
   const rows: ChangeRow[] = [];
   for (const mutation of mutations) {
-    const all = mutation.kind.startsWith('pillar.')
-      ? await comparePillar(store, mutation)
-      : await compareRecord(store, mutation);
-    rows.push(...all.flatMap(rowsOf));
+    rows.push(...(await compare(store, mutation)).flatMap(rowsOf));
   }
   return rows;
+}
+
+async function compare(store: Store, mutation: Mutation): Promise<Described[]> {
+  if (mutation.kind.startsWith('pillar.')) return await comparePillar(store, mutation);
+  if (mutation.kind !== 'schema.put' && mutation.kind !== 'schema.delete')
+    return await compareRecord(store, mutation);
+  const is = mutation.kind === 'schema.put' ? mutation.record : undefined;
+  const was = await store.getSchema(mutation.kind === 'schema.put' ? mutation.record.id : mutation.id);
+  const [before, after] = [was, is].map((one) => one && outlineOf(schemaForm(one)));
+  const { collectionId: id, name } = is ?? was ?? {};
+  const scope = id === undefined ? 'base' : nameScope({ kind: 'collection', id });
+  return [{ kind: 'schema', scope, name, before, after }];
 }
 
 /** A new value of a secret has the same form as the old one, and must still show. */
@@ -54,7 +65,7 @@ async function comparePillar(store: Store, mutation: Mutation): Promise<Describe
   const pid = pidOf(mutation);
   const before = pid === undefined ? undefined : await store.getPillar(pid);
   const after = pillarAfter(mutation, before);
-  const compare = (place: PillarDraft, was?: PillarDraft, is?: PillarDraft): Described => {
+  const at = (place: PillarDraft, was?: PillarDraft, is?: PillarDraft): Described => {
     const [old, now] = [was && pillarForm(was), is && pillarForm(is)];
     const isSecret = was !== undefined && is !== undefined && hasOtherSecrets(was, is);
     const sides = {
@@ -65,8 +76,8 @@ async function comparePillar(store: Store, mutation: Mutation): Promise<Describe
     return { kind: 'pillar', scope: nameEnv(place.pillarenv), name: place.name, isSecret, ...sides };
   };
   if (before?.pillarenv === after?.pillarenv && before?.name === after?.name)
-    return after === undefined ? [] : [compare(after, before, after)];
-  return [...(before ? [compare(before, before)] : []), ...(after ? [compare(after, undefined, after)] : [])];
+    return after === undefined ? [] : [at(after, before, after)];
+  return [...(before ? [at(before, before)] : []), ...(after ? [at(after, undefined, after)] : [])];
 }
 
 /** A secret field keeps its id until it gets another value. */

@@ -1,3 +1,4 @@
+import { collectionEnv } from '@colonnade/contracts';
 import { findHits, type Mutation, type ProtectionRecord } from '@colonnade/estate-store';
 import { both } from '../effects/compare.ts';
 import { readChange } from '../effects/read-change.ts';
@@ -12,8 +13,19 @@ export async function foreseeHeld(
   if (protections.length === 0) return [];
   await using view = await store.openView();
   const { pillars, fleets, minions } = await readChange(view, mutations);
+  const schemas = await Promise.all(
+    mutations.flatMap((one) =>
+      one.kind === 'schema.delete' ? store.getSchema(one.id) : one.kind === 'schema.put' ? one.record : [],
+    ),
+  );
+  const ofSchemas = schemas.map((one) =>
+    one?.collectionId === undefined ? 'base' : collectionEnv(one.collectionId),
+  );
   const touched = {
-    scopes: new Set([...pillars.removed, ...pillars.added].map(({ pillarenv }) => pillarenv)),
+    scopes: new Set([
+      ...[...pillars.removed, ...pillars.added].map(({ pillarenv }) => pillarenv),
+      ...ofSchemas,
+    ]),
     collections: both(fleets, ({ collections }) => [...collections.values()]),
     minions: new Map([...minions[1]].map(([key, after]) => [key, [minions[0].get(key), after] as const])),
   };

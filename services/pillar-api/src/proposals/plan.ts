@@ -41,6 +41,8 @@ export async function planProposal(
   const commit = (clearance: Clearance) => writeContent(estate, nameOf(proposal.author), content, clearance);
   const held = await orRefusal(findHeld(store, { commit }));
   if (held instanceof ColonnadeError) {
+    // Another caller may have applied this very proposal.
+    if ((await store.getProposed(proposal.id)) === undefined) throw notOpen(proposal);
     const why = `the estate has changed since the proposal was made (${held.message}); close it, and propose again`;
     const problem = new ColonnadeError('precondition_failed', why);
     return {

@@ -31,6 +31,7 @@ const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = 
   deletions: 'unprocessable',
   generated: 'unprocessable',
   broken: 'unprocessable',
+  schema: 'unprocessable',
 };
 
 /**

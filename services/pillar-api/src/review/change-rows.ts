@@ -8,7 +8,7 @@ import { diffValues } from '../history/diff.ts';
 
 /** A record in its file form. A side is undefined where the record does not exist. */
 export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
-  /** Of a pillar. */
+  /** Of a pillar, or of the pillar that a schema is for. */
   name?: string | undefined;
   before: Value | undefined;
   after: Value | undefined;
@@ -52,7 +52,8 @@ export function changeRows({ kind, scope, name, before, after, hidden }: Compare
   };
   const pathOf = (pointer: string) => {
     const steps = stepsOf(pointer, before);
-    return name === undefined ? writePath(steps) : writeReference(name, steps);
+    if (name === undefined) return writePath(steps);
+    return (kind === 'schema' ? 'schemas:' : '') + writeReference(name, steps);
   };
   if (kind === 'minion') return [row('collections', { before, after })];
   if (before === undefined || after === undefined) return [row(pathOf(''), { before, after })];

@@ -30,11 +30,11 @@ export function reportPlan(
   };
 }
 
-function rowsOf({ scope, pillar, planned, before, after, hidden }: Difference): ChangeRow[] {
+function rowsOf({ scope, pillar, schema, planned, before, after, hidden }: Difference): ChangeRow[] {
   return changeRows({
     kind: planned.kind,
     scope: nameScope(scope),
-    name: pillar?.name,
+    name: (pillar ?? schema)?.name,
     before,
     after,
     hidden,
