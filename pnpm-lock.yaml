@@ -341,6 +341,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/identity':
+        specifier: workspace:*
+        version: link:../identity
       '@colonnade/keyring':
         specifier: workspace:*
         version: link:../keyring

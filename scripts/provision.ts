@@ -1,8 +1,10 @@
 // What an operator runs once on a real installation, before the services start.
 import { createHash, randomBytes } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { connectBus, type StreamChange, type StreamSettings } from '../packages/bus/src/index.ts';
-import { ColonnadeError, mergerAclRules } from '../packages/contracts/src/index.ts';
+import { ColonnadeError, mergerAclRules, ROOT_KEY_RULE } from '../packages/contracts/src/index.ts';
+import { proveKey, publicKeyOf } from '../packages/identity/src/index.ts';
 import {
   filePath,
   oneOf,
@@ -32,6 +34,8 @@ const usage = `node lib/provision.cjs COMMAND
     --dry-run            prints the changes and makes none
   mongo-roles DATABASE prints the least rights of pillar-api and pillar-merger, as createRole commands
   admin-token          prints a new API token for BOOTSTRAP_TOKEN_FILE, which pillar-api and crypto-kms both read
+  root-public-key      prints root_public_key for SIGN_IN_FILE, from the root key on standard input
+  root-key-proof URL   prints the token for "colonnade login --ci root-key", from the root key on standard input
   redis-admin-acl      prints the line of an administrator of Redis, who may load users.acl again
                        environment: REDIS_PASSWORD_FILE
   redis-merger-acl     prints the line of the mergers' Redis user for users.acl
@@ -159,6 +163,27 @@ function printAdminToken(): void {
   process.stdout.write(`col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}\n`);
 }
 
+async function readRootKey(): Promise<Buffer> {
+  const given = await buffer(process.stdin);
+  const key = given.length === 32 ? given : Buffer.from(String(given), 'base64');
+  if (key.length === 32) return key;
+  throw new ColonnadeError('bad_request', 'give the root key on standard input: 32 bytes, or their base64');
+}
+
+async function printRootPublicKey(): Promise<void> {
+  process.stdout.write(`${publicKeyOf(await readRootKey())}\n`);
+}
+
+async function printRootKeyProof(): Promise<void> {
+  const url = positionals[1]?.replace(/\/+$/u, '');
+  if (url === undefined)
+    throw new ColonnadeError(
+      'bad_request',
+      'give the url of SIGN_IN_FILE: root-key-proof https://pillars.example',
+    );
+  process.stdout.write(`${await proveKey(await readRootKey(), ROOT_KEY_RULE, url)}\n`);
+}
+
 function printMergerAcl(): void {
   const password = redisPassword();
   process.stdout.write(`user pillar-merger ${mergerAclRules(password).join(' ')}\n`);
@@ -176,6 +201,8 @@ const commands: Readonly<Record<string, () => Promise<void> | void>> = {
   streams: makeStreams,
   'mongo-roles': printMongoRoles,
   'admin-token': printAdminToken,
+  'root-public-key': printRootPublicKey,
+  'root-key-proof': printRootKeyProof,
   'redis-admin-acl': printAdminAcl,
   'redis-merger-acl': printMergerAcl,
 };

@@ -1,12 +1,17 @@
 // The life of a protected root key on real hosts. Each test goes on from the one before.
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { spawn } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
+import { parse } from 'yaml';
+import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
 import { skipWithoutPrograms } from '../support/protectors.ts';
+import { waitFor } from '../support/wait-for.ts';
 import type { Hosts } from './hosts.ts';
 import type { Operator } from './operator.ts';
+import { peopleOf, signInAs } from './people.ts';
 import { assertNoCopy, giveTpm, protectWithTpm } from './root-key.ts';
-import { type Site, skipWithoutSite, startSite } from './site.ts';
+import { auditOf, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
 
 const skip = (await skipWithoutSite()) || skipWithoutPrograms('age', 'swtpm');
 const APPLY = 'colonnade deploy apply --recovery-key recovery --yes';
@@ -16,6 +21,12 @@ const RENAME = 'cd secrets; [ -e old-root-key.id ] || for file in root-key.*; do
 const INTERRUPTING_SSH = `#!/bin/sh
 PATH=\${PATH#*:} ssh "$@"; code=$?
 echo >>calls; [ "$(wc -l <calls)" != "$LAST" ] || kill -KILL $PPID
+exit $code`;
+
+/** An ssh that kills the command once crypto-kms on $HOST has the files without the bootstrap token. */
+const KILLING_ONCE_BEGUN = `#!/bin/sh
+PATH=\${PATH#*:}; ssh "$@"; code=$?
+ssh -n $HOST test -e /etc/colonnade/crypto-kms/bootstrap-token || kill -KILL $PPID
 exit $code`;
 
 describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
@@ -119,5 +130,66 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     );
     await assertNoCopy(site, b, await keyNow());
     await assertReveals();
+  });
+
+  describe('with a retired bootstrap token', () => {
+    const WITH_PASS = 'export PASS_FILE=files/crypto-kms/pass;';
+    let token = '';
+
+    async function assertRetired(): Promise<void> {
+      await operator.refused(`COLONNADE_TOKEN=${token} colonnade whoami`, /unknown, deleted or expired/u);
+      assert.equal(await b.sh("grep -rlE 'col_[0-9a-f]{16}' /etc/colonnade || [ $? = 1 ]"), '');
+      await operator.run('[ ! -e secrets/admin-token ]');
+    }
+
+    test('apply needs an admin, and after an interruption no sign-in', async (t) => {
+      await using issuer = await startOidcIssuer('colonnade');
+      // Only on the loopback address may an issuer be without TLS.
+      const { host } = new URL(issuer.url);
+      const tunnel = spawn('ssh', [...site.hosts.ssh, '-N', '-R', `${host}:${host}`, b.address], {
+        stdio: 'ignore',
+      });
+      t.after(() => tunnel.kill());
+      await waitFor(
+        'the tunnel',
+        () => b.sh(`node -e 'fetch("${issuer.url}").then(() => console.log(1))'`),
+        PATIENTLY,
+      );
+      const described = parse(await readFile(operator.at('colonnade.yaml'), 'utf8'));
+      const people = peopleOf(issuer);
+      await operator.describe({ ...described, sign_in: { people } });
+      token = (await operator.run('colonnade deploy apply >&2; cat secrets/admin-token')).trim();
+      await operator.describe({ ...described, sign_in: { people, retire_bootstrap_token: true } });
+      await operator.refused(`${WITH_PASS} ${APPLY}`, /only a signed-in admin retires/u);
+      await signInAs(operator, issuer, 'admin');
+      await writeFile(operator.at('path/ssh'), KILLING_ONCE_BEGUN, { mode: 0o755 });
+      const { code } = await operator.attempt(
+        `${WITH_PASS} export HOST='${site.hosts.ssh.join(' ')} ${b.address}' PATH=$PWD/path:$PATH; ${APPLY}`,
+      );
+      assert.equal(code, 137);
+      await operator.run('colonnade logout; colonnade deploy apply');
+      await assertRetired();
+      assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
+    });
+
+    test('doctor and backups need no sign-in, and the root key gets in without the issuer', async () => {
+      await operator.run('colonnade backup create retired');
+      assert.match(await site.untilRuns('colonnade doctor'), /^ok +tokens/mu);
+      await operator.refused('colonnade deploy master salt-east', /colonnade login/u);
+      await operator.run(`${WITH_PASS} colonnade deploy login; colonnade deploy master salt-east`);
+      await assertReveals();
+      await operator.run('rm -r lost; mv secrets lost; colonnade deploy recover --yes');
+      await operator.run('cmp lost/root-key.pub secrets/root-key.pub');
+      await assertRetired();
+    });
+
+    test('a backup from before the retirement restores without the token, and the root key signs in', async () => {
+      const restore = 'colonnade backup restore last --recovery-key recovery --replace --verify --yes';
+      assert.match(await operator.run(`rm -r secrets; ${WITH_PASS} ${restore}`), /^sign_in +works/mu);
+      await assertRetired();
+      await operator.run('colonnade deploy login --recovery-key recovery');
+      await assertReveals();
+      await waitFor('its record', async () => (await auditOf(b)).includes('ci/root-key'), PATIENTLY);
+    });
   });
 });

@@ -269,6 +269,8 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   test('the remaining examples of --help work', async () => {
     // assertRestored has run this one.
     untriedExamples.delete('doctor');
+    // retired-token.long.test.ts runs it.
+    untriedExamples.delete('deploy login --recovery-key recovery.txt');
     for (const example of untriedExamples) await runExample(example);
   });
 

@@ -90,21 +90,40 @@ const zCiRule = z
   });
 export type CiRule = z.infer<typeof zCiRule>;
 
+/** The name of the rule that `root_public_key` adds. */
+export const ROOT_KEY_RULE = 'root-key';
+/** The name of the rule that `colonnade deploy` adds in place of a retired bootstrap token. */
+export const DOCTOR_RULE = 'doctor';
+
 /** `sign_in` of colonnade.yaml. */
 export const zSignInBlock = z.strictObject({
   max_token_days: wholeNumber(1, 3660).optional(),
+  retire_bootstrap_token: zFlag.optional(),
   people: zPeople.optional(),
   ci: z
     .array(zCiRule)
     .refine((rules) => new Set(rules.map(({ name }) => name)).size === rules.length, 'has a name twice')
+    .refine(
+      (rules) => rules.every(({ name }) => name !== ROOT_KEY_RULE),
+      `the name ${ROOT_KEY_RULE} is reserved`,
+    )
     .default([]),
 });
 
 /** SIGN_IN_FILE. `url` is where clients reach the API. */
-export const zSignInSettings = zSignInBlock.extend({
-  url: z
-    .string(SAFE_URL)
-    .refine(isSafeUrl, SAFE_URL)
-    .transform((url) => url.replace(/\/+$/u, '')),
-});
+export const zSignInSettings = zSignInBlock
+  .extend({
+    url: z
+      .string(SAFE_URL)
+      .refine(isSafeUrl, SAFE_URL)
+      .transform((url) => url.replace(/\/+$/u, '')),
+    root_public_key: z
+      .string()
+      .regex(/^[\w-]{43}$/u, 'must be what "provision.cjs root-public-key" prints')
+      .optional(),
+  })
+  .refine(
+    (all) => !all.retire_bootstrap_token || (all.people && all.root_public_key),
+    'retire_bootstrap_token needs "people" and "root_public_key", or nobody could get in',
+  );
 export type SignInSettings = z.infer<typeof zSignInSettings>;

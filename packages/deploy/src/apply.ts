@@ -5,10 +5,12 @@ import { prepareHosts, prepareImages, prepareSecrets } from './hosts/prepare.ts'
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
 import { type Installation, type Instance, instancesOf } from './installation.ts';
+import { asDoctor } from './key-sign-ins.ts';
 import { writeOperatorFiles } from './operator-files.ts';
 import { type Part, SERVERS, SERVICES } from './parts.ts';
 import type { Plan } from './plan.ts';
 import { renewSecrets } from './renew.ts';
+import { forgetAdminToken } from './retirement.ts';
 import { retry } from './retry.ts';
 import { finishRootKeys, proveRootKeys } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
@@ -67,12 +69,13 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   return [
     ...notWiped,
     ...(await finishRootKeys(site)),
+    ...forgetAdminToken(site),
     ...(hasRootKey(site, 'old-root-key')
       ? [
           'The old root key still opens the state of crypto-kms. Move secrets/old-root-key* to a safe place, and apply again.',
         ]
       : []),
-    ...(replaced.includes('admin-token')
+    ...(replaced.includes('admin-token') && installed.some(({ files }) => 'bootstrap-token' in files)
       ? ['The old admin token stays valid. Find it with "colonnade token list", and delete it.']
       : []),
     ...(replaced.some((name) => /^ca\./u.test(name))
@@ -115,7 +118,11 @@ export async function startServers(
 export async function startServices(site: Installation, release: Release): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
   await rollOut(site, SERVICES, release);
-  await retry(site, 'the API', async () => callApi(site, `${await findApi(site)}/masters`));
+  await retry(site, 'the API', async () => {
+    const api = await findApi(site);
+    // Not with the operator's sign-in, which may have ended by now.
+    await callApi(await asDoctor(site, api), `${api}/masters`);
+  });
   writeOperatorFiles(site);
 }
 

@@ -1,9 +1,10 @@
 // Compares the folder `secrets` with what the hosts hold.
 import { globSync } from 'node:fs';
 import { isOwnAuthority } from './certificates.ts';
+import { DOCTOR_KEY } from './config/sign-in.ts';
 import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
-import { hostsOf, type Installation } from './installation.ts';
+import { hostsOf, type Installation, isRetiring } from './installation.ts';
 import { findKeyId, hasRootKey, isNewKeyAsked, isOfRootKey } from './root-key/keys.ts';
 
 /** Names of files in `secrets`. */
@@ -23,7 +24,8 @@ export function heldCredentials(site: Installation, installed: readonly Installe
   return installed
     .filter(({ part, host }) => hostsOf(site, part).includes(host))
     .flatMap((one) => credentialsIn(one, one.files))
-    .filter(({ name }) => site.description.exchange || name !== 'exchange-key');
+    .filter(({ name }) => site.description.exchange || name !== 'exchange-key')
+    .filter(({ name }) => name !== (isRetiring(site) ? 'admin-token' : DOCTOR_KEY));
 }
 
 export function compareSecrets(site: Installation, held: readonly Credential[]): Comparison {

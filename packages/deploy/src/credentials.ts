@@ -1,8 +1,11 @@
 // Which files of the folder `secrets` the files of a process were made from.
 import { readUserNkey } from '@colonnade/bus';
+import { DOCTOR_RULE, zSignInSettings } from '@colonnade/contracts';
+import { publicKeyOf } from '@colonnade/identity';
+import { DOCTOR_KEY } from './config/sign-in.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
-import { ROOT_KEYS } from './root-key/keys.ts';
+import { ENDINGS, ROOT_KEYS } from './root-key/keys.ts';
 import { digest, type Files, sha256 } from './text.ts';
 
 /** A file of `secrets`, as a process holds it. */
@@ -18,7 +21,7 @@ const ADMIN_TOKEN = { 'bootstrap-token': 'admin-token' };
 const ROOT_KEY_FILES = Object.fromEntries(
   ROOT_KEYS.flatMap((name) => [
     [`kms-${name}`, name],
-    ...['age', 'wrapped', 'id'].map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
+    ...ENDINGS.map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
   ]),
 );
 
@@ -42,7 +45,8 @@ const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;
 export function credentialsIn({ part, host }: Instance, files: Files): Credential[] {
   if (isService(part)) {
     const names = { 'nats-nkey-seed': `${part}.nk`, 'nats-ca': 'ca.crt', ...OF_SERVICES[part] };
-    return Object.entries(names).flatMap(([file, name]) => whole(name, files[file]));
+    const held = Object.entries(names).flatMap(([file, name]) => whole(name, files[file]));
+    return part === 'crypto-kms' ? [...held, ...doctorKeyIn(files['sign-in'])] : held;
   }
   const find = (file: string, pattern: RegExp) => pattern.exec(files[file] ?? '')?.[1];
   const routes = part === 'nats' ? '' : 'exchange-';
@@ -75,6 +79,13 @@ export function heldKeyIds(held: readonly Credential[]): string[] {
 
 function whole(name: string, text: string | undefined): Credential[] {
   return text === undefined ? [] : [{ name, text: text.trim(), fits: (other) => other === text.trim() }];
+}
+
+function doctorKeyIn(signInFile = '{}'): Credential[] {
+  const { data } = zSignInSettings.safeParse(JSON.parse(signInFile));
+  if (!data?.retire_bootstrap_token) return [];
+  const held = data.ci.find(({ name }) => name === DOCTOR_RULE)?.jwks?.keys[0]?.x;
+  return [{ name: DOCTOR_KEY, text: undefined, fits: (key) => publicKeyOf(Buffer.from(key)) === held }];
 }
 
 function publicKeysIn(config: string): Credential[] {

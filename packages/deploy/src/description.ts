@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { ColonnadeError, zSignInBlock } from '@colonnade/contracts';
+import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
@@ -82,6 +82,14 @@ const zDescription = zFields
   .refine(
     (d) => !(d.root_key?.tpm && d.image),
     'root_key: "tpm" needs systemd. With containers, use "wrap" and "unwrap"',
+  )
+  .refine(
+    (d) => !d.sign_in?.retire_bootstrap_token || (d.sign_in.people && d.root_key),
+    'sign_in: "retire_bootstrap_token" needs "people" and "root_key", or nobody could get in',
+  )
+  .refine(
+    (d) => !d.sign_in?.retire_bootstrap_token || d.sign_in.ci.every(({ name }) => name !== DOCTOR_RULE),
+    `sign_in.ci: with "retire_bootstrap_token", the name ${DOCTOR_RULE} is reserved`,
   )
   .refine((d) => !(d.release && d.image), 'takes "release" (systemd) or "image" (containers), not both')
   .refine(

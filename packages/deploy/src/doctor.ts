@@ -4,11 +4,21 @@ import { LIMITS, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
 import { daysUntil } from './certificates.ts';
+import { doctorKeyOf } from './config/sign-in.ts';
 import { checkClock, checkDisk, checkRights } from './hosts/checks.ts';
 import { runOn } from './hosts/shell.ts';
-import { addressesOf, hostsOf, type Installation, type Instance, instancesOf } from './installation.ts';
+import {
+  addressesOf,
+  hostsOf,
+  type Installation,
+  type Instance,
+  instancesOf,
+  isRetiring,
+} from './installation.ts';
+import { asDoctor } from './key-sign-ins.ts';
 import { type Finding, look, withDuration } from './look.ts';
 import { CONFIG_ROOT, isNats } from './parts.ts';
+import { plainKeysOf } from './root-key/protect.ts';
 import { findApi, listApi } from './servers/http.ts';
 import { checkNatsVersion, checkStoring, copiesOf, listAllStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
@@ -26,7 +36,8 @@ const MAX_FILL_PERCENT = 80;
 export async function examine(described: Installation, timeoutMs: number): Promise<Finding[]> {
   const site = { ...described, timeoutMs };
   const { secrets } = site;
-  secrets.adminToken();
+  if (isRetiring(site)) doctorKeyOf(secrets);
+  else secrets.adminToken();
   const ownCertificates = () =>
     readdirSync(secrets.path(''))
       .filter((name) => name.endsWith('.crt'))
@@ -49,6 +60,7 @@ export async function examine(described: Installation, timeoutMs: number): Promi
       ? look('certificates', () => checkCertificates(ownCertificates().join('\n')))
       : [],
     examineBackups(site, streams),
+    examinePlainKeys(site),
   ]);
   return findings.flat();
 }
@@ -97,7 +109,8 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   const api = site.description.kubernetes
     ? `http://${addressesOf(site, 'pillar-api')[0]}`
     : await findApi(site);
-  const masters = listApi<Master>(site, `${api}/masters`);
+  const reader = asDoctor(site, api);
+  const masters = reader.then((doctor) => listApi<Master>(doctor, `${api}/masters`));
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
     ...hostsOf(site, 'redis').map((host) =>
@@ -107,7 +120,7 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
     ),
     look('tokens', async () => {
       const registered = await masters;
-      tokens = await listApi<ListedToken>(site, `${api}/tokens`);
+      tokens = await listApi<ListedToken>(await reader, `${api}/tokens`);
       return checkTokens(site, registered, tokens);
     }),
   ]);
@@ -144,6 +157,17 @@ function checkTokens(
   if (ending.length > 0)
     throw new Error(`replace the tokens that expire within ${WARN_DAYS} days: ${ending.join(', ')}`);
   return `none expires within ${WARN_DAYS} days`;
+}
+
+/** Warns of a root key that is protected, and still plain in `secrets` too. */
+export function examinePlainKeys(site: Installation): Finding[] {
+  const command = site.description.kubernetes ? 'files DIR --delete-plain-key' : 'apply';
+  return plainKeysOf(site).map((name) => ({
+    check: 'root key',
+    ok: true,
+    warning: true,
+    detail: `${site.secrets.path(name)} is still there as a plain file: run "colonnade deploy ${command}"`,
+  }));
 }
 
 function checkCertificates(pems: string): string {

@@ -12,6 +12,8 @@ type Caller = {
   say(text: string): void;
   /** The file of `--recovery-key`. */
   recoveryKey?: string | undefined;
+  /** The operator's token, and the address that it is for. @throws ColonnadeError `misconfigured` without one */
+  operatorToken?: (site: Installation) => { url: string; token: string };
 };
 
 /** A description, its secrets, and what follows from them. */
@@ -33,6 +35,8 @@ export type Installation = Caller & {
   url: string;
   /** How long a server may take to answer. Left out: the usual time for its kind. */
   timeoutMs?: number;
+  /** For calls of the API; null: none. Left out: the bootstrap token, or the operator's once that is retired. */
+  apiToken?: string | null;
 };
 
 /** What the files of a host depend on, beside the description. */
@@ -66,6 +70,10 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
     url: url.replace(/\/+$/u, ''),
   };
 }
+
+/** Whether the description retires the bootstrap token. */
+export const isRetiring = ({ description }: Installation): boolean =>
+  description.sign_in?.retire_bootstrap_token === true;
 
 /** Parts that keep nothing themselves, and run on every host. */
 export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pillar-merger'].includes(part);

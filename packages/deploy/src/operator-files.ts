@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { natsUrl } from './config/nats.ts';
-import { addressesOf, type Installation } from './installation.ts';
+import { addressesOf, type Installation, isRetiring } from './installation.ts';
 import { SERVICES } from './parts.ts';
 import { writePrivate } from './secrets.ts';
 import { quote, toYaml } from './text.ts';
@@ -24,7 +24,8 @@ function cliEnv(site: Installation): string {
   const variables = {
     URL: site.url,
     URLS: [...new Set([site.url, ...others])].join(','),
-    TOKEN_FILE: site.secrets.path('admin-token'),
+    // Empty, so that the sign-in of the profile counts, also in a shell that has read the earlier file.
+    TOKEN_FILE: isRetiring(site) ? '' : site.secrets.path('admin-token'),
     CA_FILE: site.secrets.path('ca.crt'),
     NATS_URL: natsUrl(site),
     NATS_NKEY_FILE: site.secrets.path('operator.nk'),

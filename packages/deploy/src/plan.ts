@@ -11,6 +11,7 @@ import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
 import { checkMastersKept } from './masters.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
+import { checkRetirement, retiredSecretsOf } from './retirement.ts';
 import { plainKeysOf } from './root-key/protect.ts';
 import { scratch } from './scratch.ts';
 import { openSecrets } from './secrets.ts';
@@ -45,6 +46,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
   keepKnownAddresses(site, installed);
+  await checkRetirement(site, renewed, installed);
   const held = heldCredentials(site, installed);
   requireRenewable(
     site.secrets,
@@ -108,7 +110,11 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
     })),
     ...unwanted.map(({ part, host }) => ({ where: host, what: part, change: 'stop; its data stays' })),
     ...processes,
-    ...plainKeysOf(real).map((what) => ({ where: 'secrets', what, change: 'delete' })),
+    ...[...plainKeysOf(real), ...retiredSecretsOf(real)].map((what) => ({
+      where: 'secrets',
+      what,
+      change: 'delete',
+    })),
   ];
 }
 

@@ -21,6 +21,8 @@ export function requireRenewable(
       throw refuse('"colonnade deploy master" writes the files of a master');
     if (isAuthority(name) && name.endsWith('.crt'))
       throw refuse(`renew ${name.replace(/crt$/u, 'key')} instead`);
+    // The installation has none after a retirement.
+    if (name === 'admin-token') continue;
     const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
     if (
       /\.(?:key|crt)$/u.test(name) &&

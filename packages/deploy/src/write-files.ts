@@ -5,7 +5,7 @@ import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
 import { requireKeptRootKey, withKeptSecrets } from './kept-secrets.ts';
-import { configDir } from './parts.ts';
+import { CONFIG_ROOT, configDir } from './parts.ts';
 import { rootKeyIdOf } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
 import { kubernetesFiles } from './runtimes/kubernetes.ts';
@@ -40,6 +40,9 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   writePrivate(mark, IGNORE);
   // An earlier run may have left root keys that the hosts no longer get.
   for (const name of globSync(`*${configDir('crypto-kms')}/{kms-,}{old-,}root-key{,.*}`, { cwd: dir }))
+    rmSync(path.join(dir, name));
+  // The same for a retired token. One that is in use is written again.
+  for (const name of globSync(`*${CONFIG_ROOT}/*/bootstrap-token`, { cwd: dir }))
     rmSync(path.join(dir, name));
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   return files.length;

@@ -10,8 +10,10 @@ import { writeManifest } from '../src/backup/manifest.ts';
 import { requireRootKey, saveRootKeys } from '../src/backup/root-keys.ts';
 import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
 import { serviceFiles } from '../src/config/services.ts';
+import { examinePlainKeys } from '../src/doctor.ts';
 import { runtimeOf } from '../src/hosts/install.ts';
 import { deletePlainKeys, type Installation, openInstallation, writeFiles } from '../src/index.ts';
+import { checkRetirement } from '../src/retirement.ts';
 import { openRootKey, rootKeyIdOf } from '../src/root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
 import { digest } from '../src/text.ts';
@@ -66,7 +68,9 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       assert.throws(() => writeFiles(open(described), at('out')), /add --recovery-key FILE/u);
       writeFiles(open(described, 'recovery'), at('out'));
       assert.equal(await copies(), './secrets/root-key');
+      assert.match(String(examinePlainKeys(open(described))[0]?.detail), /root-key is still there/u);
       deletePlainKeys(open(described));
+      assert.deepEqual(examinePlainKeys(open(described)), []);
       writeFiles(open(described), at('out'));
       assert.equal(await copies(), '');
       assert.equal(await sh('age -d -i recovery secrets/root-key.age'), key);
@@ -101,6 +105,37 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       depends_on: [],
       volumes: ['/run/colonnade-trial/config:/etc/colonnade/crypto-kms:ro', ...real.volumes.slice(1)],
     });
+  });
+
+  test('the files of hosts lose a retired bootstrap token, and no apply brings one back unasked', async (t) => {
+    const { at, commands, open, sh } = await prepare(t);
+    const people = { issuer: 'https://id.example', client_id: 'a', roles: [{ group: 'a', role: 'admin' }] };
+    const retire = { retire_bootstrap_token: true };
+    const described = (sign_in: object) => open({ ...COMPOSE, root_key: commands, sign_in }, 'recovery');
+    assert.throws(() => described(retire), /needs "people" and "root_key"/u);
+    assert.throws(
+      () => open({ ...COMPOSE, sign_in: { people, ...retire } }),
+      /needs "people" and "root_key"/u,
+    );
+    const [before, after] = [described({ people }), described({ people, ...retire })];
+    await checkRetirement(after, []);
+    writeFiles(before, at('out'));
+    writeFiles(after, at('out'));
+    assert.equal(await sh(`grep -rlF ${before.secrets.adminToken()} out || [ $? = 1 ]`), '');
+
+    const installed = (site: Installation, part: 'crypto-kms' | 'pillar-api') =>
+      ({ part, host: 'a', files: serviceFiles(site, part, 'a'), started: '' }) as const;
+    const [kms, api] = [installed(after, 'crypto-kms'), installed(before, 'pillar-api')];
+    // An interrupted run needs no sign-in.
+    await checkRetirement(after, [], [kms, api]);
+    await assert.rejects(checkRetirement(after, ['admin-token'], [kms]), /colonnade deploy login/u);
+    await assert.rejects(checkRetirement(before, [], [kms, api]), /the bootstrap token is retired/u);
+    await checkRetirement(before, ['admin-token'], [kms]);
+    const held = heldCredentials(after, [kms, api]);
+    after.secrets.remove('admin-token');
+    after.secrets.put('doctor-key', 'another');
+    const { lost, changed } = compareSecrets(after, held);
+    assert.deepEqual([lost, changed], [[], ['doctor-key']]);
   });
 
   test('a wrong description is refused', async (t) => {

@@ -1,10 +1,18 @@
 export { type IssuerWords, OIDC_ALGORITHMS, verifyIssuerToken } from './issuer-token.ts';
+export { proveKey, publicKeyOf, ruleOfKey } from './key-proof.ts';
 export { createKeySet, type KeySet, type KeySetOptions, type VerifyKey } from './key-set.ts';
 export { createIssuerKeys } from './oidc-discovery.ts';
 export { type Held, readGroupRoles, rolesOfClaims } from './oidc-roles.ts';
 export { userNameIn, userNameOf } from './oidc-user.ts';
 export { checkPlatformTrust, createPlatformVerifier } from './platform.ts';
-export { createSignInCheck, notSetUp, readSignInSettings, type SignInCheck } from './sign-in.ts';
+export {
+  createSignInCheck,
+  isBootstrapRetired,
+  notSetUp,
+  ROOT_KEY_SUB,
+  readSignInSettings,
+  type SignInCheck,
+} from './sign-in.ts';
 export { explainRefusal, isCompactToken } from './signed-token.ts';
 export { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';
 export { checkNewToken, longestTokenLifeS, readerRights, revealScopes } from './token-rules.ts';

@@ -7,12 +7,14 @@ import {
   ColonnadeError,
   LIMITS,
   type PeopleSettings,
+  ROOT_KEY_RULE,
   type SignInIdentity,
   type SignInSettings,
   zSignInSettings,
 } from '@colonnade/contracts';
 import { createLocalJWKSet, type JWTPayload } from 'jose';
 import { type IssuerWords, refuseToken, verifyIssuerToken } from './issuer-token.ts';
+import { ruleOfKey } from './key-proof.ts';
 import { createIssuerKeys, type IssuerKeys } from './oidc-discovery.ts';
 import { type Held, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
 import { userNameIn } from './oidc-user.ts';
@@ -23,7 +25,7 @@ export type SignedIn = Held & {
   sub: string;
   identity: SignInIdentity;
   expiresAtMs: number;
-  /** The only id that a person's API token may have, so that each ID token works once. A job's may have any. */
+  /** The only id that the API token may have, so that an ID token or a proof of the root key works once. A job's may have any. */
   tokenId: string | undefined;
 };
 
@@ -35,6 +37,9 @@ export type SignedIn = Held & {
 export type SignInCheck = (proof: string, rule: string | null, nowMs: number) => Promise<SignedIn>;
 
 const CI_PREFIX = 'ci/';
+/** The user of a sign-in with the root key. */
+export const ROOT_KEY_SUB = `${CI_PREFIX}${ROOT_KEY_RULE}`;
+const ROOT_KEY_LIFE_S = 3600;
 
 const OF_PERSON: IssuerWords = {
   subject: 'the ID token',
@@ -43,6 +48,7 @@ const OF_PERSON: IssuerWords = {
     'Use app roles (groups_claim: roles), or let the issuer send only groups assigned to the application',
 };
 const OF_JOB: IssuerWords = { ...OF_PERSON, subject: "the platform's token" };
+const OF_ROOT_KEY: IssuerWords = { ...OF_PERSON, subject: 'the proof of the root key' };
 
 /** Reads SIGN_IN_FILE, if it is set. @throws ColonnadeError `misconfigured` that names every fault */
 export function readSignInSettings(file: string | undefined): SignInSettings | undefined {
@@ -62,6 +68,23 @@ function readJson(file: string): unknown {
     const why = cause instanceof SyntaxError ? 'is not JSON' : 'cannot be read';
     throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file} ${why}`, { cause });
   }
+}
+
+/**
+ * Whether the settings retire the bootstrap token.
+ * @param tokenFile BOOTSTRAP_TOKEN_FILE
+ * @throws ColonnadeError `misconfigured` if they do, and the service is given such a token
+ */
+export function isBootstrapRetired(
+  settings: SignInSettings | undefined,
+  tokenFile: string | undefined,
+): boolean {
+  if (!settings?.retire_bootstrap_token) return false;
+  if (tokenFile === undefined) return true;
+  throw new ColonnadeError(
+    'misconfigured',
+    'SIGN_IN_FILE has retire_bootstrap_token: remove BOOTSTRAP_TOKEN_FILE, and delete its file',
+  );
 }
 
 /** The refusal of a way to sign in that the settings do not have. */
@@ -85,6 +108,18 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
     if (name === null) {
       if (settings?.people === undefined) throw notSetUp('sign-in for people');
       return await checkPerson(settings.people, keysOf(settings.people), proof, nowMs);
+    }
+    if (name === ROOT_KEY_RULE) {
+      if (settings?.root_public_key === undefined) throw notSetUp('root_public_key');
+      const own = ruleOfKey(name, settings.root_public_key, 'admin', ROOT_KEY_LIFE_S);
+      const signedIn = await checkJob(
+        { ...own, audience: settings.url },
+        keysOf(own),
+        proof,
+        nowMs,
+        OF_ROOT_KEY,
+      );
+      return { ...signedIn, tokenId: tokenIdOf(proof) };
     }
     const rule = settings?.ci.find((one) => one.name === name);
     if (settings === undefined || rule === undefined) throw notSetUp('a CI rule of this name');
@@ -115,9 +150,12 @@ async function checkPerson(
     const why = `no group in the claim "${people.groups_claim}" of the ID token has a role`;
     throw new ColonnadeError('forbidden', `${why}: ask for a group that sign_in names`);
   }
-  // Without the signature: anybody can make a second valid ECDSA signature from the first.
-  const tokenId = hash('sha256', idToken.slice(0, idToken.lastIndexOf('.'))).slice(0, 32);
-  return { ...held, sub, identity, tokenId, expiresAtMs: nowMs + people.life_s * 1000 };
+  return { ...held, sub, identity, tokenId: tokenIdOf(idToken), expiresAtMs: nowMs + people.life_s * 1000 };
+}
+
+/** Without the signature: anybody can make a second valid ECDSA signature from the first. */
+function tokenIdOf(proof: string): string {
+  return hash('sha256', proof.slice(0, proof.lastIndexOf('.'))).slice(0, 32);
 }
 
 function nameOf(claims: JWTPayload, nameClaim: string): string {
@@ -135,19 +173,20 @@ async function checkJob(
   keys: IssuerKeys,
   token: string,
   nowMs: number,
+  words = OF_JOB,
 ): Promise<SignedIn> {
   const { issuer, audience } = rule;
   const options = { issuer, audience, requiredClaims: [], currentDate: new Date(nowMs) };
-  const claims = await verifyIssuerToken(token, keys, options, OF_JOB);
+  const claims = await verifyIssuerToken(token, keys, options, words);
   for (const [name, wanted] of Object.entries(rule.claims)) {
     const isScalar = ['string', 'number', 'boolean'].includes(typeof claims[name]);
     if (!isScalar || String(claims[name]) !== wanted)
-      throw refuseToken(OF_JOB, `its claim "${name}" does not fit the rule`);
+      throw refuseToken(words, `its claim "${name}" does not fit the rule`);
   }
   return {
     ...rolesOfLines(rule.roles),
     sub: `${CI_PREFIX}${rule.name}`,
-    identity: { kind: 'ci', issuer, subject: subjectOf(claims, OF_JOB) },
+    identity: { kind: 'ci', issuer, subject: subjectOf(claims, words) },
     tokenId: undefined,
     expiresAtMs: nowMs + rule.life_s * 1000,
   };

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -44,6 +45,8 @@ export type Readers = {
   hasAdmin(nowMs: number): Promise<boolean>;
   /** @returns false when there was none */
   remove(tokenId: string): Promise<boolean>;
+  /** Deletes every bootstrap token for good. */
+  retireBootstrap(): Promise<void>;
 };
 
 /** @throws ColonnadeError `misconfigured` when a file of the registry is broken; nothing is changed */
@@ -87,6 +90,16 @@ export async function openReaders(state: State): Promise<Readers> {
       if (known.origin === 'api') return state.remove(fileOf(tokenId));
       await state.replace(fileOf(tokenId), zReader, { ...known, deleted: true });
       return true;
+    },
+    async retireBootstrap() {
+      await state.refresh();
+      for (const name of state.list(dir)) {
+        const known = await state.read(path.join(dir, name), zReader);
+        if (known?.sub !== BOOTSTRAP_SUB || known.expires_at_ms === 0) continue;
+        // With another key, no start can revive it, whatever its settings or its release.
+        const dead = { deleted: true, expires_at_ms: 0, grant_key_hex: randomBytes(32).toString('hex') };
+        await state.replace(fileOf(known.token_id), zReader, { ...known, ...dead });
+      }
     },
   };
 }

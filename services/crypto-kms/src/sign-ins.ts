@@ -1,4 +1,5 @@
 import { ColonnadeError, int, LIMITS, READER_RIGHTS, zScope } from '@colonnade/contracts';
+import { ROOT_KEY_SUB } from '@colonnade/identity';
 import { removeExpired, type State } from '@colonnade/keyring';
 import { z } from 'zod';
 import type { Readers } from './api-tokens.ts';
@@ -67,8 +68,8 @@ export function openSignIns(state: State, readers: Pick<Readers, 'find'>): SignI
     async end(tokenId) {
       const signIn = await readLive(tokenId);
       if (signIn === undefined) return false;
-      if (signIn.kind !== 'person') return await state.remove(fileOf(tokenId));
-      // The entry stays until it expires, or its ID token would work again.
+      if (signIn.kind !== 'person' && signIn.sub !== ROOT_KEY_SUB) return await state.remove(fileOf(tokenId));
+      // The entry stays until it expires, or its proof would work again.
       await state.replace(fileOf(tokenId), zSignIn, { ...signIn, ended: true });
       return true;
     },
@@ -96,7 +97,8 @@ async function makeRoom(state: State, sub: string, nowMs: number): Promise<void>
     const why = `this name has signed in ${LIMITS.signInsKeptPerName} times`;
     throw new ColonnadeError('rate_limited', `${why}: wait until one of these sign-ins expires`);
   }
-  if (kept.length >= LIMITS.signIns) {
+  // The sign-ins of others must not close the way back in.
+  if (kept.length >= LIMITS.signIns && sub !== ROOT_KEY_SUB) {
     const why = `crypto-kms holds ${LIMITS.signIns} sign-ins`;
     throw new ColonnadeError('rate_limited', `${why}: wait until some expire, and lower life_s`);
   }

@@ -56,6 +56,7 @@ export type JobParts = {
   wakeDelivery(): void;
   /** Whether there is nothing left to do. */
   registerNewAdmin(): Promise<boolean>;
+  recordRetired(): Promise<void>;
 };
 
 export function pillarApiJobs(parts: JobParts) {
@@ -130,6 +131,11 @@ export function pillarApiJobs(parts: JobParts) {
     registerNewAdmin: {
       run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
       logFailure: (error) => events.jobFailed('registerNewAdmin', error),
+    },
+    // Runs until the audit stream has a record of each bootstrap token that this start has retired.
+    recordRetired: {
+      run: parts.recordRetired,
+      logFailure: (error) => events.jobFailed('recordRetired', error),
     },
     // Woken by publishers. Every process looks for itself, and removing the same events twice does no harm.
     makeRoom: {

@@ -3,7 +3,7 @@ import { type Bus, connectService, type Route } from '@colonnade/bus';
 import type { Mutation } from '@colonnade/estate-store';
 import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/estate-store';
 import { placeOf } from '@colonnade/estate-store/settings';
-import { createKeySet } from '@colonnade/identity';
+import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
 import {
   createHealth,
   createMetrics,
@@ -39,6 +39,7 @@ import { createDenialLimit } from './http/denials.ts';
 import { createIdempotency } from './http/idempotency.ts';
 import { registerFirstAdmin, registerNewAdmin } from './identity/bootstrap-token.ts';
 import { discoveryRoutes } from './identity/discovery.ts';
+import { recordRetired, retireBootstrapTokens } from './identity/retired-token.ts';
 import { leasesOf, pillarApiJobs } from './jobs.ts';
 import { createKms } from './kms/kms.ts';
 import { createLifecycle } from './minions/lifecycle.ts';
@@ -75,7 +76,10 @@ export async function createPillarApi(
   await using stack = new AsyncDisposableStack();
   const metrics = createMetrics(SERVICE.name);
   const events = createEvents(logger, metrics);
+  const signInSetup = readSignInSetup(config);
+  const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
   const store = stack.use(await openStore(config, logger));
+  const retired = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, events };
   await registerFirstAdmin(bootstrap);
   const bus = stack.use(await connectService(SERVICE.name, config, logger));
@@ -155,6 +159,7 @@ export async function createPillarApi(
         events,
         wakeDelivery,
         registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
+        recordRetired: () => recordRetired(auditor, retired),
       }),
     ),
   );
@@ -185,7 +190,6 @@ export async function createPillarApi(
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const oidc = readOidc(config);
   const idempotency = createIdempotency(store, kms);
-  const signInSetup = readSignInSetup(config);
   const publicUrl = signInSetup.signInSettings?.url;
   const routes = allRoutes({
     ...signInSetup,

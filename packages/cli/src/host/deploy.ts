@@ -1,13 +1,16 @@
 import { ColonnadeError, quantity } from '@colonnade/contracts';
-import type { Finding } from '@colonnade/deploy';
+import type { Finding, Installation } from '@colonnade/deploy';
 import { fromPlain } from '@colonnade/value';
 import manifest from '../../../../package.json' with { type: 'json' };
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { closest } from '../terminal/closest.ts';
+import { escapeLine } from '../terminal/escape.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
+import { describeSignIn } from './sign-in-flows.ts';
 
 const FILE = {
   file: { value: 'FILE', help: 'description of the installation (default: colonnade.yaml)' },
@@ -88,7 +91,9 @@ export const DEPLOY = [
           'misconfigured',
           '--delete-plain-key needs "root_key" in the description: the plain file is the only copy',
         );
+      await deploy.checkRetirement(site, options.renew);
       await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir, options.renew) });
+      for (const news of deploy.forgetAdminToken(site)) session.out.note(news);
       if (deletes) deploy.deletePlainKeys(site);
       if (deploy.plainKeysOf(site).length > 0)
         session.out.note(
@@ -97,6 +102,29 @@ export const DEPLOY = [
       session.out.note(
         `Delete ${args.dir} after use: it holds secrets. Keep the folder "secrets", which a restore needs.`,
       );
+    },
+  }),
+  defineCommand({
+    path: 'deploy login',
+    summary: 'sign in as an admin with the root key, once the bootstrap token is retired',
+    details:
+      'Needs no issuer and no SSH, and changes no host. The command opens the root key with --recovery-key, or else with "unwrap". The sign-in lasts an hour, has an audit record, and is kept in a profile, as that of "login" is.',
+    options: { ...FILE, ...RECOVERY_KEY },
+    examples: [['deploy login --recovery-key recovery.txt', 'while the issuer is down']],
+    async run(session, { options }) {
+      const { deploy, site } = await open(session, options);
+      const { name, before } = profileToSave(session.env, session.chosen);
+      const signedIn = await deploy.signInWithRootKey(site);
+      const own = before?.url === site.url ? before : undefined;
+      const ca_file = own?.ca_file ?? site.secrets.path('ca.crt');
+      const file = await saveProfile(session.env, name, {
+        ...own,
+        url: site.url,
+        token: signedIn.token,
+        ca_file,
+      });
+      if (session.json) await session.out.json({ profile: name, url: site.url, file });
+      else await session.out.line(escapeLine(describeSignIn(signedIn)));
     },
   }),
   defineCommand({
@@ -238,10 +266,11 @@ async function apply(
 }
 
 async function open(
-  { signal, out }: Session,
+  session: Session,
   options: { file?: string | undefined; 'recovery-key'?: string | undefined },
   { createSecrets = false } = {},
 ) {
+  const { signal, out } = session;
   // It brings the clients of all servers, which other commands do not need.
   const deploy = await import('@colonnade/deploy');
   const site = deploy.openInstallation(options.file ?? 'colonnade.yaml', {
@@ -249,10 +278,17 @@ async function open(
     signal,
     say: out.note,
     recoveryKey: options['recovery-key'],
+    operatorToken: (opened) => operatorTokenOf(session, opened),
     createSecrets,
   });
   if (createSecrets) warnOfTypos(site.description.settings, deploy.SETTING_NAMES, out.note);
   return { deploy, site };
+}
+
+/** The shell may still name the bootstrap token, from the `cli.env` of before its retirement. */
+function operatorTokenOf({ env, chosen }: Session, { secrets }: Installation) {
+  const isStale = env.COLONNADE_TOKEN_FILE === secrets.path('admin-token');
+  return apiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);
 }
 
 async function report({ json, out }: Session, result: Record<string, string | number>): Promise<void> {

@@ -7,13 +7,16 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { type Session, trustAuthority } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
+import { countOf } from '../terminal/option-values.ts';
 import { ask, askHidden, canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import {
   checkUrl,
   chooseProfile,
   type Profile,
+  profileToSave,
   readPrivate,
   readProfiles,
+  saveProfile,
   variable,
   writeProfiles,
 } from './profiles.ts';
@@ -65,11 +68,7 @@ export const PROFILES = [
     ],
     async run(session, { options }) {
       const { env, out } = session;
-      const profiles = readProfiles(env);
-      const name = session.chosen.profile ?? variable(env, 'COLONNADE_PROFILE') ?? profiles.current;
-      if (!/^[A-Za-z0-9._-]{1,64}$/u.test(name))
-        throw usageError(`a profile is named with A–Z a–z 0–9 . _ -, not "${name}"`);
-      const before = Object.hasOwn(profiles.profiles, name) ? profiles.profiles[name] : undefined;
+      const { name, before } = profileToSave(env, session.chosen);
       const url = await addressOf(session, before);
       if (url.protocol === 'http:' && !/^(?:localhost|127\..*|\[::1\])$/u.test(url.hostname)) {
         out.note(
@@ -79,6 +78,7 @@ export const PROFILES = [
       const absolute = (file: string | undefined) => (file === undefined ? undefined : path.resolve(file));
       const caFile = absolute(options['ca-file']) ?? before?.ca_file;
       trustAuthority(caFile);
+      trustAuthority(variable(env, 'COLONNADE_CA_FILE'));
       const signedIn = await signIn(session, url.href, options);
       const token = signedIn?.token ?? (await tokenFrom(options['token-file']));
       if (signedIn === undefined) await tryToken(session, url.href, token);
@@ -90,8 +90,7 @@ export const PROFILES = [
         nats_nkey_file: absolute(options['nats-nkey-file']) ?? before?.nats_nkey_file,
         nats_ca_file: absolute(options['nats-ca-file']) ?? before?.nats_ca_file,
       };
-      const all = { ...profiles.profiles, [name]: profile };
-      const file = await writeProfiles(env, { version: 1, current: name, profiles: all });
+      const file = await saveProfile(env, name, profile);
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
       if (signedIn !== undefined) return await out.line(escapeLine(describeSignIn(signedIn)));
       await out.fields([
@@ -195,22 +194,20 @@ async function signIn(session: Session, url: string, way: Way): Promise<SignedIn
     return await signInAsJob(api, ci, fetched ?? (await tokenFrom(file)));
   }
   if (device) return await signInByDevice(session, api);
-  if (port !== undefined) return await signInByBrowser(session, api, portOf(port));
+  if (port !== undefined) return await signInByBrowser(session, api, countOf('port', port, 1, 65_535));
   if (bringsToken || !canAsk()) return undefined;
   // An older pillar-api refuses this request.
   const offer = await api.tryCall('GET /sign-in');
   return offer?.methods.includes('browser') ? await signInByBrowser(session, api, CALLBACK_PORT) : undefined;
 }
 
-function portOf(text: string): number {
-  if (/^[1-9]\d{0,4}$/u.test(text) && Number(text) <= 65_535) return Number(text);
-  throw usageError(`--port: "${text}" is not a port from 1 to 65535`);
-}
-
 /** The token is gone from this host by now, so a failure is only a warning. */
-async function endSignIn({ signal, out }: Session, { url, token = '', ca_file }: Profile): Promise<void> {
+async function endSignIn(
+  { signal, out, env }: Session,
+  { url, token = '', ca_file }: Profile,
+): Promise<void> {
   if (apiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
-  trustAuthority(ca_file);
+  trustAuthority(variable(env, 'COLONNADE_CA_FILE') ?? ca_file);
   await createApi(url, token, { signal, timeoutMs: TIMEOUT_MS })
     .call('DELETE /sign-in')
     .catch((thrown: unknown) => {

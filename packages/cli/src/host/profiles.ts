@@ -58,6 +58,24 @@ export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles):
   return file;
 }
 
+/** The profile that a sign-in goes to, and what it holds now. @throws ColonnadeError `misconfigured` */
+export function profileToSave(
+  env: NodeJS.ProcessEnv,
+  chosen: Chosen,
+): { name: string; before: Profile | undefined } {
+  const { current, profiles } = readProfiles(env);
+  const name = chosen.profile ?? variable(env, 'COLONNADE_PROFILE') ?? current;
+  if (!/^[A-Za-z0-9._-]{1,64}$/u.test(name))
+    throw usageError(`a profile is named with A–Z a–z 0–9 . _ -, not "${name}"`);
+  return { name, before: Object.hasOwn(profiles, name) ? profiles[name] : undefined };
+}
+
+/** Saves a profile as the current one. @returns where it is */
+export function saveProfile(env: NodeJS.ProcessEnv, name: string, profile: Profile): Promise<string> {
+  const profiles = { ...readProfiles(env).profiles, [name]: profile };
+  return writeProfiles(env, { version: 1, current: name, profiles });
+}
+
 /**
  * The text of a file that only its owner can read; undefined when there is none.
  * @throws ColonnadeError `misconfigured` when others can, or it cannot be read

@@ -6,9 +6,10 @@ import { STARTED, stopForGood } from '../hosts/install.ts';
 import { droppedHosts, readInstalled } from '../hosts/installed.ts';
 import { checkHosts, prepareHosts, prepareImages, prepareSecrets } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
-import type { Installation } from '../installation.ts';
+import { type Installation, isRetiring } from '../installation.ts';
 import { listMastersToRenew } from '../masters.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
+import { forgetAdminToken } from '../retirement.ts';
 import { finishRootKeys, proveRootKeys } from '../root-key/hosts.ts';
 import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate, mastersIn } from './estate.ts';
@@ -47,6 +48,9 @@ export async function restoreBackup(
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, options));
   if (proof) await rememberProven(site, manifest);
+  for (const news of forgetAdminToken(site)) site.say(news);
+  if (isRetiring(site))
+    site.say('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
   for (const step of listMastersToRenew(site, await mastersIn(dir))) site.say(step);
   return { restored: manifest.created_at, ...proof };
 }

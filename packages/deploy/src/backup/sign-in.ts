@@ -2,9 +2,13 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startService } from '@colonnade/embedded';
-import type { Installation } from '../installation.ts';
+import { publicKeyOf } from '@colonnade/identity';
+import { type Installation, isRetiring } from '../installation.ts';
+import { signInWithRootKey } from '../key-sign-ins.ts';
 import { openRootKeys } from '../root-key/keys.ts';
 import { openSecrets } from '../secrets.ts';
+import { callApi } from '../servers/http.ts';
+import { messageOf } from '../text.ts';
 import { ESTATE } from './manifest.ts';
 
 const LIMIT_MS = 60_000;
@@ -12,8 +16,9 @@ const LIMIT_MS = 60_000;
 const PAUSE_MS = 1000;
 
 /**
- * Signs in to a restored copy as an operator would who has only the root key: with a new admin token. It starts
- * crypto-kms and pillar-api on the loopback address, without an exchange, so that no event leaves the machine.
+ * Signs in to a restored copy as an operator would who has only the root key: with a new admin token, or with
+ * that key once the bootstrap token is retired. It starts crypto-kms and pillar-api on the loopback address,
+ * without an exchange, so that no event leaves the machine.
  * @param work has the restored estate
  * @throws Error if a service does not start, or refuses the token
  */
@@ -24,13 +29,17 @@ export async function proveSignIn(
 ): Promise<void> {
   const secrets = openSecrets(path.join(work, 'secrets'), true);
   secrets.put('nats.nk', nats.seed);
-  const token = secrets.adminToken();
+  const { key, oldKey } = openRootKeys(site);
+  const root_public_key = publicKeyOf(Buffer.from(key, 'base64'));
+  secrets.put('sign-in', JSON.stringify({ url: site.url, ...site.description.sign_in, root_public_key }));
+  const bootstrapToken = isRetiring(site) ? undefined : secrets.adminToken();
   const common = {
     NATS_URL: nats.url,
     NATS_NKEY_SEED_FILE: secrets.path('nats.nk'),
-    BOOTSTRAP_TOKEN_FILE: secrets.path('admin-token'),
+    ...(bootstrapToken === undefined
+      ? { SIGN_IN_FILE: secrets.path('sign-in') }
+      : { BOOTSTRAP_TOKEN_FILE: secrets.path('admin-token') }),
   };
-  const { key, oldKey } = openRootKeys(site);
   const kmsState = path.join(work, 'crypto-kms');
   await mkdir(kmsState, { mode: 0o700 });
   await using _kms = await startService({
@@ -53,9 +62,11 @@ export async function proveSignIn(
     env: { ...common, HTTP_HOST: '127.0.0.1', STORE_PATH: path.join(work, ESTATE) },
   });
   for (const end = Date.now() + LIMIT_MS; ; await sleep(PAUSE_MS, undefined, { signal: site.signal })) {
-    const answer = await fetch(`${api.url}/tokens`, { headers: { authorization: `Bearer ${token}` } });
-    const text = await answer.text();
-    if (answer.ok) return;
-    if (Date.now() > end) throw new Error(`pillar-api refuses a new admin token: ${text}`);
+    try {
+      const token = bootstrapToken ?? (await signInWithRootKey(site, api.url)).token;
+      return void (await callApi({ ...site, apiToken: token }, `${api.url}/tokens`));
+    } catch (thrown) {
+      if (Date.now() > end) throw new Error(`pillar-api refuses a new admin token: ${messageOf(thrown)}`);
+    }
   }
 }

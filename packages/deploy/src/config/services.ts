@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { bundleOf } from '@colonnade/service-kit/programs';
 import { authority } from '../certificates.ts';
-import { addressesOf, hostsOf, type Installation, stateDir } from '../installation.ts';
+import { addressesOf, hostsOf, type Installation, isRetiring, stateDir } from '../installation.ts';
 import { configDir, DEFAULT_PORTS, type Service } from '../parts.ts';
 import { type Files, quote } from '../text.ts';
 import { DATABASE, mongodbUrl } from './mongodb.ts';
@@ -83,14 +83,14 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
         KMS_STATE_DIR: state,
         ...rootKeySettings(site),
         KMS_IDENTITY_ISSUER: site.url,
-        BOOTSTRAP_TOKEN_FILE: { text: secrets.adminToken() },
+        ...bootstrapSettings(site),
       };
     case 'pillar-api':
       return {
         ...storeSettings(site, service),
         ...(site.description.exchange && exchangeSettings(site)),
         ...(site.description.kubernetes && { HTTP_HOST: '0.0.0.0' }),
-        BOOTSTRAP_TOKEN_FILE: { text: secrets.adminToken() },
+        ...bootstrapSettings(site),
       };
     case 'pillar-merger':
       return {
@@ -102,6 +102,10 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
         REDIS_CA_FILE: { text: authority(secrets) },
       };
   }
+}
+
+function bootstrapSettings(site: Installation): Settings {
+  return isRetiring(site) ? {} : { BOOTSTRAP_TOKEN_FILE: { text: site.secrets.adminToken() } };
 }
 
 function exchangeSettings(site: Installation): Settings {

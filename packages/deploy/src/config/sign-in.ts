@@ -1,17 +1,29 @@
-import type { Installation } from '../installation.ts';
+import { DOCTOR_RULE } from '@colonnade/contracts';
+import { publicKeyOf, ruleOfKey } from '@colonnade/identity';
+import { type Installation, isRetiring } from '../installation.ts';
 import type { Service } from '../parts.ts';
+import type { Secrets } from '../secrets.ts';
 
 /** The operator brings this file of `secrets` from the issuer. Without it, the client is public. */
 const CLIENT_SECRET = 'oidc-client-secret';
 
+/** The file of `secrets` that signs in as an auditor once the bootstrap token is retired. */
+export const DOCTOR_KEY = 'doctor-key';
+const DOCTOR_LIFE_S = 900;
+
+/** A missing key is created. @throws as `Secrets.get` */
+export const doctorKeyOf = (secrets: Secrets): Buffer => Buffer.from(secrets.get(DOCTOR_KEY));
+
 /** The files for `sign_in`, by their settings. Both services check a sign-in, but only pillar-api redeems its code. */
-export function signInSettings(
-  { description, secrets, url }: Installation,
-  service: Service,
-): Record<string, { text: string }> {
+export function signInSettings(site: Installation, service: Service): Record<string, { text: string }> {
+  const { description, secrets, url } = site;
   const { sign_in: block } = description;
   if (block === undefined || (service !== 'pillar-api' && service !== 'crypto-kms')) return {};
-  const SIGN_IN_FILE = { text: JSON.stringify({ url, ...block }, undefined, 2) };
+  const keys = isRetiring(site) && {
+    root_public_key: secrets.get('root-key.pub'),
+    ci: [...block.ci, ruleOfKey(DOCTOR_RULE, publicKeyOf(doctorKeyOf(secrets)), 'auditor', DOCTOR_LIFE_S)],
+  };
+  const SIGN_IN_FILE = { text: JSON.stringify({ url, ...block, ...keys }, undefined, 2) };
   const secret = service === 'pillar-api' && block.people ? secrets.find(CLIENT_SECRET) : undefined;
   return secret === undefined
     ? { SIGN_IN_FILE }

@@ -1,5 +1,5 @@
 import { credentialsIn } from '../credentials.ts';
-import { type Installation, isStateless } from '../installation.ts';
+import { type Installation, isRetiring, isStateless } from '../installation.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
 import { messageOf } from '../text.ts';
 import { stopForGood } from './install.ts';
@@ -24,8 +24,13 @@ export async function dropHost(
     await wipe(site, host);
     return undefined;
   } catch (thrown) {
-    const renewals = sharedSecrets(installed).map((name) => `--renew ${name}`);
-    return `${host} was not wiped, and may still run (${messageOf(thrown)}). Unless its disk is destroyed, run "colonnade deploy apply ${renewals.join(' ')}". Then delete the old admin token with "colonnade token delete". The certificate of its proxy stays valid until it ends.`;
+    const renewals = sharedSecrets(installed)
+      .filter((name) => !(isRetiring(site) && name === 'admin-token'))
+      .map((name) => `--renew ${name}`);
+    const token = renewals.includes('--renew admin-token')
+      ? ' Then delete the old admin token with "colonnade token delete".'
+      : '';
+    return `${host} was not wiped, and may still run (${messageOf(thrown)}). Unless its disk is destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${token} The certificate of its proxy stays valid until it ends.`;
   } finally {
     for (const ending of ['crt', 'key']) site.secrets.remove(`proxy-${host}.${ending}`);
   }

@@ -1,12 +1,26 @@
 // The root keys in the folder `secrets`. Each is a plain file NAME, or the protected files NAME.age, NAME.id and more.
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Installation } from '../installation.ts';
+import { type Installation, isRetiring } from '../installation.ts';
 import { digest, messageOf } from '../text.ts';
 import { decryptWithRecovery, runProtector } from './programs.ts';
 
 /** The second is there only during a change of the root key. */
 export const ROOT_KEYS = ['root-key', 'old-root-key'] as const;
 export type RootKeyName = (typeof ROOT_KEYS)[number];
+
+/** The endings of the protected files that hosts can hold. `pub` verifies a sign-in with the key. */
+export const ENDINGS = ['age', 'wrapped', 'id', 'pub'] as const;
+
+/** The endings of the files that this description needs of a protected key. */
+export function endingsOf(site: Installation, name: RootKeyName): string[] {
+  const isNeeded = {
+    age: true,
+    id: true,
+    wrapped: !site.description.root_key?.tpm,
+    pub: name === 'root-key' && isRetiring(site),
+  };
+  return ENDINGS.filter((ending) => isNeeded[ending]);
+}
 
 /** Whether a file of `secrets` belongs to a root key, in either form. */
 export const isOfRootKey = (file: string): boolean => /^(?:old-)?root-key(?:\.|$)/u.test(file);

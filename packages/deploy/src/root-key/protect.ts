@@ -1,9 +1,11 @@
 // Writes the protected files of the root keys, and deletes the plain ones.
 import { ColonnadeError } from '@colonnade/contracts';
+import { publicKeyOf } from '@colonnade/identity';
 import type { Installation } from '../installation.ts';
 import { makeRootKey } from '../secrets.ts';
 import { digest } from '../text.ts';
 import {
+  endingsOf,
   findKeyId,
   hasRootKey,
   keyIdsOf,
@@ -46,9 +48,12 @@ function requirePlain(site: Installation, name: RootKeyName): void {
 }
 
 function requireProtected(site: Installation, name: RootKeyName): void {
-  const { secrets, description } = site;
-  const endings = description.root_key?.tpm ? ['age', 'id'] : ['age', 'wrapped', 'id'];
-  const missing = endings.map((ending) => `${name}.${ending}`).find((file) => !secrets.has(file));
+  const { secrets } = site;
+  const missing = endingsOf(site, name)
+    .map((ending) => `${name}.${ending}`)
+    .find((file) => !secrets.has(file));
+  if (missing?.endsWith('.pub'))
+    throw refuse('the root key takes the place of the bootstrap token: add --recovery-key FILE once');
   if (missing !== undefined)
     throw refuse(
       `${secrets.path(missing)} is missing. To protect the root key, add --recovery-key FILE. If the file is lost, run "colonnade deploy recover"`,
@@ -88,7 +93,9 @@ function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: stri
   if (!opens(encrypted, 'what is encrypted for the keys in root_key.recovery'))
     throw refuse('age did not give the root key back');
   const files: [string, string][] = [[age, encrypted]];
-  if (!description.root_key?.tpm) files.push([`${name}.wrapped`, wrap(site, key)]);
+  const endings = endingsOf(site, name);
+  if (endings.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key)]);
+  if (endings.includes('pub')) files.push([`${name}.pub`, publicKeyOf(Buffer.from(key, 'base64'))]);
   return [...files, [`${name}.recipients`, recipientsOf(site)], [`${name}.id`, digest(key)]];
 }
 

@@ -1,7 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { bundleOf } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP, LAST_PROVEN } from '../backup/manifest.ts';
-import { type Installation, imageOf, isStateless, stateDir } from '../installation.ts';
+import { DOCTOR_KEY } from '../config/sign-in.ts';
+import { type Installation, imageOf, isRetiring, isStateless, stateDir } from '../installation.ts';
 import { configDir, DEFAULT_PORTS, isNats, isService, type Part, STATE_ROOT } from '../parts.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
@@ -22,7 +23,6 @@ const OPERATOR_SECRETS = [
   'provisioner.nk',
   'operator.nk',
   'backup.nk',
-  'admin-token',
   'redis-admin',
   'sentinel',
   'mongodb-members',
@@ -161,12 +161,14 @@ export function volumePod(site: Installation, claimName: string) {
 }
 
 /** The names of the secrets that pods of commands get: neither the root key nor the key of a CA. */
-export function operatorSecrets({ description, secrets }: Installation): string[] {
+export function operatorSecrets(site: Installation): string[] {
+  const { description, secrets } = site;
   // The folder may also have the certificates of an installation whose backup was restored here.
   const isInUse = (name: string) =>
     name.endsWith('ca.crt') || name.endsWith(`.${description.kubernetes}.svc.crt`);
   return [
     ...OPERATOR_SECRETS,
+    isRetiring(site) ? DOCTOR_KEY : 'admin-token',
     ...(description.exchange ? ['exchange-key'] : []),
     ...readdirSync(secrets.path('')).filter(isInUse),
   ];

@@ -4,18 +4,22 @@ import https, { type RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { getCACertificates } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Installation } from '../installation.ts';
+import { addressesOf, type Installation, isRetiring } from '../installation.ts';
 import type { Service } from '../parts.ts';
 import { messageOf } from '../text.ts';
 
 const LIMIT_MS = 15_000;
+const SIGN_IN = 'run "colonnade login", or "colonnade deploy login" while the issuer is down';
 
 /** Not `fetch`, which takes no CA and no client certificate for one request. */
 async function send(site: Installation, url: string, options: RequestOptions = {}, body?: string) {
+  const isTls = url.startsWith('https:');
   // An ingress usually has a public certificate.
-  const ca = [site.secrets.get('ca.crt'), ...(site.description.kubernetes ? getCACertificates() : [])];
+  const ca = isTls
+    ? [site.secrets.get('ca.crt'), ...(site.description.kubernetes ? getCACertificates() : [])]
+    : [];
   try {
-    const request = (url.startsWith('https:') ? https : http).request(url, {
+    const request = (isTls ? https : http).request(url, {
       ca,
       agent: false,
       signal: AbortSignal.timeout(site.timeoutMs ?? LIMIT_MS),
@@ -58,10 +62,21 @@ export async function findApi(site: Installation): Promise<string> {
   return site.url;
 }
 
-/** GET, or POST with a body, as the first admin. @throws ColonnadeError of the API, or `unavailable` */
+function tokenOf(site: Installation): string | null {
+  if (site.apiToken !== undefined) return site.apiToken;
+  if (!isRetiring(site)) return site.secrets.adminToken();
+  const given = site.operatorToken?.(site);
+  const own = [site.url, ...addressesOf(site, 'proxy').map((address) => `https://${address}`)];
+  // The token of another installation must not come here.
+  if (given && own.some((url) => new URL(url).origin === new URL(given.url).origin)) return given.token;
+  throw new ColonnadeError('misconfigured', `you are not signed in at ${site.url}: ${SIGN_IN}`);
+}
+
+/** GET, or POST with a body. @throws ColonnadeError of the API, `misconfigured` without a token, or `unavailable` */
 export async function callApi<T>(site: Installation, url: string, sent?: object): Promise<T> {
+  const token = tokenOf(site);
   const headers = {
-    authorization: `Bearer ${site.secrets.adminToken()}`,
+    ...(token !== null && { authorization: `Bearer ${token}` }),
     ...(sent && { 'content-type': 'application/json' }),
   };
   const { status, body } = await send(
@@ -72,6 +87,8 @@ export async function callApi<T>(site: Installation, url: string, sent?: object)
   );
   if (!body.startsWith('{')) throw new ColonnadeError('unavailable', `${url} answers ${status}`);
   const answer = JSON.parse(body);
+  if (status === 401 && isRetiring(site) && site.apiToken === undefined)
+    throw new ColonnadeError(answer.code, `your sign-in has ended: ${SIGN_IN}`);
   if (status >= 400) throw new ColonnadeError(answer.code, answer.detail);
   return answer;
 }

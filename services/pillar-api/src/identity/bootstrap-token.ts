@@ -6,6 +6,7 @@ import { readPrivateText } from '@colonnade/service-kit';
 import { hashToken, isLiveAdmin } from '../auth/api-token.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Events } from '../telemetry.ts';
+import { isRetired } from './retired-token.ts';
 
 type Parts = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
@@ -18,12 +19,13 @@ const ASK_MS = 5000;
 
 /**
  * Registers the token when no admin token is valid: at first start, and when the last one has expired.
+ * After a retirement, only `registerNewAdmin` registers one.
  * @throws ColonnadeError `misconfigured`
  */
 export async function registerFirstAdmin(parts: Parts): Promise<void> {
   if (parts.file === undefined) return;
   const nowMs = Date.now();
-  if ((await parts.store.listTokens()).some((token) => isLiveAdmin(token, nowMs))) return;
+  if ((await parts.store.listTokens()).some((token) => isLiveAdmin(token, nowMs) || isRetired(token))) return;
   await register(parts, readToken(parts.file));
 }
 

@@ -16,6 +16,7 @@ import { isRevocation } from '../auth/revocations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
+import { isRetired } from '../identity/retired-token.ts';
 import { endSignIns } from '../identity/sign-ins.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
@@ -47,10 +48,10 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
     }),
     implement('DELETE /tokens/:id', async ({ principal, params: { id }, call }) => {
       const token = await estate.store.getToken(id);
-      if (token === undefined || isRevocation(token))
+      if (token === undefined || isRevocation(token) || isRetired(token))
         throw new ColonnadeError('not_found', 'there is no such token');
       if (isSignIn(token)) await endSignIns({ estate, kms }, principal, [token], call);
-      else await deleteToken(estate, kms, principal, token, call);
+      else await deleteToken({ estate, kms, signInSettings }, principal, token, call);
       return {};
     }),
   ];
@@ -58,7 +59,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
 
 /** The list shows a sign-in from an issuer while it lasts. It leaves out a traded one, which ends with its API token. */
 function isListed(token: ApiTokenRecord): boolean {
-  if (!isSignIn(token)) return !isRevocation(token);
+  if (!isSignIn(token)) return !isRevocation(token) && !isRetired(token);
   return token.identity !== undefined && isLive(token, Date.now());
 }
 
@@ -126,8 +127,7 @@ async function registerReader(
  * end. So when two admins delete each other's tokens at once, one is refused before the KMS forgets both.
  */
 async function deleteToken(
-  estate: Estate,
-  kms: Kms,
+  { estate, kms, signInSettings }: Pick<Parts, 'estate' | 'kms' | 'signInSettings'>,
   principal: Principal,
   token: ApiTokenRecord,
   call: Call,
@@ -137,8 +137,8 @@ async function deleteToken(
   let expect = token.tick;
   if (token.roles.includes('admin')) {
     const end = { kind: 'token.put', expect, record: ended(token) } as const;
-    const keep =
-      principal.identity === undefined ? keepAdmin(principal, token) : await keepAnyAdmin(estate, token);
+    const needsOther = principal.identity !== undefined && !signInSettings?.retire_bootstrap_token;
+    const keep = needsOther ? await keepAnyAdmin(estate, token) : keepAdmin(principal, token);
     expect = (await write([keep, end])).clock.tick;
   }
   if (readerRights(token).length > 0) await kms.deleteReader(principal, token.id, call);

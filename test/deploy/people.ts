@@ -1,0 +1,34 @@
+// People who sign in at a local issuer, with the command.
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import type { OidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { freePort } from '../support/free-port.ts';
+import { waitFor } from '../support/wait-for.ts';
+import type { Operator } from './operator.ts';
+
+/** `sign_in.people`. Each group has the name of its role. */
+export const peopleOf = ({ url }: OidcIssuer) => ({
+  issuer: url,
+  client_id: 'colonnade',
+  roles: ['admin', 'viewer'].map((role) => ({ group: role, role })),
+});
+
+/** Runs `colonnade login`, and plays the browser. */
+export async function signInAs(operator: Operator, issuer: OidcIssuer, role: string): Promise<void> {
+  await rm(operator.at('address'), { force: true });
+  await writeFile(operator.at('browser'), '#!/bin/sh\necho "$1" >address.new; mv address.new address\n', {
+    mode: 0o755,
+  });
+  const browse = async () => {
+    const address = await waitFor('the address', () => readFile(operator.at('address'), 'utf8'), {
+      limitMs: 120_000,
+    });
+    const { redirect_uri, state, nonce } = Object.fromEntries(new URL(address).searchParams);
+    const code = await issuer.sign({ sub: 'ann', groups: [role], nonce, jti: randomUUID() });
+    await (await fetch(`${redirect_uri}?state=${state}&code=${code}`)).text();
+  };
+  const login = operator.run(`BROWSER=./browser colonnade login --port ${await freePort()}`);
+  const [told] = await Promise.all([login, browse()]);
+  assert.match(told, /^Signed in as ann/u);
+}

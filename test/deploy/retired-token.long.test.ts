@@ -1,0 +1,236 @@
+// The bootstrap token's retirement, on services that run from the Secrets of `deploy files`. Each test goes on from the
+// one before. root-key.soak.test.ts has hosts.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { pipeline } from 'node:stream';
+import { after, before, describe, test } from 'node:test';
+import { createServer } from 'node:tls';
+import {
+  AUDIT_STREAM,
+  type AuditEvent,
+  apiTokenId,
+  BOOTSTRAP_SUB,
+  decodeAuditMessage,
+  kmsDeleteReader,
+  startCall,
+} from '@colonnade/contracts';
+import { createApiClient, startService } from '@colonnade/embedded';
+import { parseAllDocuments } from 'yaml';
+import { certificate } from '../../packages/deploy/src/certificates.ts';
+import { openInstallation } from '../../packages/deploy/src/index.ts';
+import { asDoctor } from '../../packages/deploy/src/key-sign-ins.ts';
+import { programOf } from '../../packages/service-kit/src/programs.ts';
+import { granter } from '../../services/pillar-api/src/auth/authenticate.ts';
+import { type OidcIssuer, startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { plain, readStream, sendPlain } from '../../services/pillar-api/test/support.ts';
+import { freePort } from '../support/free-port.ts';
+import { makeRecoveryKey, shIn, skipWithoutPrograms } from '../support/protectors.ts';
+import { type RealBus, startRealBus } from '../support/real-bus.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { createOperator, type Operator } from './operator.ts';
+import { peopleOf, signInAs } from './people.ts';
+
+const CIPHER = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
+const FILES = 'colonnade deploy files out';
+const REVEAL = 'colonnade pillar reveal password --root';
+
+describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () => {
+  const owned = new AsyncDisposableStack();
+  let running = new AsyncDisposableStack();
+  let [operator, issuer, bus] = [] as unknown as [Operator, OidcIssuer, RealBus];
+  let [url, apiUrl, recovery, bootstrap] = ['', '', '', ''];
+
+  const describeWith = (sign_in: object, unwrap = `${CIPHER} -d`) =>
+    operator.describe({
+      kubernetes: 'colonnade',
+      image: 'colonnade',
+      url,
+      root_key: { recovery: [recovery], wrap: CIPHER, unwrap },
+      sign_in: { people: peopleOf(issuer), ...sign_in },
+    });
+  const openSite = () =>
+    openInstallation(operator.at('colonnade.yaml'), {
+      version: '',
+      signal: new AbortController().signal,
+      say() {},
+      createSecrets: true,
+    });
+
+  /** The files in each Secret of a folder, by the Secret's name. */
+  async function secretsIn(out: string): Promise<Record<string, Record<string, string>>> {
+    const all = parseAllDocuments(await readFile(operator.at(`${out}/secrets.yaml`), 'utf8'));
+    const decode = ([name, text]: [string, unknown]) => [name, atob(String(text))];
+    return Object.fromEntries(
+      all
+        .map((document) => document.toJS())
+        .map(({ metadata, data }) => [metadata.name, Object.fromEntries(Object.entries(data).map(decode))]),
+    );
+  }
+
+  /** Starts a service with the files and settings of its first pod. Only its servers and folders are the test's. */
+  async function start(name: 'crypto-kms' | 'pillar-api', out: string, more: object = {}) {
+    const dir = operator.at(name);
+    await mkdir(dir, { recursive: true });
+    const files = (await secretsIn(out))[name] ?? {};
+    for (const [key, text] of Object.entries(files).filter(([one]) => one.startsWith('0.')))
+      await writeFile(`${dir}/${key.slice(2)}`, text, { mode: 0o600 });
+    const lines = String(files['0.start']).replaceAll(`/etc/colonnade/${name}`, dir).split('\n');
+    const exports = lines.filter((line) => /^export (?!NATS_|STORE_|KMS_STATE|\w+_HOST)/u.test(line));
+    const variables = (await shIn(dir, `${exports.join('\n')}\nenv`)).matchAll(
+      /^((?:KMS|SIGN_IN|BOOTSTRAP)_\w+)=(.*)/gmu,
+    );
+    const own =
+      name === 'crypto-kms'
+        ? { KMS_STATE_DIR: operator.at('data/kms') }
+        : { STORE_PATH: operator.at('data/estate.db'), HTTP_PORT: new URL(apiUrl).port };
+    const env = {
+      ...Object.fromEntries(Array.from(variables, ([, key, value]) => [key, value])),
+      ...own,
+      NATS_URL: bus.nats.url,
+      NATS_NKEY_SEED: bus.nkeySeedOf(name),
+      ...more,
+    };
+    const portVariable = name === 'crypto-kms' ? 'OPS_PORT' : 'HTTP_PORT';
+    running.use(await startService({ name, portVariable, env, logFile: operator.at(`${name}.log`) }));
+  }
+
+  async function restartWith(out: string, meanwhile = 'true'): Promise<void> {
+    await running.disposeAsync();
+    running = new AsyncDisposableStack();
+    await operator.run(meanwhile);
+    await start('crypto-kms', out);
+    await start('pillar-api', out);
+  }
+
+  const statusOf = async (token: string) =>
+    (await createApiClient(apiUrl, token).send('GET', '/whoami')).status;
+
+  /** Asks crypto-kms itself, as a stolen pillar-api would. */
+  async function askKmsWithBootstrap(): Promise<unknown> {
+    const grant = granter({ token: bootstrap, tokenId: String(apiTokenId(bootstrap)), sub: BOOTSTRAP_SUB });
+    const message = await grant(kmsDeleteReader, { token_id: 'unknown0' });
+    return await (await bus.as('pillar-api')).request(kmsDeleteReader, message, startCall(15_000));
+  }
+
+  async function assertDead(): Promise<void> {
+    assert.equal(await statusOf(bootstrap), 401);
+    await assert.rejects(askKmsWithBootstrap(), /not signed by a known API token/u);
+  }
+
+  const untilRecorded = (what: string, fits: (record: AuditEvent) => boolean) =>
+    waitFor(what, async () =>
+      (await readStream(bus, AUDIT_STREAM)).flatMap(({ data }) => [...decodeAuditMessage(data)]).some(fits),
+    );
+
+  before(async () => {
+    operator = owned.use(await createOperator());
+    issuer = owned.use(await startOidcIssuer('colonnade'));
+    bus = owned.use(await startRealBus());
+    owned.defer(() => running.disposeAsync());
+    const [port, apiPort] = [await freePort(), await freePort()];
+    [url, apiUrl] = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${apiPort}`];
+    recovery = await makeRecoveryKey(operator.at('recovery'));
+    await describeWith({});
+    await operator.run(`mkdir -m 700 data; ${FILES} --recovery-key recovery`);
+    const { secrets } = openSite();
+    bootstrap = secrets.adminToken();
+    const { 'tls.crt': cert, 'tls.key': key } = certificate(secrets, 'ingress', ['127.0.0.1']);
+    const ingress = createServer({ cert, key }, (client) =>
+      pipeline(client, connect(apiPort, '127.0.0.1'), client, () => {}),
+    );
+    await once(ingress.listen(port, '127.0.0.1'), 'listening');
+    owned.defer(() => void ingress.close());
+    const variables = { URL: url, CA_FILE: secrets.path('ca.crt'), TOKEN_FILE: secrets.path('admin-token') };
+    const lines = Object.entries(variables).map(([name, value]) => `export COLONNADE_${name}=${value}\n`);
+    await writeFile(operator.at('cli.env'), lines.join(''));
+    await restartWith('out');
+    await operator.run('printf first | colonnade pillar create password --root --secret');
+    await askKmsWithBootstrap();
+    await cp(operator.at('out'), operator.at('earlier'), { recursive: true });
+  });
+  after(() => owned.disposeAsync());
+
+  test('only a signed-in admin with the root key retires it', async () => {
+    await describeWith({ retire_bootstrap_token: true });
+    await operator.refused(FILES, /nothing was changed: only a signed-in admin.*colonnade login/u);
+    await operator.refused(`COLONNADE_TOKEN_FILE= COLONNADE_TOKEN=${bootstrap} ${FILES}`, /is no person/u);
+    await signInAs(operator, issuer, 'viewer');
+    await operator.refused(FILES, /ann is no admin/u);
+    await signInAs(operator, issuer, 'admin');
+    await operator.refused(FILES, /add --recovery-key FILE once/u);
+    await operator.run(`diff -r earlier out; ${FILES} --recovery-key recovery; [ ! -e secrets/admin-token ]`);
+    await operator.run('sed -i /TOKEN_FILE/d cli.env');
+    const held = await secretsIn('out');
+    assert.doesNotMatch(JSON.stringify(held), /col_|BOOTSTRAP_TOKEN/u);
+    assert.deepEqual(
+      Object.keys(held).filter((name) =>
+        JSON.stringify(held[name]).includes(openSite().secrets.get('doctor-key')),
+      ),
+      ['operator'],
+    );
+    await restartWith('out', 'cp -a data backup');
+    await assertDead();
+    await untilRecorded(
+      'the retirement',
+      ({ verb, objectRef }) => verb === 'delete' && objectRef?.subresource === 'bootstrap',
+    );
+    assert.match(await operator.run(REVEAL), /first/u);
+    assert.doesNotMatch(await operator.run('colonnade token list'), /bootstrap/u);
+  });
+
+  test('deploy uses the sign-in, which can delete the last admin token, and doctor only reads', async () => {
+    await operator.run('colonnade deploy master salt-east; [ -s secrets/masters/salt-east/token ]');
+    const { id } = JSON.parse(await operator.run('colonnade token create token/last --role admin --json'));
+    await operator.run(`colonnade token delete ${id} --yes; colonnade logout`);
+    await operator.refused('colonnade deploy master salt-west', /colonnade login/u);
+    const doctor = createApiClient(apiUrl, String((await asDoctor(openSite(), apiUrl)).apiToken));
+    assert.deepEqual(plain(await doctor.send('GET', '/whoami')).roles, ['auditor']);
+  });
+
+  test('neither a start with the earlier files nor a restore of the earlier data revives it', async () => {
+    await restartWith('earlier');
+    await assertDead();
+    await restartWith('out', 'rm -r data; mv backup data');
+    await assertDead();
+    const given = { BOOTSTRAP_TOKEN_FILE: operator.at('crypto-kms/bootstrap-token') };
+    await assert.rejects(start('crypto-kms', 'out', given), /remove BOOTSTRAP_TOKEN_FILE/u);
+  });
+
+  test('the root key signs in while the issuer is down, and no other key does', async () => {
+    await issuer.stop();
+    await describeWith({ retire_bootstrap_token: true }, 'false');
+    await operator.refused('colonnade deploy login', /add --recovery-key FILE/u);
+    assert.match(
+      await operator.run(`colonnade deploy login --recovery-key recovery; ${REVEAL}`),
+      /^Signed in as ci\/root-key \(admin\) for 1 hour\.\n.*first/su,
+    );
+    await untilRecorded(
+      'the sign-in',
+      ({ verb, user }) => verb === 'sign-in' && user.username === 'ci/root-key',
+    );
+
+    const provision = (key: string, words: string) =>
+      operator.run(`${key} | "${process.execPath}" "${programOf('provision')}" ${words}`);
+    const rootKey = 'age -d -i recovery secrets/root-key.age';
+    assert.equal(await provision(rootKey, 'root-public-key'), await operator.run('cat secrets/root-key.pub'));
+    const signIn = (token: string) =>
+      sendPlain(createApiClient(apiUrl, ''), 'POST', '/sign-in', { ci: 'root-key', token: token.trim() });
+    assert.equal((await signIn(await provision('openssl rand 32', `root-key-proof ${url}`))).status, 401);
+    const proof = await provision(rootKey, `root-key-proof ${url}`);
+    const admin = createApiClient(apiUrl, String(plain(await signIn(proof)).token));
+    await admin.call('DELETE', '/sign-in');
+    assert.match(String(plain(await signIn(proof)).detail), /used already/u);
+  });
+
+  test('without the line, only --renew makes a bootstrap token, and it is a new one with a record', async () => {
+    await describeWith({});
+    await operator.refused(FILES, /the bootstrap token is retired/u);
+    await restartWith('out', `${FILES} --renew admin-token`);
+    const renewed = openSite().secrets.adminToken();
+    await untilRecorded('the new token', ({ objectRef }) => objectRef?.name === apiTokenId(renewed));
+    await waitFor('the new token', async () => (await statusOf(renewed)) === 200, { everyMs: 1000 });
+    await assertDead();
+  });
+});
