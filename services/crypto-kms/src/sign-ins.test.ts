@@ -26,7 +26,7 @@ const signInOf = (sub: string, expires_at_ms: number) => ({
   expires_at_ms,
 });
 
-test('sign-ins are limited for each name and in all, and expired ones make room', async () => {
+test('sign-ins are limited for each name and, but for the root key, in all, and expired ones make room', async () => {
   const entries = new Map<string, unknown>();
   const signIns = openSignIns(stateInMemory(entries), { find: async () => undefined });
   for (let count = 0; count < LIMITS.signInsPerName; count += 1) await signIns.add(signInOf('ci/a', 10), 0);
@@ -37,6 +37,7 @@ test('sign-ins are limited for each name and in all, and expired ones make room'
     code: 'rate_limited',
     message: /holds 3000/u,
   });
+  await signIns.add(signInOf('ci/root-key', 10), 0);
   await signIns.add(signInOf('ci/a', 20), 10);
   assert.equal(entries.size, 1);
 });
