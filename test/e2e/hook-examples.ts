@@ -91,6 +91,15 @@ echo "$COLONNADE_EVENT_TYPE of $COLONNADE_EVENT_SUBJECT"`,
     says: 'colonnade.pillar.updated.v1 of /pillars/1',
   },
   {
+    event: 'review-changed',
+    name: '20-tell',
+    script: `#!/bin/sh
+echo "see $COLONNADE_EVENT_SUBJECT"`,
+    command:
+      'hooks run review-changed --set COLONNADE_EVENT_TYPE=colonnade.proposal.created.v1 --set COLONNADE_EVENT_SUBJECT=/proposals/0my5sy05jf91 --set COLONNADE_EVENT_DATA={}',
+    says: 'see /proposals/0my5sy05jf91',
+  },
+  {
     event: 'key-changed',
     name: '20-tell',
     script: `#!/bin/sh

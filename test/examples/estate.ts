@@ -76,12 +76,27 @@ export const FILES: Readonly<Record<string, string>> = {
   'secrets.yaml': 'pin: 1',
 };
 
+/** A token that is older than the protections of all examples. */
+let approver: ReturnType<ApiClient['call']> | undefined;
+
 /** Deletes what examples have made, and imports the estate again. */
 export async function resetEstate(api: ApiClient): Promise<void> {
   const list = async (method: string, path: string, body?: Value) =>
     (toPlain((await api.call(method, path, body)).value ?? null) as { items: Record<string, string>[] })
       .items;
   const remove = (path: string) => api.send('DELETE', path, undefined, { 'if-match': '*' });
+  approver ??= api.call('POST', '/tokens', { sub: 'lead', roles: ['viewer'] });
+  const asApprover = { authorization: `Bearer ${((await approver).value as { token: string }).token}` };
+  const overriding = { 'if-match': '*', 'colonnade-reason': 'Reset' };
+  for (const { id } of await list('GET', '/protections'))
+    await api.call('DELETE', `/protections/${id}?emergency=true`, undefined, overriding);
+  for (const { id, state } of (await list('GET', '/proposals')).filter(({ waiting }) => waiting))
+    await api.call(
+      'POST',
+      `/proposals/${id}/${state === 'open' ? 'close' : 'acknowledge'}`,
+      undefined,
+      asApprover,
+    );
   for (const { id = '' } of await list('GET', '/schemas')) await remove(`/schemas/${encodeURIComponent(id)}`);
   for (const { pid } of await list('POST', '/pillars/search', {})) await remove(`/pillars/${pid}?force=true`);
   for (const { master, id } of await list('GET', '/minions'))

@@ -2,7 +2,7 @@
 
 /** An example's made-up ids, hosts and paths, and what stands for them here. */
 export const STAND_INS: readonly (readonly [RegExp, string])[] = [
-  [/0198f2d4-[\w-]+|5f1c9b7e02d4a683(?= --yes)|(?<=generation get )\S+/gu, '"$ID"'],
+  [/0198f2d4-[\w-]+|0my5sy05jf91|5f1c9b7e02d4a683(?= --yes)|(?<=generation get )\S+/gu, '"$ID"'],
   [/(?<=--(?:clock|to|at|since) )42\b|(?<=--from )12\b/gu, '"$(c pillar get motd --root | jq .clock)"'],
   [/(?<=--number )17/gu, '"$ID"'],
   [/(?<=retry-hooks )17/gu, '1'],
@@ -24,6 +24,10 @@ const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pill
 const DEFAULTS = 'c template defaults deploy --values values.yaml';
 const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
 const NO_REPOSITORY = `c review enable; for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
+const PROTECT = 'c protection set prod --collection prod --approver lead --approver deputy';
+const writeHeld = (way: string) => `c pillar create ntp --collection prod --value one --${way} --reason Why`;
+const NEWEST_PROPOSAL = `ID=$(c proposal list | jq -r '.items[0].id')`;
+const AS_LEAD = 'COLONNADE_TOKEN_FILE=lead/token';
 const subscribe = (service: string) => `c subscription set ${service} 'pillar.*' --webhook "$SUBSCRIBER"`;
 const until = (line: string) => `until ${line}; do sleep 0.2; done`;
 
@@ -83,6 +87,15 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^(?:pull|plan|apply)/u, 'rm -rf estate; c pull estate --repository main'],
   [/^(?:plan|apply)/u, "mkdir -p estate/envs; echo 'pillars: {}' > estate/envs/staging.yaml"],
   [/^apply/u, 'git -C estate init -q; git -C estate add -A; git -C estate commit -qm Begin'],
+  [
+    /^(?:protection|proposal)/u,
+    'c review enable; c collection create prod; c token create lead --role viewer --save lead',
+  ],
+  [/^(?:protection (?!set)|proposal)/u, PROTECT],
+  [/^proposal (?:get|approve|apply|close)/u, `${writeHeld('propose')} || :; ${NEWEST_PROPOSAL}`],
+  [/^proposal acknowledge/u, `${writeHeld('emergency')}; ${NEWEST_PROPOSAL}`],
+  [/^proposal apply/u, `${AS_LEAD} c proposal approve $ID`],
+  [/^proposal (?:approve|acknowledge)/u, `export ${AS_LEAD}`],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
   [/schema (?:set|get|list|delete)/u, 'c review enable'],
   [/^schema (?:get|list|delete)/u, "echo 'type: string' | c schema set timezone --root --schema -"],

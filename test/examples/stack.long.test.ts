@@ -24,6 +24,8 @@ const ASKS = /^colonnade (?:login|.*\bedit\b|pillar (?:create|replace)(?!.*--val
 
 const withoutKube = await skipWithoutKube();
 
+const exitCodeOf = (line: string) => (line.includes(' --propose') ? 9 : 0);
+
 /** Starting a shell and the command costs more than most examples do. The soak run types them all into bash. */
 async function runWithoutShell(call: string, options: RunOptions): Promise<void> {
   const [program, ...words] = splitWords(call);
@@ -31,7 +33,7 @@ async function runWithoutShell(call: string, options: RunOptions): Promise<void>
     ...options,
     typed: 'yes\r',
   });
-  assert.equal(code, 0, `${call}\n${output.slice(-800)}`);
+  assert.equal(code, exitCodeOf(call), `${call}\n${output.slice(-800)}`);
 }
 
 describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
@@ -88,7 +90,7 @@ describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2
       ...options,
       steps: answersFor(example),
     });
-    assert.equal(code, isEndless ? 124 : 0, output.slice(-800));
+    assert.equal(code, isEndless ? 124 : exitCodeOf(example), output.slice(-800));
   }
 
   for (const example of onOneStack) test(example, () => type(example));

@@ -200,7 +200,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     const shown = await run('deputy', `proposal approve ${id} --apply`);
     assert.match(shown, /Effects on 4 minions\n.*ntp +"old.example" -> "new.example"/u);
     assert.equal((await received('web-1')).ntp, 'new.example');
-    const history = await run('author', 'pillar history ntp --root');
+    const history = await run('author', 'history ntp --root');
     assert.match(
       history,
       new RegExp(`author .*New time servers \\(proposal ${id}, approved by deputy\\)`, 'u'),
@@ -294,11 +294,11 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   });
 
   test('a restore of a scope is proposed whole, and only an emergency breaks a schema', async () => {
-    const { clock } = await addPillar('admin', inCollection('web'), 'first', '?emergency=true');
+    const { clock, pillarenv } = await addPillar('admin', inCollection('web'), 'first', '?emergency=true');
     await addPillar('admin', inCollection('web'), 'second', '?emergency=true');
     await pass(
       idIn(
-        await run('author', `scope restore --collection web --at ${clock} --yes --propose --reason Back`, 9),
+        await run('author', `scope restore '${pillarenv}' --at ${clock} --yes --propose --reason Back`, 9),
       ),
     );
     assert.equal((await received('web-1')).second, undefined);

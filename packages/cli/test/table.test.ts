@@ -43,6 +43,8 @@ describe('the table of commands', () => {
     // These need git: test/review runs them.
     for (const name of ['pull', 'plan', 'apply', 'repository set', 'repository trust', 'repository untrust'])
       run.add(name);
+    // These need several people: test/review runs them.
+    run.add('proposal get').add('proposal approve');
     // test/examples runs the examples of every command, which is enough for one request.
     for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());
@@ -101,9 +103,10 @@ describe('the table of commands', () => {
         const secret =
           /token|password|secret|key/u.test(name) &&
           'value' in spec &&
-          // An option that takes a file, a glob of names or a fixed choice holds no secret.
+          // An option that takes a file, a glob of names, an id or a fixed choice holds no secret.
           spec.value !== 'FILE' &&
           spec.value !== 'GLOB' &&
+          spec.value !== 'ID' &&
           spec.choices === undefined;
         // --secret-ref and --secret-text take the paths of secrets.
         assert.ok(

@@ -84,6 +84,11 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   // The rights depend on the repository that the body names: test/review checks them.
   'POST /estate-files/plan': ROLES,
   'POST /estate-files/apply': ROLES,
+  // A protection names its approvers, whatever their roles: test/review checks them.
+  'POST /proposals/:id/approve': ROLES,
+  'POST /proposals/:id/apply': ROLES,
+  'POST /proposals/:id/close': ROLES,
+  'POST /proposals/:id/acknowledge': ROLES,
 };
 
 const OPEN = ['GET /sign-in', 'POST /sign-in', 'POST /sign-in/device'];

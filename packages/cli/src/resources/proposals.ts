@@ -45,7 +45,7 @@ export const PROPOSALS = [
     path: 'proposal get',
     summary: 'show a proposal; for an open one also its effects, and the approvals that it needs',
     args,
-    examples: [['proposal get ID', 'before you approve it']],
+    examples: [['proposal get 0my5sy05jf91', 'before you approve it']],
     async run(session, { args: params }) {
       const { proposal, plan } = await readProposal(session, params);
       if (session.json) return await session.out.json({ ...proposal, plan: plan ?? null });
@@ -63,7 +63,7 @@ export const PROPOSALS = [
       confirm: { value: 'DIGEST', help: 'approve only the plan with this digest' },
       yes: { short: 'y', help: 'do not ask on a terminal' },
     },
-    examples: [['proposal approve ID --apply', 'read it, approve it and write it']],
+    examples: [['proposal approve 0my5sy05jf91 --apply', 'read it, approve it and write it']],
     async run(session, { args: params, options }) {
       if (options.confirm !== undefined && !/^[0-9a-f]{64}$/u.test(options.confirm))
         throw usageError('--confirm takes the 64 digits that "colonnade proposal get" prints after "Digest"');
@@ -89,21 +89,21 @@ export const PROPOSALS = [
   apiCommand('proposal apply', {
     summary: 'write an approved proposal, as its author or an approver',
     args,
-    examples: [['proposal apply ID', 'when it has its approvals']],
+    examples: [['proposal apply 0my5sy05jf91', 'when it has its approvals']],
     calls: 'POST /proposals/:id/apply',
     fields: proposalFields,
   }),
   apiCommand('proposal close', {
     summary: 'withdraw your proposal, or reject that of somebody else',
     args,
-    examples: [["proposal close ID --reason 'Wrong servers'", 'it loses its values']],
+    examples: [["proposal close 0my5sy05jf91 --reason 'Wrong servers'", 'it loses its values']],
     calls: 'POST /proposals/:id/close',
     fields: proposalFields,
   }),
   apiCommand('proposal acknowledge', {
     summary: 'end the alert for a write in an emergency, as another approver',
     args,
-    examples: [['proposal acknowledge ID', 'after you have read what was changed']],
+    examples: [['proposal acknowledge 0my5sy05jf91', 'after you have read what was changed']],
     calls: 'POST /proposals/:id/acknowledge',
     fields: proposalFields,
   }),

@@ -37,7 +37,7 @@ export const REPOSITORIES = [
   }),
   apiCommand('review disable', {
     summary: 'disable reviews, so that an earlier release opens the estate again',
-    details: 'Delete all repositories and schemas first.',
+    details: 'Delete all repositories, schemas and protections first.',
     examples: [['review disable', 'before you go back to an earlier release']],
     calls: 'PUT /review',
     body: () => ({ enabled: false }),

@@ -15,6 +15,9 @@ const NOTES: Partial<Record<HookEventName, readonly string[]>> = {
   ],
   'policy-generation-finished': AFTER_EVERY_UPDATE,
   'policy-generation-failed': AFTER_EVERY_UPDATE,
+  'review-changed': [
+    'The subject is `/proposals/ID` or `/protections/NAME`. The types `proposal.created`, `.approved`, `.applied`, `.closed` and `.overridden` have the data `id`, `author`, `by`, `reason` and `protections`. `protection.changed` has `id` and `is_deleted`.',
+  ],
   'key-changed': [
     'The subject is `/keys/pillars` or `/keys/identity`. The types `rotated`, `activated`, `retired`, `destroyed`, `undestroyed` and `erased` have the data `key`, `version`, `kid`, `active_from` and `erase_after`. `barred` and `unbarred` follow a change of `min-version`, and have `key`, `min_version` and `before`.',
     'While NATS refuses events, crypto-kms keeps them and sends them later.',
