@@ -33,7 +33,7 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       if (dryRun) return answerWith(body, part, { ...clock, tick: part.since ?? clock.tick });
       const since = previewTick(conditions, pillarenv, clock);
       if (countOf(changes) === 0) return answerWith(body, part, { ...clock, tick: since });
-      if (part.next !== undefined && presentAsked()?.way === 'propose') {
+      if (part.next !== null && presentAsked()?.way === 'propose') {
         const how = 'restore single pillars with "colonnade pillar restore"';
         throw new ColonnadeError(
           'too_large',
