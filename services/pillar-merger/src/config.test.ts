@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { readMergerConfig } from './config.ts';
 
+const REQUIRED = { STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' };
+
 test('every fault of the environment is named at once', () => {
   const env = {
     REDIS_URL: 'http://x',
@@ -24,7 +26,7 @@ test('every fault of the environment is named at once', () => {
 });
 
 test('the defaults claim within a third of the usual time of a request', () => {
-  const config = readMergerConfig({ STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' });
+  const config = readMergerConfig(REQUIRED);
   assert.equal(config.pillarenvPolicy, 'entitled');
   assert.ok(config.claimIdleMs <= 2000 / 3);
 });
@@ -32,8 +34,10 @@ test('the defaults claim within a third of the usual time of a request', () => {
 test("Salt.Box's channel needs tokens, and a Redis that is not the bridge's", () => {
   const read = (url: string, more: Record<string, string> = {}) =>
     readMergerConfig({
-      ...{ STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' },
-      ...{ SALT_BOX_REDIS_URL: url, SALT_BOX_TOKENS_DIR: '/tokens', ...more },
+      ...REQUIRED,
+      SALT_BOX_REDIS_URL: url,
+      SALT_BOX_TOKENS_DIR: '/tokens',
+      ...more,
     });
   assert.throws(() => read('redis://box', { SALT_BOX_TOKENS_DIR: '' }), /SALT_BOX_TOKENS_DIR: is missing/u);
   assert.throws(() => read('rediss://LOCALHOST/1'), /is the bridge's Redis/u);

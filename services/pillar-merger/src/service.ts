@@ -22,9 +22,9 @@ import {
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
+import type { Answering } from './answering.ts';
 import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
-import type { HandleDeps } from './bridge/handle-entry.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
@@ -108,8 +108,6 @@ type BridgeParts = {
   wakeSession(): void;
 };
 
-/** How a request is merged or refused, on the bridge and on Salt.Box's channel. */
-type Answering = Pick<HandleDeps, 'answer' | 'recordRefusal'>;
 type MergeParts = Omit<BridgeParts, 'reader' | 'wakeSession'>;
 
 function createAnswering(config: MergerConfig, parts: MergeParts): Answering {

@@ -1,6 +1,6 @@
-import { randomBytes } from 'node:crypto';
-import { hostname } from 'node:os';
 import type { Redis } from 'ioredis';
+import type { Answering } from '../answering.ts';
+import { createMergerName } from '../merger-name.ts';
 import { addRefresh, forgetConsumer, type Refresh, type StreamFault } from './functions.ts';
 import { type EntryOutcome, type HandleDeps, handleEntry } from './handle-entry.ts';
 import { createBacklog, createInFlight } from './in-flight.ts';
@@ -12,7 +12,7 @@ import { createReplyStore } from './replies.ts';
 import { createSession, type Session, type SessionEvents } from './session.ts';
 import { createStreamFaultRecorder, createStreams } from './streams.ts';
 
-type BridgeOptions = {
+type BridgeOptions = Answering & {
   redis: RedisAddress;
   /** Requests worked on at once. */
   concurrency: number;
@@ -20,8 +20,6 @@ type BridgeOptions = {
   /** Requests that waited longer before they were read make this merger not ready. */
   backlogMs: number;
   listMasters: () => Promise<readonly string[]>;
-  answer: HandleDeps['answer'];
-  recordRefusal: HandleDeps['recordRefusal'];
   /** Wakes the job that calls `session.beat`. */
   wakeSession(): void;
   events: SessionEvents & {
@@ -52,7 +50,7 @@ export type Bridge = AsyncDisposable & {
 /** Answers the requests of all masters over Redis. Call `drain` before disposing. */
 export function createBridge(options: BridgeOptions): Bridge {
   const { events, listMasters } = options;
-  const consumer = `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`;
+  const consumer = createMergerName();
   const [commands, reader] = connect(options, consumer);
   const recordStreamFault = createStreamFaultRecorder(options.recordRefusal, events.recordFailed);
   const streams = createStreams((fault) => {

@@ -1,15 +1,14 @@
 import {
   type BridgeErrorCode,
   type BridgeRequest,
-  type Call,
   ColonnadeError,
   startCall,
   toColonnadeError,
 } from '@colonnade/contracts';
 import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
-import type { MergeAnswer, MergeRequest } from '../answer-merge.ts';
-import { isDenial, type Refusal } from '../audit-records.ts';
+import type { MergeAnswer } from '../answer-merge.ts';
+import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
 import {
   type Entry,
   errorText,
@@ -30,10 +29,7 @@ export type EntryOutcome = {
   error: ColonnadeError | undefined;
 };
 
-export type HandleDeps = {
-  answer: (request: MergeRequest, call: Call) => Promise<MergeAnswer>;
-  /** Throws when the record is not stored. */
-  recordRefusal: (refusal: Refusal) => Promise<void>;
+export type HandleDeps = Answering & {
   storeReply: StoreReply;
   /** Redis's clock. */
   nowMs: () => number;
@@ -44,8 +40,6 @@ export type HandleDeps = {
 export const MAX_DELIVERIES = 2;
 /** Kept back from a request's time, so that an error about lateness is not itself late. */
 const ERROR_MARGIN_MS = 50;
-/** What waits for a neighbour gives up a little earlier, so that its own error comes first. */
-export const GUARD_MS = 20;
 const KEEP_SLACK_MS = 250;
 
 /** Answers one entry: always exactly one attempt to store one reply, whatever happens. Never throws. */
@@ -136,32 +130,6 @@ async function answerInTime(
  */
 function leftOf(entry: Entry, ttlMs: number, nowMs: number): number {
   return Math.min(ttlMs, startOf(entry.id) + ttlMs - nowMs);
-}
-
-export function outOfTime(): ColonnadeError {
-  return new ColonnadeError('unavailable', 'the pillar was not ready in time');
-}
-
-/**
- * Records a refusal. A denial is answered only after its record; if that fails, the caller gets only that error. Other
- * failures are answered at once, since the audit itself may be what failed.
- */
-export async function onRecord(
-  error: ColonnadeError,
-  refused: Omit<Refusal, 'code' | 'reason'>,
-  deps: Pick<HandleDeps, 'recordRefusal'>,
-): Promise<ColonnadeError> {
-  const { code, message: reason } = toBridgeError(error);
-  const recorded = deps.recordRefusal({ code, reason, ...refused });
-  try {
-    if (isDenial(code)) await recorded;
-    else recorded.catch(() => undefined);
-    return error;
-  } catch (thrown) {
-    return new ColonnadeError('unavailable', 'a refusal could not be recorded in the audit log', {
-      cause: thrown,
-    });
-  }
 }
 
 /** The reply does not stay longer than somebody may wait for it. */

@@ -1,5 +1,6 @@
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
+import { createVerdict } from '../verdict.ts';
 import { loadFunctions } from './functions.ts';
 import { checkRedis, fromRedisError } from './redis.ts';
 import type { Streams } from './streams.ts';
@@ -87,22 +88,6 @@ export function createSession(options: SessionOptions): Session {
     [Symbol.dispose]() {
       commands.off('ready', wake);
       commands.off('close', closed);
-    },
-  };
-}
-
-/** Whether a connection may be used, told to the log when it changes. */
-export function createVerdict(tellGood: () => void) {
-  let fault: string | undefined = 'not connected yet';
-  return {
-    fault: () => fault,
-    fail(reason: string, tell: (reason: string) => void) {
-      if (fault !== reason) tell(reason);
-      fault = reason;
-    },
-    succeed() {
-      if (fault !== undefined) tellGood();
-      fault = undefined;
     },
   };
 }

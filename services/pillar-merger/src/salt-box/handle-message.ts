@@ -1,7 +1,7 @@
 import { type BridgeErrorCode, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import { pause, within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
-import { GUARD_MS, type HandleDeps, onRecord, outOfTime } from '../bridge/handle-entry.ts';
+import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
 import { toBridgeError } from '../bridge/messages.ts';
 import type { Claims } from './claims.ts';
 import { errorText, type Message, successText } from './messages.ts';
@@ -16,7 +16,7 @@ export type Outcome = {
   error?: ColonnadeError | undefined;
 };
 
-export type MessageDeps = Pick<HandleDeps, 'answer' | 'recordRefusal'> & {
+export type MessageDeps = Answering & {
   claims: Claims;
   places: Places;
   /** The reply channels of the requests that this merger works on. A job renews their claims. */

@@ -1,7 +1,7 @@
-import { randomBytes } from 'node:crypto';
-import { hostname } from 'node:os';
 import { LIMITS, toColonnadeError } from '@colonnade/contracts';
+import type { Answering } from '../answering.ts';
 import { createRedis, type RedisAddress } from '../bridge/redis.ts';
+import { createMergerName } from '../merger-name.ts';
 import { createClaims } from './claims.ts';
 import { handleMessage, type MessageDeps, type Outcome, type Request } from './handle-message.ts';
 import { readMessage } from './messages.ts';
@@ -12,7 +12,7 @@ import { readToken } from './tokens.ts';
 /** Why a message gets no reply from this merger. */
 export type Dropped = 'unreadable' | 'no_token' | 'overloaded';
 
-type ListenerOptions = Pick<MessageDeps, 'answer' | 'recordRefusal'> & {
+type ListenerOptions = Answering & {
   redis: RedisAddress;
   tokensDir: string;
   /** Requests worked on at once. */
@@ -45,7 +45,7 @@ const MAX_LEASE_MS = 1000;
 /** Answers Salt.Box's master module on Salt.Box's Redis. Call `drain` before disposing. */
 export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener {
   const { redis, events, wake } = options;
-  const name = `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`;
+  const name = createMergerName();
   const commands = createRedis(redis, 'commands', name);
   const subscriber = createRedis(redis, 'subscriber', name);
   const leaseMs = Math.min(options.claimIdleMs, MAX_LEASE_MS);

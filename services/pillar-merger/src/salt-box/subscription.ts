@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { BRIDGE_EVENT } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { fromRedisError } from '../bridge/redis.ts';
-import { createVerdict } from '../bridge/session.ts';
+import { createVerdict } from '../verdict.ts';
 import type { Claims } from './claims.ts';
 
 /** Whether this merger hears Salt.Box's channel, and may answer. */

@@ -1,0 +1,15 @@
+/** Whether a connection may be used, told to the log when it changes. */
+export function createVerdict(tellGood: () => void) {
+  let fault: string | undefined = 'not connected yet';
+  return {
+    fault: () => fault,
+    fail(reason: string, tell: (reason: string) => void) {
+      if (fault !== reason) tell(reason);
+      fault = reason;
+    },
+    succeed() {
+      if (fault !== undefined) tellGood();
+      fault = undefined;
+    },
+  };
+}
