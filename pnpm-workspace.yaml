@@ -4,6 +4,7 @@ packages:
   - test
 # The versions every workspace package uses, in one place.
 catalog:
+  "@hpke/core": 1.10.1
   "@kubernetes/client-node": 2.0.1
   "@nats-io/jetstream": 3.4.0
   "@nats-io/nkeys": 2.0.3

@@ -25,6 +25,7 @@ import {
   checkMine,
   checkOrchestration,
   checkPart,
+  checkPlainIsEqual,
   checkShowPillar,
   MINION,
   OTHER_MINION,
@@ -70,6 +71,8 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
 
     if (cases.includes('basics')) {
       test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
+      test('sealed and plain requests get the same pillar', () =>
+        checkPlainIsEqual(scene, () => countPlainRequests(stack)));
       test('looking at a pillar registers no minion', () => checkLook(scene, listMinions));
       test('a state renders a secret into a file', () => checkApply(scene));
       test('the mine finds a minion by grain and by pillar', () => checkMine(scene));
@@ -135,7 +138,13 @@ async function fillEstate({ api, stack, addMaster }: TestStack): Promise<BridgeD
     password: credentials.redisPassword,
     token: credentials.token,
     master: MASTER,
+    bridgeKey: String(stack.secrets.bridgeKey?.publicKey),
   };
+}
+
+async function countPlainRequests({ stack }: TestStack): Promise<number> {
+  const metrics = await (await fetch(`${stack.mergers[0]?.url}/metrics`)).text();
+  return Number(/^colonnade_merger_plain_requests_total\{master="m1".*\} (\d+)$/mu.exec(metrics)?.[1] ?? 0);
 }
 
 /** Pipes a text into `colonnade pillar create`. @returns the pid */

@@ -21,6 +21,7 @@ export type BridgeDescription = {
   password: string;
   token: string;
   master: string;
+  bridgeKey: string;
 };
 
 export type ApiDescription = { url: string; token: string };
@@ -57,6 +58,7 @@ export async function startScene(
       username: bridge.username,
       password_file: file('password'),
       token_file: file('token'),
+      bridge_key: bridge.bridgeKey,
       breaker: { cooldown_ms: 500 },
       api_url: api.url,
       api_token_file: file('api-token'),
@@ -121,6 +123,26 @@ export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
   const { bridge, clock } = object(colonnade, text);
   assert.equal(bridge, 'ok');
   assert.ok(Number.isInteger(clock));
+}
+
+/** The master's configuration without `bridge_key` gives the same pillar, and only then do the mergers count a plain request. */
+export async function checkPlainIsEqual(scene: Scene, countPlain: () => Promise<number>): Promise<void> {
+  const show = async () => {
+    const { value, text } = await scene.saltRun('pillar.show_pillar', MINION);
+    const { colonnade, ...pillar } = object(value, text);
+    assert.equal(object(colonnade, text).bridge, 'ok');
+    return pillar;
+  };
+  const sealed = await show();
+  assert.equal(await countPlain(), 0);
+  // `salt-run` reads the file at each start, and the running master does not.
+  const file = path.join(scene.dir, 'etc', 'master');
+  const original = await readFile(file, 'utf8');
+  const config = JSON.parse(original);
+  delete config.ext_pillar[0].colonnade.bridge_key;
+  await writeFile(file, JSON.stringify(config));
+  assert.deepEqual(await show().finally(() => writeFile(file, original)), sealed);
+  assert.ok((await countPlain()) > 0);
 }
 
 /** Looking registers nobody: a wrong id gets what all minions get, and leaves no minion behind. */

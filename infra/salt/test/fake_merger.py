@@ -38,7 +38,7 @@ class FakeMerger:
         self._thread = threading.Thread(target=self._run, daemon=True)
 
     def __enter__(self):
-        self._client = redis.Redis(**self._connection, decode_responses=True)
+        self._client = redis.Redis(**self._connection)
         self.announce()
         self._thread.start()
         return self
@@ -81,14 +81,17 @@ class FakeMerger:
         found = self._client.xreadgroup(GROUP, "fake", {self._stream: ">"}, count=16, block=20)
         for _, entries in found or []:
             for entry, fields in entries:
-                self._answer(entry, json.loads(fields["data"]))
+                self._answer(entry.decode(), fields[b"data"])
 
-    def _answer(self, entry, request):
+    def _answer(self, entry, data):
+        request = json.loads(data)
         self.requests.append((entry, request))
         answer = self._behave(request, entry)
         if answer is None:
             return
-        reply = answer if isinstance(answer, str) else make_reply(answer, entry)
+        self._reply(entry, answer if isinstance(answer, str) else make_reply(answer, entry))
+
+    def _reply(self, entry, reply):
         key = f"colonnade:bridge:rep:{self._master}:{entry}"
         self._client.execute_command(
             "FCALL", "colonnade_bridge_reply", 2, self._stream, key, GROUP, entry, 10_000, 10_000, reply

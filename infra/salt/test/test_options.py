@@ -91,7 +91,7 @@ class Options(ModuleCase):
         readme = MODULE.parents[2].joinpath("README.md").read_text()
         options = [*known._OPTIONS, *known._TLS_OPTIONS, *known._SENTINEL_OPTIONS, *known._BREAKER_OPTIONS]
         own = ["misconfigured", "redis_unavailable", "no_merger", "timeout", "circuit_open", "bad_reply", "internal"]
-        codes = [f"COLONNADE_{code.upper()}" for code in [*MERGER_CODES, *own]]
+        codes = [f"COLONNADE_{code.upper()}" for code in [*MERGER_CODES, *own, "not_sealed"]]
         troubleshooting = MODULE.parents[4].joinpath("docs", "troubleshooting.md").read_text()
         self.assertEqual([name for name in options if name not in readme], [])
         self.assertEqual([code for code in codes if code not in troubleshooting], [])

@@ -5,12 +5,19 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { SALT_PILLAR_FILE, saltPillarText } from '../../../scripts/salt-pillar.ts';
+import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../../../test/support/python.ts';
 import { findForTests } from '../../../test/support/servers.ts';
 
 type Line = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: string };
 
 const SALT_REQUIREMENTS = path.join(import.meta.dirname, '../../../test/salt/requirements-3008.txt');
+
+const OLD_CRYPTOGRAPHY = {
+  title: 'the seal with cryptography 42',
+  findPython: () => ensureVenv('cryptography', ['cryptography==42.0.5', 'redis==8.1.0']),
+  modules: ['test_seal'],
+};
 
 /** The newest client library, the oldest one that the package allows, and Salt itself for the files of minions. */
 const runs = [
@@ -28,10 +35,11 @@ const runs = [
     modules: ['test_engine', 'test_failures', 'test_transport'],
   },
   {
-    title: 'the files of minions with Salt 3008',
+    title: 'the files of minions and the seal with Salt 3008',
     findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
-    modules: ['test_windows'],
+    modules: ['test_windows', 'test_seal'],
   },
+  ...(isSoakTest ? [OLD_CRYPTOGRAPHY] : []),
 ];
 
 test('the external pillar carries the present library', async () => {

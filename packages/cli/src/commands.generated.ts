@@ -5,6 +5,7 @@ import { auditFind, auditTail } from './host/audit-log.ts';
 import { AUDIT_POLICY } from './host/audit-policy.ts';
 import { auditReplay } from './host/audit-replay.ts';
 import { auditVerify } from './host/audit-verify.ts';
+import { bridgeKey } from './host/bridge-key.ts';
 import { busCreds } from './host/bus-creds.ts';
 import { busExchange } from './host/bus-exchange.ts';
 import { DEAD_LETTERS } from './host/dead-letters.ts';
@@ -58,6 +59,7 @@ export const FOUND_COMMANDS = [
   AUDIT_POLICY,
   auditReplay,
   auditVerify,
+  bridgeKey,
   busCreds,
   busExchange,
   DEAD_LETTERS,

@@ -22,12 +22,14 @@ const REPLY_KEYS = 5;
 
 /** The canonical text of a request. */
 export function writeBridgeRequest(request: BridgeRequest): string {
-  const { event, master, minion_id, pillarenv, register, token, traceparent, ttl_ms, v } = request;
+  const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
+    request;
   const isToRegister = register === undefined ? '' : `"register":${register},`;
+  const sentAt = sent_at_ms === undefined ? '' : `"sent_at_ms":${sent_at_ms},`;
   const trace = traceparent === undefined ? '' : `"traceparent":${canonicalText(traceparent)},`;
   return (
     `{"event":"${event}","master":${canonicalText(master)},"minion_id":${canonicalText(minion_id)},` +
-    `"pillarenv":${canonicalText(pillarenv)},${isToRegister}"token":${canonicalText(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
+    `"pillarenv":${canonicalText(pillarenv)},${isToRegister}${sentAt}"token":${canonicalText(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
   );
 }
 
@@ -41,14 +43,15 @@ function plainRequest(tree: Value): BridgeRequest | undefined {
   if (typeof tree !== 'object' || tree === null) return undefined;
   const isTraced = 'traceparent' in tree;
   const saysRegister = 'register' in tree;
-  if (!hasKeys(tree, REQUEST_KEYS + Number(isTraced) + Number(saysRegister))) return undefined;
-  const { event, master, minion_id, pillarenv, register, token, traceparent, ttl_ms, v } = tree;
+  const isDated = 'sent_at_ms' in tree;
+  if (!hasKeys(tree, REQUEST_KEYS + Number(isTraced) + Number(saysRegister) + Number(isDated)))
+    return undefined;
+  const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } = tree;
   const isPlain =
     v === 1n &&
     event === BRIDGE_EVENT &&
-    typeof ttl_ms === 'bigint' &&
-    ttl_ms >= LIMITS.bridgeTtlMinMs &&
-    ttl_ms <= Number.MAX_SAFE_INTEGER &&
+    isIntFrom(ttl_ms, LIMITS.bridgeTtlMinMs) &&
+    (!isDated || isIntFrom(sent_at_ms, 0)) &&
     isText(token, 1, 8192) &&
     (!isTraced || isText(traceparent, 0, 64)) &&
     (!saysRegister || typeof register === 'boolean') &&
@@ -56,7 +59,13 @@ function plainRequest(tree: Value): BridgeRequest | undefined {
     zMinionId.safeParse(minion_id).success &&
     zPillarenvRequest.safeParse(pillarenv).success;
   if (!isPlain) return undefined;
-  return { ...(tree as object), v: 1, ttl_ms: Number(ttl_ms) } as BridgeRequest;
+  const request = { ...(tree as object), v: 1, ttl_ms: Number(ttl_ms) } as BridgeRequest;
+  if (isDated) request.sent_at_ms = Number(sent_at_ms);
+  return request;
+}
+
+function isIntFrom(value: Value | undefined, min: number): boolean {
+  return typeof value === 'bigint' && value >= min && value <= Number.MAX_SAFE_INTEGER;
 }
 
 /** @throws ColonnadeError `bad_request` */
@@ -67,9 +76,7 @@ export function readBridgeReply(text: string): BridgeReply {
     tree.v === 1n &&
     tree.ok === true &&
     typeof tree.id === 'string' &&
-    typeof tree.clock === 'bigint' &&
-    tree.clock >= Number.MIN_SAFE_INTEGER &&
-    tree.clock <= Number.MAX_SAFE_INTEGER &&
+    isIntFrom(tree.clock, Number.MIN_SAFE_INTEGER) &&
     tree.pillar !== undefined;
   if (!isPlain) return decodeTree(zBridgeReply, tree);
   return { v: 1, id: tree.id as string, ok: true, pillar: tree.pillar as Value, clock: Number(tree.clock) };

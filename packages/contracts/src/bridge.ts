@@ -47,6 +47,8 @@ export const zBridgeRequest = z.strictObject({
   pillarenv: zPillarenvRequest,
   /** `false`: a minion that the estate does not have is answered for like a new one, and not registered. */
   register: z.boolean().optional(),
+  /** The master's clock, milliseconds since 1970. A sealed request must have it. */
+  sent_at_ms: int({ min: 0 }).optional(),
   token: z.string().min(1).max(8192),
   /** Milliseconds from the entry id's own clock. */
   ttl_ms: int({ min: LIMITS.bridgeTtlMinMs }),

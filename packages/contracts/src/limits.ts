@@ -178,10 +178,12 @@ export const LIMITS = {
   auditIngestEventBytes: 4 * 1024 * 1024 - 16 * 1024,
   /** Events that one `colonnade audit import` compares. */
   auditImportEvents: 5_000_000,
-  /** One request on the Redis bridge, or on Salt.Box's channel. */
+  /** One request on the Redis bridge with its seal, or on Salt.Box's channel. */
   bridgeRequestBytes: 16 * 1024,
-  /** One reply on the Redis bridge: the merged pillar of a minion. */
+  /** One reply on the Redis bridge with its seal: the merged pillar of a minion. */
   bridgeReplyBytes: 8 * 1024 * 1024,
+  /** Difference between the time in a sealed request and the merger's clock. Beyond it, the request gets `expired`. */
+  bridgeClockDifferenceMs: 300_000,
   /** Unanswered requests of one master. Further ones get `overloaded`. */
   bridgeQueueLength: 5000,
   /** Redis memory of one master's request stream. A larger stream is deleted and created again. */

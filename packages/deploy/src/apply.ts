@@ -1,3 +1,4 @@
+import { BRIDGE_KEY } from './bridge-keys.ts';
 import { dropHost } from './hosts/drop.ts';
 import { install, runtimeOf, STARTED, uninstall } from './hosts/install.ts';
 import type { Installed } from './hosts/installed.ts';
@@ -69,6 +70,11 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
     ...(replaced.some((name) => /^ca\./u.test(name))
       ? [
           'The CA has changed. Run "colonnade deploy master ID" for each master, and give it the new ca.crt. Other clients need that file too, at the latest when the certificates are renewed.',
+        ]
+      : []),
+    ...(replaced.includes(BRIDGE_KEY)
+      ? [
+          'The bridge key has changed. Run "colonnade deploy master ID" for each sealed master, and give it the new colonnade.conf.',
         ]
       : []),
     ...(replaced.includes('tls-rotator.nk')

@@ -1,5 +1,6 @@
 // Compares the folder `secrets` with what the hosts hold.
 import { globSync } from 'node:fs';
+import { OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import { isOwnAuthority } from './certificates.ts';
 import { type Credential, credentialsIn, isAuthority } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
@@ -29,9 +30,12 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const { secrets } = site;
   const namesOf = (found: readonly Credential[]) => [...new Set(found.map(({ name }) => name))].sort();
   const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
-  // `checkMastersKept` knows which masters are deleted. The old root key is removed on purpose.
+  // `checkMastersKept` knows which masters are deleted. Old keys are removed on purpose.
   const mayGo = (name: string) =>
-    name.startsWith('masters/') || name === 'old-root-key' || isLeafCertificate(name);
+    name.startsWith('masters/') ||
+    name === 'old-root-key' ||
+    name === OLD_BRIDGE_KEY ||
+    isLeafCertificate(name);
   const differs = ({ name, fits }: Credential) =>
     secrets.has(name) && !isLeafCertificate(name) && !fits(secrets.get(name));
   const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });

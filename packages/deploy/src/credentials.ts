@@ -1,5 +1,6 @@
 // Which files of the folder `secrets` the files of a process were made from.
 import { readUserNkey } from '@colonnade/bus';
+import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
 import { type Files, sha256 } from './text.ts';
@@ -21,7 +22,12 @@ const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> =
   'hook-runner': {},
   'crypto-kms': { ...ADMIN_TOKEN, 'kms-root-key': 'root-key', 'kms-old-root-key': 'old-root-key' },
   'pillar-api': { ...ADMIN_TOKEN, 'exchange-key': 'exchange-key', 'store-password': 'mongodb-pillar-api' },
-  'pillar-merger': { 'redis-password': 'redis-merger', 'store-password': 'mongodb-pillar-merger' },
+  'pillar-merger': {
+    'redis-password': 'redis-merger',
+    'store-password': 'mongodb-pillar-merger',
+    [BRIDGE_KEY]: BRIDGE_KEY,
+    [OLD_BRIDGE_KEY]: OLD_BRIDGE_KEY,
+  },
 };
 
 const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;

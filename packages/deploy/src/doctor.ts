@@ -9,6 +9,7 @@ import { runOn } from './hosts/shell.ts';
 import { addressesOf, hostsOf, type Installation, type Instance, instancesOf } from './installation.ts';
 import { type Finding, look, withDuration } from './look.ts';
 import { CONFIG_ROOT, isNats } from './parts.ts';
+import { examineSealing } from './plain-masters.ts';
 import { findApi, listApi } from './servers/http.ts';
 import { checkNatsVersion, checkStoring, copiesOf, listAllStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
@@ -37,6 +38,7 @@ export async function examine(described: Installation, timeoutMs: number): Promi
     examineStreams(site, streams),
     look('storage of nats', () => checkStoring(site)),
     examineAccess(site),
+    examineSealing(site),
     ...site.hosts.flatMap((host) => [
       look(`clock of ${host}`, () => checkClock(site, host)),
       look(`disk of ${host}`, () => checkDisk(site, host)),

@@ -1,6 +1,7 @@
 // `deploy files` cannot ask an installation what it holds, so the folder `secrets` remembers what it has had.
 import { globSync } from 'node:fs';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
+import { BRIDGE_KEY } from './bridge-keys.ts';
 import { isAuthority } from './credentials.ts';
 import type { Installation } from './installation.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
@@ -32,6 +33,8 @@ export function withKeptSecrets<T>(
   requireRenewable(secrets, renewed, [...before, ...(used ?? [])]);
   const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
   renewSecrets(secrets, renewed);
+  // `make` would go on without this optional file, and cut off every sealed master.
+  if (lost.includes(BRIDGE_KEY)) secrets.get(BRIDGE_KEY, createBridgeKey);
   const made = make();
   const created = list().filter((name) => !before.includes(name));
   const replaced = created.filter(

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { ColonnadeError, masterAclRules, masterRedisUser, type zMasterCreated } from '@colonnade/contracts';
 import type { z } from 'zod';
+import { BRIDGE_KEY, findPublicBridgeKey } from './bridge-keys.ts';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { BRIDGE, redisUsers } from './config/redis.ts';
 import type { Credential } from './credentials.ts';
@@ -24,12 +25,13 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   if (!/^\w[\w.-]*$/u.test(id))
     throw new ColonnadeError('misconfigured', 'the id of a master has only A-Z a-z 0-9 . _ -');
   const { secrets } = site;
+  const bridgeKey = bridgeKeyOf(site, id);
   if (!site.description.kubernetes) await checkUsersKept(site, id);
   const isComplete = CREDENTIALS.every((file) => secrets.has(`masters/${id}/${file}`));
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.description.kubernetes) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
-  secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id));
+  secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id, bridgeKey));
   if (site.description.kubernetes) {
     site.say('Redis learns the user at the next "colonnade deploy files" and "kubectl apply"');
   } else {
@@ -116,7 +118,23 @@ export async function checkMastersKept(site: Installation, held: readonly Creden
   );
 }
 
-function saltConfig(site: Installation, master: string): string {
+/**
+ * A master keeps the form that its colonnade.conf has. Without that file, it is sealed if the installation has a key.
+ * @throws ColonnadeError `misconfigured` rather than turn a sealed master into a plain one
+ */
+export function bridgeKeyOf({ secrets }: Installation, master: string): string | undefined {
+  const publicKey = findPublicBridgeKey(secrets);
+  const earlier = secrets.find(`masters/${master}/colonnade.conf`);
+  if (earlier === undefined) return publicKey;
+  if (!/^[^#\n]*\bbridge_key\b/mu.test(earlier)) return undefined;
+  if (publicKey !== undefined) return publicKey;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Bring the file, or run "colonnade deploy recover"`,
+  );
+}
+
+function saltConfig(site: Installation, master: string, bridgeKey: string | undefined): string {
   const colonnade = {
     master,
     ...(site.isCluster
@@ -125,6 +143,7 @@ function saltConfig(site: Installation, master: string): string {
     username: `master-${master}`,
     password_file: `${ON_MASTER}/redis-password`,
     token_file: `${ON_MASTER}/token`,
+    ...(bridgeKey !== undefined && { bridge_key: bridgeKey }),
     tls: { ca: `${ON_MASTER}/ca.crt`, server_name: BRIDGE },
   };
   return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }] });

@@ -1,5 +1,6 @@
 // The option `--renew` of `deploy apply` and `deploy files`.
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
+import { BRIDGE_KEY } from './bridge-keys.ts';
 import { renewAuthority } from './certificates.ts';
 import { isAuthority } from './credentials.ts';
 import type { Secrets } from './secrets.ts';
@@ -40,6 +41,8 @@ export function requireRenewable(
 export function renewSecrets(secrets: Secrets, names: readonly string[]): void {
   for (const name of names) {
     if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
+    // Nothing would create this one: an installation may be without it.
+    else if (name === BRIDGE_KEY) secrets.put(name, createBridgeKey());
     else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
   }
 }

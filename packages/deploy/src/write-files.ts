@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { seedBridgeKey } from './bridge-keys.ts';
 import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
@@ -29,6 +30,7 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   // First, so that a first run that fails does not look like a lost key.
   site.secrets.rootKey();
   const files = withKeptSecrets(site, renewed, () => {
+    seedBridgeKey(site.secrets);
     // No file needs it, but `deploy provision` does.
     if (site.isCluster) site.secrets.get('mongodb-admin');
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { tempDir } from '../../../test/support/temp.ts';
+import { seedBridgeKey } from '../src/bridge-keys.ts';
 import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
 import { filesOf } from '../src/config/files.ts';
 import { droppedHosts, type Installed } from '../src/hosts/installed.ts';
@@ -28,6 +29,7 @@ function open(hosts: string) {
 
 const site = open('a.example, b.example, c.example, d.example');
 const { secrets } = site;
+seedBridgeKey(secrets);
 secrets.get('mongodb-admin');
 const installed: Installed[] = instancesOf(site).map((one) => ({
   ...one,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withDuration } from '../src/look.ts';
+import { judgeSealing } from '../src/plain-masters.ts';
 import { judgeNatsVersion } from '../src/servers/nats.ts';
 
 test('a process that answers late is slow, and one that runs out of time may be', () => {
@@ -20,4 +21,14 @@ test('a cluster needs nats-server 2.15.3, and a single server does not', () => {
   for (const version of ['2.9.25', '2.12.1', '2.15.2', '2.15.3-RC.1'])
     assert.throws(() => judgeNatsVersion(version, true), /install 2\.15\.3 or later/u, version);
   assert.equal(judgeNatsVersion('2.11.0', false), '2.11.0');
+});
+
+test('a master is named while any merger has had an unsealed request of it within a day', () => {
+  const line = (master: string, day: number) =>
+    `colonnade_merger_last_plain_request_timestamp_seconds{master="${master}",service="pillar-merger"} ${day * 86_400}\n`;
+  const metrics = line('west', 9.5) + line('east', 8) + line('west', 1);
+  const [finding, ...others] = judgeSealing(metrics, 10 * 86_400_000);
+  assert.deepEqual([finding?.ok, finding?.warning, others], [true, true, []]);
+  assert.match(String(finding?.detail), /^west sends unsealed requests, the last at 1970-01-10T12:00/u);
+  assert.equal(judgeSealing(metrics, 11 * 86_400_000)[0]?.warning, undefined);
 });

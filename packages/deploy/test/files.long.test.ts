@@ -4,13 +4,15 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { createBridgeKey, publicBridgeKey } from '@colonnade/contracts';
 import { parse } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
 import { FOLDERS } from '../src/backup/manifest.ts';
 import { filesOf } from '../src/config/files.ts';
 import { wantedOf } from '../src/hosts/install.ts';
-import { refusesKernel } from '../src/hosts/prepare.ts';
+import { prepareSecrets, refusesKernel } from '../src/hosts/prepare.ts';
 import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
+import { bridgeKeyOf } from '../src/masters.ts';
 import { scrapeFile } from '../src/operator-files.ts';
 import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, STATE_ROOT } from '../src/parts.ts';
 import { digest, type Files } from '../src/text.ts';
@@ -282,4 +284,45 @@ test('the files are not written with a new secret in place of a lost one, unless
   assert.throws(write, /too short for a root key/u);
   rmSync(site.secrets.path(''), { recursive: true });
   assert.throws(write, /root-key is missing/u);
+});
+
+test('a new installation gets a bridge key, and one of an earlier release gets none', async (t) => {
+  const site = await siteOf(t, ONE);
+  const { secrets } = site;
+  const merger = () => filesOf(site, { part: 'pillar-merger', host });
+  const api = () => String(filesOf(site, { part: 'pillar-api', host }).start);
+  prepareSecrets(site);
+  const key = secrets.get('bridge-key');
+  assert.equal(merger()['bridge-key'], key);
+  assert.ok(api().includes(`BRIDGE_PUBLIC_KEY='${publicBridgeKey(key, 'the key')}'`));
+  secrets.put('old-bridge-key', createBridgeKey());
+  assert.match(String(merger().start), /BRIDGE_KEY_FILES='\S+\/bridge-key,\S+\/old-bridge-key'/u);
+  for (const name of ['bridge-key', 'old-bridge-key']) secrets.remove(name);
+  prepareSecrets(site);
+  assert.doesNotMatch(merger().start + api(), /BRIDGE_/u);
+});
+
+test('the manifests are not written without a bridge key that they had', async (t) => {
+  const site = await siteOf(t, 'kubernetes: a\nimage: b\nurl: https://c.example');
+  const out = path.join(site.dir, 'out');
+  writeFiles(site, out);
+  const key = site.secrets.get('bridge-key');
+  site.secrets.remove('bridge-key');
+  assert.throws(() => writeFiles(site, out), /are missing in .*: bridge-key\./u);
+  writeFiles(site, out, ['bridge-key']);
+  assert.notEqual(site.secrets.find('bridge-key') ?? key, key);
+});
+
+test('a new master is sealed if there is a key, and a known one keeps its form', async (t) => {
+  const site = await siteOf(t, ONE);
+  const { secrets } = site;
+  secrets.put('masters/plain/colonnade.conf', 'master: plain\n# bridge_key: later');
+  secrets.put('masters/sealed/colonnade.conf', 'master: sealed\nbridge_key: earlier');
+  assert.equal(bridgeKeyOf(site, 'new'), undefined);
+  assert.throws(() => bridgeKeyOf(site, 'sealed'), /is sealed, and .*bridge-key is missing/u);
+  const publicKey = publicBridgeKey(secrets.get('bridge-key', createBridgeKey), 'the key');
+  assert.deepEqual(
+    ['new', 'plain', 'sealed'].map((master) => bridgeKeyOf(site, master)),
+    [publicKey, undefined, publicKey],
+  );
 });

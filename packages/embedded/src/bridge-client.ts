@@ -9,6 +9,7 @@ import {
   readBridgeReply,
   writeBridgeRequest,
 } from '@colonnade/contracts';
+import { openReply, type SenderSeal, sealRequest, setUpSender } from '@colonnade/contracts/bridge-seal';
 import { Redis, type RedisOptions } from 'ioredis';
 import { createReplyReader, type ReplyReader } from './reply-reader.ts';
 
@@ -19,6 +20,8 @@ export type BridgeClientOptions = {
   password: string;
   master: string;
   token: string;
+  /** The mergers' public key. With it, `ask` seals its requests, and takes only sealed replies. */
+  bridgeKey?: string | undefined;
   tls?: RedisOptions['tls'];
   /** Sentinels that name the Redis; they replace `host` and `port`. */
   through?: Pick<RedisOptions, 'sentinels' | 'name' | 'sentinelPassword'>;
@@ -39,11 +42,11 @@ export type AskBridge = (question: {
 
 /** A Salt master's side of the bridge, for tests and demonstrations: the same function, stream and reply key. */
 export type BridgeClient = AsyncDisposable & {
-  /** @throws ColonnadeError `unavailable` (no merger, no reply in time), `overloaded`, `redis_unavailable` */
+  /** @throws ColonnadeError `unavailable` (no merger, no reply in time, a reply that does not open), `overloaded`, `redis_unavailable` */
   ask: AskBridge;
   /** Adds a payload as it is and returns the entry's id: for trying what a broken master would send. */
-  sendRaw(payload: string): Promise<string>;
-  /** Waits for the reply of an entry; undefined when none came. */
+  sendRaw(payload: string | Buffer): Promise<string>;
+  /** Waits for the plain reply of an entry; undefined when none came. */
   receive(entryId: string, waitMs: number): Promise<BridgeReply | undefined>;
 };
 
@@ -51,7 +54,8 @@ export type BridgeClient = AsyncDisposable & {
 const DEFAULT_TTL_MS = LIMITS.bridgeTtlMaxMs;
 
 export function connectBridge(options: BridgeClientOptions): BridgeClient {
-  const { host, port, username, password, master, token, tls, sharedReader = false } = options;
+  const { host, port, username, password, master, token, bridgeKey, tls } = options;
+  const { sharedReader = false, readReply = readBridgeReply } = options;
   const open = (enableAutoPipelining = false) =>
     new Redis({
       host,
@@ -68,23 +72,27 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
   const commands = quiet(open(sharedReader));
   const reader = sharedReader ? createReplyReader(() => quiet(open())) : createReaders(() => quiet(open()));
 
-  const sendRaw = async (payload: string) => {
+  const sendRaw = async (payload: string | Buffer) => {
     const id = await commands
       .fcall(BRIDGE_FN_REQUEST, 1, bridgeRequestKey(master), LIMITS.bridgeQueueLength, payload)
       .catch((thrown: unknown) => Promise.reject(fromRedisError(thrown)));
     return String(id);
   };
-  const receive = async (entryId: string, waitMs: number) => {
-    const reply = await reader
+  const pop = (entryId: string, waitMs: number) =>
+    reader
       .receive(bridgeReplyKey(master, entryId), Math.max(waitMs, 1))
       .catch((thrown: unknown) => Promise.reject(fromRedisError(thrown)));
-    return reply === undefined ? undefined : (options.readReply ?? readBridgeReply)(reply);
-  };
+  let sealing: Promise<SenderSeal> | undefined;
   return {
     sendRaw,
-    receive,
+    async receive(entryId, waitMs) {
+      const reply = await pop(entryId, waitMs);
+      return reply && readReply(reply.toString());
+    },
     async ask({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register }) {
-      const request = {
+      if (bridgeKey !== undefined) sealing ??= setUpSender(bridgeKey, master);
+      const seal = sealing && (await sealing);
+      const text = writeBridgeRequest({
         v: 1,
         event: BRIDGE_EVENT,
         master,
@@ -93,10 +101,16 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
         token,
         ttl_ms: ttlMs,
         ...(register === undefined ? {} : { register }),
-      } as const;
-      const id = await sendRaw(writeBridgeRequest(request));
-      const reply = await receive(id, ttlMs);
-      if (reply === undefined) throw new ColonnadeError('unavailable', `no reply within ${ttlMs} ms`);
+        ...(seal === undefined ? {} : { sent_at_ms: Date.now() }),
+      });
+      const sealed = seal && sealRequest(seal, text);
+      const id = await sendRaw(sealed ?? text);
+      const popped = await pop(id, ttlMs);
+      if (popped === undefined) throw new ColonnadeError('unavailable', `no reply within ${ttlMs} ms`);
+      const json = seal && sealed ? openReply(seal, sealed, popped) : popped;
+      if (json === undefined)
+        throw new ColonnadeError('unavailable', 'the reply is not sealed for the request');
+      const reply = readReply(json.toString());
       if (reply.id !== id) throw new ColonnadeError('internal', 'a reply to another request');
       return reply;
     },
@@ -115,7 +129,7 @@ function createReaders(open: () => Redis): ReplyReader {
     async receive(key, waitMs) {
       const redis = idle.pop() ?? open();
       all.add(redis);
-      const popped = await redis.blpop(key, waitMs / 1000).finally(() => idle.push(redis));
+      const popped = await redis.blpopBuffer(key, waitMs / 1000).finally(() => idle.push(redis));
       return popped?.[1];
     },
     close() {

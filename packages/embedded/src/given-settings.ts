@@ -4,6 +4,7 @@ import { SETTING_NAMES } from './setting-names.generated.ts';
 /** They say where the parts of this installation, their keys and their data are. */
 const OWN = [
   /^(?:NATS|REDIS|EXCHANGE|OPS|HTTP|PILLARS)_/u,
+  /^BRIDGE_(?:KEY_FILES|PUBLIC_KEY)$/u,
   /^STORE_(?!RESTORED$)/u,
   /^KMS_(?:STATE|ROOT_KEY_|OLD_ROOT_KEY_|IDENTITY_ISSUER$)/u,
   /^(?:BOOTSTRAP_TOKEN_FILE|CONSOLE_CODE_FILE|AUDIT_LOG_PATH|AUDIT_LOG_COPY|HOOKS_DIR|HOOKS_STATE_DIR|HOOKS_HISTORY_COPY)$/u,

@@ -43,7 +43,7 @@ test('everybody gets his own reply, in whatever order they come, over one connec
   const order = [...keys.filter((_, i) => !isLate(i)).reverse(), ...keys.filter((_, i) => isLate(i))];
   await Promise.all(order.map((key) => pusher.rpush(key, `reply to ${key}`)));
   assert.deepEqual(
-    await Promise.all(replies),
+    (await Promise.all(replies)).map(String),
     keys.map((key) => `reply to ${key}`),
   );
   assert.ok(opened.length <= 2);
@@ -54,11 +54,11 @@ test('many that never come hold up nobody', async () => {
   const lost = Promise.all(keysOf('lost', 100).map((key) => reader.receive(key, 4000)));
   const behind = reader.receive('behind', 20_000);
   await pusher.rpush('behind', 'here');
-  assert.equal(await behind, 'here');
+  assert.equal(String(await behind), 'here');
   // Nor one that asks while they are still waited for.
   const newcomer = reader.receive('newcomer', 20_000);
   await pusher.rpush('newcomer', 'here too');
-  assert.equal(await newcomer, 'here too');
+  assert.equal(String(await newcomer), 'here too');
   assert.equal(await isSettled(lost), false, 'the lost ones were not waited for to the end');
   assert.deepEqual(new Set(await lost), new Set([undefined]));
   reader.close();
@@ -68,10 +68,10 @@ test('one that was held up gets its reply when it comes', async () => {
   const replies = keysOf('slow', 20).map((key) => reader.receive(key, 20_000));
   await waitFor('the second connection', () => opened.length === 2);
   for (const key of keysOf('slow', 20)) await pusher.rpush(key, key);
-  assert.deepEqual(await Promise.all(replies), keysOf('slow', 20));
+  assert.deepEqual((await Promise.all(replies)).map(String), keysOf('slow', 20));
   const next = reader.receive('next', 20_000);
   await pusher.rpush('next', 'x');
-  assert.equal(await next, 'x');
+  assert.equal(String(await next), 'x');
   reader.close();
 });
 
@@ -90,6 +90,6 @@ test('a connection that is lost is an error for those who wait, and not for the 
   await waitFor('the connection again', () => opened[0]?.status === 'ready');
   const next = reader.receive('again', 20_000);
   await pusher.rpush('again', 'x');
-  assert.equal(await next, 'x');
+  assert.equal(String(await next), 'x');
   reader.close();
 });

@@ -3,11 +3,11 @@ import type { Redis } from 'ioredis';
 /** Takes the replies of many requests at once. */
 export type ReplyReader = {
   /** The reply under a key, or undefined when none came in time. @throws what Redis or the client throws */
-  receive(key: string, waitMs: number): Promise<string | undefined>;
+  receive(key: string, waitMs: number): Promise<Buffer | undefined>;
   close(): void;
 };
 
-type Waiter = { resolve: (reply: string | undefined) => void; reject: (thrown: unknown) => void };
+type Waiter = { resolve: (reply: Buffer | undefined) => void; reject: (thrown: unknown) => void };
 
 /** How long one pop may hold up those behind it, milliseconds. */
 const TURN_MS = 100;
@@ -38,7 +38,7 @@ export function createReplyReader(open: () => Redis): ReplyReader {
     line ??= open();
     lined += 1;
     try {
-      const popped = await line.blpop(key, TURN_MS / 1000);
+      const popped = await line.blpopBuffer(key, TURN_MS / 1000);
       if (popped !== null) settle(key, ({ resolve }) => resolve(popped[1]));
       else if (waiting.has(key)) {
         isHeldUp = true;
@@ -53,7 +53,7 @@ export function createReplyReader(open: () => Redis): ReplyReader {
   };
   return {
     receive(key, waitMs) {
-      const { promise, resolve, reject } = Promise.withResolvers<string | undefined>();
+      const { promise, resolve, reject } = Promise.withResolvers<Buffer | undefined>();
       waiting.set(key, { resolve, reject });
       const timer = setTimeout(() => settle(key, (waiter) => waiter.resolve(undefined)), waitMs);
       if (isHeldUp) aside.add([key]);
@@ -80,10 +80,11 @@ function createAside(open: () => Redis, settle: (key: string, end: (waiter: Wait
     try {
       redis ??= open();
       while (keys.size > 0) {
-        const popped = await redis.blpop(...takeTurns(keys), SLOW_TURN_MS / 1000);
+        const popped = await redis.blpopBuffer(...takeTurns(keys), SLOW_TURN_MS / 1000);
         if (popped === null) continue;
-        keys.delete(popped[0]);
-        settle(popped[0], ({ resolve }) => resolve(popped[1]));
+        const key = String(popped[0]);
+        keys.delete(key);
+        settle(key, ({ resolve }) => resolve(popped[1]));
       }
     } catch (thrown) {
       for (const key of keys) settle(key, ({ reject }) => reject(thrown));

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
-import { BUS_USERS, type BusUser } from '@colonnade/contracts';
+import { BUS_USERS, type BusUser, createBridgeKey, publicBridgeKey } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 /** Paths of the secret files of one embedded installation, and what the starter itself needs of them. */
@@ -13,6 +13,8 @@ export type InstallationSecrets = {
   redisMergerPasswordFile: string;
   redisMergerPassword: string;
   redisAdminPassword: string;
+  /** Undefined in a folder of an earlier release, until its owner creates the file. */
+  bridgeKey: { file: string; publicKey: string } | undefined;
   kekFile: string;
   rootKeyFile: string;
   adminTokenFile: string;
@@ -33,6 +35,9 @@ export async function loadSecrets(dir: string): Promise<InstallationSecrets> {
     if (!existsSync(file)) await writeSecret(file, make());
     return { file, text: (await readFile(file, 'utf8')).trimEnd() };
   };
+  // The masters of an earlier release may have modules that refuse `bridge_key`, so only a new folder gets one.
+  const hasBridgeKey = existsSync(path.join(dir, 'bridge-key')) || !existsSync(path.join(dir, 'admin-token'));
+  const bridge = hasBridgeKey ? await one('bridge-key', createBridgeKey) : undefined;
   const nkeySeed = () => createUserNkey().seed;
   const bus = await Promise.all(
     BUS_USERS.map(async (u) => [u, await one(`nats-${u}.nk`, nkeySeed)] as const),
@@ -48,6 +53,7 @@ export async function loadSecrets(dir: string): Promise<InstallationSecrets> {
     redisMergerPasswordFile: redisMerger.file,
     redisMergerPassword: redisMerger.text,
     redisAdminPassword: redisAdmin.text,
+    bridgeKey: bridge && { file: bridge.file, publicKey: publicBridgeKey(bridge.text, bridge.file) },
     kekFile: kek.file,
     rootKeyFile: rootKey.file,
     adminTokenFile: admin.file,

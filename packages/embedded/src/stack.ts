@@ -317,6 +317,7 @@ function apiEnv(storePath: string, secrets: InstallationSecrets, httpPort: numbe
     STORE_PATH: storePath,
     BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile,
     CONSOLE_CODE_FILE: secrets.consoleCodeFile,
+    ...(secrets.bridgeKey && { BRIDGE_PUBLIC_KEY: secrets.bridgeKey.publicKey }),
     HTTP_HOST: '127.0.0.1',
     HTTP_PORT: String(httpPort),
   };
@@ -328,6 +329,7 @@ function mergerEnv(storePath: string, redis: RedisServer, secrets: InstallationS
     REDIS_URL: redis.url,
     REDIS_USER: REDIS_MERGER_USER,
     REDIS_PASSWORD_FILE: secrets.redisMergerPasswordFile,
+    ...(secrets.bridgeKey && { BRIDGE_KEY_FILES: secrets.bridgeKey.file }),
     OPS_HOST: '127.0.0.1',
     OPS_PORT: '0',
   };

@@ -133,6 +133,7 @@ async function show(stack: Stack, options: StartOptions, report: (text: string) 
     password: credentials.redisPassword,
     master: credentials.master,
     token: credentials.token,
+    bridgeKey: stack.secrets.bridgeKey?.publicKey,
   });
   const demo = await demonstrate(bridge.ask, api, SHOWN.master, SHOWN.minionId);
   const { pillar, explanation } = demo;
@@ -154,6 +155,7 @@ function doors(stack: Stack, consoleLink: string, cliEnv: string, command: strin
     ['NATS', stack.nats.url],
     ...(stack.exchange ? [['exchange', stack.exchange.url]] : []),
     ['Redis', stack.redis.url],
+    ...(stack.secrets.bridgeKey ? [['bridge_key for Salt', stack.secrets.bridgeKey.publicKey]] : []),
     ['data and logs', stack.dir],
     ['admin token', stack.secrets.adminToken],
   ];

@@ -1,5 +1,5 @@
 import { auditSettings } from '@colonnade/audit';
-import { LIMITS } from '@colonnade/contracts';
+import { isBridgeKey, LIMITS } from '@colonnade/contracts';
 import { storeSettings, withStoreUrl } from '@colonnade/estate-store/settings';
 import {
   busSettings,
@@ -20,6 +20,7 @@ import {
   trueOrFalse,
   urlOf,
   wholeNumber,
+  withRule,
 } from '@colonnade/service-kit';
 import { OIDC_ALGORITHMS } from './auth/oidc.ts';
 import { DELETION_HOOKS } from './minions/lifecycle.ts';
@@ -51,6 +52,11 @@ export const settings = {
   redisUsersDir: optionalSetting('REDIS_USERS_DIR', filePath, {
     help: 'For `colonnade start`: folder that gets the Redis user of each new master, as a line of users.acl',
   }),
+  bridgePublicKey: optionalSetting(
+    'BRIDGE_PUBLIC_KEY',
+    withRule(plainText, isBridgeKey, 'is no public key; set what "colonnade bridge-key FILE" prints'),
+    { help: "The mergers' public key, which a new master is told as its `bridge_key`" },
+  ),
   metricsAnonymous: setting('METRICS_ANONYMOUS', trueOrFalse, {
     default: 'false',
     help: 'Show /metrics without a token',

@@ -46,3 +46,13 @@ test("Salt.Box's channel needs tokens, and a Redis that is not the bridge's", ()
   assert.ok(read('redis://localhost:6380'));
   assert.ok(read('redis://localhost', { REDIS_SENTINELS: 'a:26379' }));
 });
+
+test("requiring sealed requests needs a key, and excludes Salt.Box's plain channel", () => {
+  const sealed = { ...REQUIRED, BRIDGE_REQUIRE_SEALED: 'true', BRIDGE_KEY_FILES: '/new, /old' };
+  assert.deepEqual(readMergerConfig(sealed).bridgeKeyFiles, ['/new', '/old']);
+  assert.throws(() => readMergerConfig({ ...sealed, BRIDGE_KEY_FILES: '' }), /BRIDGE_KEY_FILES: is missing/u);
+  assert.throws(
+    () => readMergerConfig({ ...sealed, SALT_BOX_REDIS_URL: 'redis://box', SALT_BOX_TOKENS_DIR: '/tokens' }),
+    /excludes SALT_BOX_REDIS_URL/u,
+  );
+});

@@ -18,6 +18,7 @@ import {
   plainText,
   readConfig,
   setting,
+  trueOrFalse,
   urlOf,
   wholeNumber,
 } from '@colonnade/service-kit';
@@ -55,6 +56,13 @@ export const mergerSettings = {
   redisPassword: optionalSecretSetting('REDIS_PASSWORD', { help: 'Password of the Redis user' }),
   redisCaFile: optionalSetting('REDIS_CA_FILE', filePath, {
     help: 'CA of Redis, for `rediss://`',
+  }),
+  bridgeKeyFiles: optionalSetting('BRIDGE_KEY_FILES', listOf(filePath, { min: 1 }), {
+    help: 'Files (0600) with the private keys for sealed requests, separated by commas. `colonnade bridge-key` creates one',
+  }),
+  requireSealed: setting('BRIDGE_REQUIRE_SEALED', trueOrFalse, {
+    help: 'Refuse the requests of masters without `bridge_key`',
+    default: 'false',
   }),
   concurrency: setting('MERGER_CONCURRENCY', wholeNumber({ min: 1, max: 4096 }), {
     help: 'Requests that are handled at once',
@@ -94,9 +102,19 @@ export type MergerConfig = ConfigOf<typeof mergerSettings>;
 export function readMergerConfig(env: Readonly<Record<string, string | undefined>>): MergerConfig {
   const config = readConfig(mergerSettings, withStoreUrl(env));
   // Beside Sentinels, the default of REDIS_URL names no server.
-  const fault = findSaltBoxFault(config, config.redisSentinels ? env.REDIS_URL : config.redisUrl);
+  const bridgeUrl = config.redisSentinels ? env.REDIS_URL : config.redisUrl;
+  const fault = findSealFault(config) ?? findSaltBoxFault(config, bridgeUrl);
   if (fault !== undefined) throw new ColonnadeError('misconfigured', fault);
   return config;
+}
+
+function findSealFault({ requireSealed, bridgeKeyFiles, saltBoxRedisUrl }: MergerConfig): string | undefined {
+  if (!requireSealed) return undefined;
+  if (bridgeKeyFiles === undefined)
+    return 'BRIDGE_KEY_FILES: is missing; with BRIDGE_REQUIRE_SEALED, no master could be answered. "colonnade bridge-key FILE" creates a key';
+  if (saltBoxRedisUrl !== undefined)
+    return "BRIDGE_REQUIRE_SEALED: excludes SALT_BOX_REDIS_URL, because Salt.Box's channel cannot be sealed; remove one of them";
+  return undefined;
 }
 
 function findSaltBoxFault(config: MergerConfig, bridgeUrl: string | undefined): string | undefined {

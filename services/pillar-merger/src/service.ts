@@ -25,6 +25,7 @@ import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.
 import type { Answering } from './answering.ts';
 import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
+import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
@@ -165,6 +166,11 @@ function openBridge(
     backlogMs: config.backlogMs,
     listMasters: async () => (await reader.listMasters()).map(({ id }) => id),
     ...answering,
+    openSeal: createSealOpener({
+      keys: readBridgeKeys(config.bridgeKeyFiles ?? []),
+      requireSealed: config.requireSealed,
+      onPlain: telemetry.plainRequest,
+    }),
     wakeSession,
     events: telemetry,
   });

@@ -25,6 +25,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   const counters = requestMetrics(metrics);
   return {
     ...requestTelemetry(logger, metrics, counters),
+    ...sealTelemetry(metrics),
     ...redisTelemetry(logger, metrics),
     ...estateTelemetry(metrics),
     saltBox: saltBoxTelemetry(logger, metrics, counters),
@@ -82,6 +83,26 @@ function requestTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
     recordFailed: (error: unknown) => logger.error({ err: error }, 'refusals could not be recorded'),
     handled({ endpoint, code }: { endpoint: string; code: string }) {
       busRequests.inc({ endpoint, code });
+    },
+  };
+}
+
+function sealTelemetry(metrics: Metrics) {
+  const plain = metrics.counter(
+    'merger_plain_requests_total',
+    'Requests on the bridge that were not sealed.',
+    ['master'],
+  );
+  // One look at a counter cannot tell whether it still grows, and `colonnade doctor` takes only one.
+  const last = metrics.gauge(
+    'merger_last_plain_request_timestamp_seconds',
+    'When the last request that was not sealed came.',
+    ['master'],
+  );
+  return {
+    plainRequest(master: string) {
+      plain.inc({ master });
+      last.setToCurrentTime({ master });
     },
   };
 }

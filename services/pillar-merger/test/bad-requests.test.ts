@@ -218,3 +218,24 @@ test('a reply is canonical and of the schema', async () => {
   const reply = await waitFor('the reply', () => world.admin.lpop(bridgeReplyKey('salt-1', id)));
   assert.match(reply, /^\{"clock":\d+,"id":"[\d-]+","ok":true,"pillar":\{"role":"web"\},"v":1\}$/u);
 });
+
+test('MONITOR shows the token and the values of a plain master, and neither of a sealed one', async () => {
+  const watch = async (client: TestMaster['client']): Promise<string> => {
+    const monitor = await world.admin.monitor();
+    try {
+      const commands: string[] = [];
+      monitor.on('monitor', (_time, words: string[]) => commands.push(words.join(' ')));
+      const reply = await client.ask({ minionId: 'db-1', pillarenv: 'auto' });
+      assert.deepEqual(outcomeOf(reply), { role: 'none', password: 'of db-1' });
+      const stored = `RPUSH ${bridgeReplyKey('salt-1', reply.id)}`;
+      await waitFor('the reply in MONITOR', () => commands.some((command) => command.startsWith(stored)));
+      return commands.join('\n');
+    } finally {
+      monitor.disconnect();
+    }
+  };
+  const hidden = [master.token, 'of db-1', 'minion_id'];
+  const seenOf = (commands: string) => hidden.filter((text) => commands.includes(text));
+  assert.deepEqual(seenOf(await watch(master.client)), hidden);
+  assert.deepEqual(seenOf(await watch(master.sealed)), []);
+});

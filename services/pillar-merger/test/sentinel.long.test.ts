@@ -63,7 +63,7 @@ async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
     REDIS_SENTINELS: `127.0.0.1:${await freePort()}, 127.0.0.1:${port}`,
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  const reply = await firstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+  const reply = await firstReply(() => master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' }));
   assert.deepEqual(outcomeOf(reply), { role: 'any' });
 
   await using other = await redisForTests({ aclUsers: [await aclOf('pillar-merger')] });

@@ -6,6 +6,7 @@ import {
   type AuditEvent,
   BOOTSTRAP_SUB,
   type BridgeReply,
+  createBridgeKey,
   decodeAuditMessage,
   deriveGrantKey,
   GRANT_AUDIENCE,
@@ -15,6 +16,7 @@ import {
   masterAclRules,
   masterRedisUser,
   mergerAclRules,
+  publicBridgeKey,
 } from '@colonnade/contracts';
 import { type BridgeClient, connectBridge, type ServiceProcess, startService } from '@colonnade/embedded';
 import type { RedisServer } from '@colonnade/embedded/servers';
@@ -30,7 +32,14 @@ import { call, createEstateWriter, type EstateWriter, type MasterFields } from '
 
 export { call };
 
-export type TestMaster = { id: string; token: string; tokenId: string; client: BridgeClient };
+/** `client` asks in plain text. */
+export type TestMaster = {
+  id: string;
+  token: string;
+  tokenId: string;
+  client: BridgeClient;
+  sealed: BridgeClient;
+};
 
 /** Real servers, a real crypto-kms and the estate, which the test writes itself; mergers are started by the test. */
 export type World = AsyncDisposable &
@@ -58,6 +67,7 @@ export type World = AsyncDisposable &
 export { collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
 
 const REDIS_USER = 'pillar-merger';
+const BRIDGE_KEY = createBridgeKey();
 
 export async function startWorld(options: { redisConfig?: string } = {}): Promise<World> {
   const owned = new AsyncDisposableStack();
@@ -88,7 +98,10 @@ async function buildWorld(owned: AsyncDisposableStack, extraConfig: string): Pro
     const grant = await signGrant(adminToken, 'master.issue', grantResource(kmsIssueMaster, asked));
     return api.request(kmsIssueMaster, { ...asked, grant }, call());
   };
+  const bridgeKeyFile = path.join(dir, 'bridge-key');
+  await writeFile(bridgeKeyFile, BRIDGE_KEY, { mode: 0o600 });
   const env = {
+    BRIDGE_KEY_FILES: bridgeKeyFile,
     STORE_PATH: storePath,
     REDIS_URL: redis.url,
     REDIS_USER,
@@ -158,15 +171,12 @@ function createMasters({ redis, admin, estate, issueToken, owned }: MasterParts)
       const record: MasterFields = { id, envs: [], tokenIds: [jti], onUnknownMinion: 'refuse', ...more };
       await estate.write({ kind: 'master.put', expect: 'absent', record });
       const { host, port } = redis;
-      const client = connectBridge({
-        host,
-        port,
-        username: masterRedisUser(id),
-        password,
-        master: id,
-        token,
-      });
-      return { id, token, tokenId: jti, client: owned.use(client) };
+      const login = { host, port, username: masterRedisUser(id), password, master: id, token };
+      const client = owned.use(connectBridge(login));
+      const sealed = owned.use(
+        connectBridge({ ...login, bridgeKey: publicBridgeKey(BRIDGE_KEY, 'the key') }),
+      );
+      return { id, token, tokenId: jti, client, sealed };
     },
   };
 }

@@ -45,7 +45,8 @@ test('two mergers, one killed in the middle: every request gets one correct repl
   let sent = 0;
   const askOne = async (n: number): Promise<void> => {
     const me = `web-${n % MINIONS}`;
-    const reply = await master.client
+    // Both forms, so that a merger also takes over sealed requests.
+    const reply = await (n % 2 === 0 ? master.client : master.sealed)
       .ask({ minionId: me, pillarenv: 'auto' })
       .catch((e) => void console.log(String(e)));
     if (reply === undefined) {

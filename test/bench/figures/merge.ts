@@ -33,6 +33,7 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
   const credentials = await bench.addMaster('m1');
   await fillBenchEstate(bench.api, 'm1');
   const bridge = bench.connect(credentials);
+  const sealed = bench.connectSealed(credentials);
   const replyBytes = JSON.stringify((await askForPillar(bridge)).pillar).length;
   report(`${store}: a reply has ${replyBytes} bytes`);
   await using floor = await startMergeFloor(replyBytes - SECRET_BYTES);
@@ -43,10 +44,12 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
     { concurrency: MANY, ms: trialMs },
   ];
   await warmUp(() => askForPillar(bridge));
+  await warmUp(() => askForPillar(sealed));
   await warmUp(floor.ask);
   await warmUp(recorded.ask);
   const atMany = await interleave(repeats, {
     ours: () => withProcessorTime(pids, () => drive(many, () => askForPillar(bridge))),
+    sealed: () => withProcessorTime(pids, () => drive(many, () => askForPillar(sealed))),
     floor: () => withProcessorTime(floor.pids, () => drive(many, floor.ask)),
   });
   const atOne = await interleave(repeats, {
@@ -57,6 +60,7 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
     ...rowsAtOne(store, atOne),
     ...rowsAtMany(store, atMany as Found),
     processorRow(store, atMany, Object.keys(pids)),
+    sealedRow(store, { ours: atMany.sealed, floor: atMany.ours }, Object.keys(pids)),
   ];
 }
 
@@ -93,6 +97,18 @@ function processorRow(store: BenchStore, { ours, floor }: Found<string>, process
     floorIs: FLOOR_IS,
     note: processes.map((name) => `${name} ${ours[name]?.median.toFixed(0)}`).join(', '),
   };
+}
+
+function sealedRow(store: BenchStore, found: Found<string>, processes: readonly string[]): Row {
+  return against(
+    {
+      ...processorRow(store, found, processes),
+      what: `merge, ${store}, sealed, processor time at ${MANY}`,
+      floor: found.floor.all as Spread,
+      floorIs: 'the same merge, not sealed',
+    },
+    { atMost: 1.1 },
+  );
 }
 
 function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {

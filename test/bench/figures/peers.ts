@@ -64,6 +64,7 @@ export const peers: Figure = {
       host,
       port,
       username: redisUser,
+      bridge_key: bench.stack.secrets.bridgeKey?.publicKey,
       allow_pillar_cache: false,
       password_file: path.join(dir, 'password'),
       token_file: path.join(dir, 'token'),
@@ -87,7 +88,7 @@ export const peers: Figure = {
 type Found = { inRow: Map<string, number[]>; first: number[] };
 
 async function warm(bench: BenchStack, credentials: MasterCredentials): Promise<void> {
-  const bridge = bench.connect(credentials);
+  const bridge = bench.connectSealed(credentials);
   for (let i = 0; i < WARMING_MERGES; i++) await askForPillar(bridge);
 }
 

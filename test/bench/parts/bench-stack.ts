@@ -3,6 +3,7 @@ import {
   type ApiClient,
   admitMaster,
   type BridgeClient,
+  type BridgeClientOptions,
   connectBridge,
   createApiClient,
   type MasterCredentials,
@@ -30,6 +31,8 @@ export type BenchStack = AsyncDisposable & {
   addMaster(id: string): Promise<MasterCredentials>;
   /** @param sharedReader all replies over one connection */
   connect(credentials: MasterCredentials, sharedReader?: boolean): BridgeClient;
+  /** The same as a master with `bridge_key`. */
+  connectSealed(credentials: MasterCredentials): BridgeClient;
 };
 
 /** A whole Colonnade as it is shipped: records and events are synced before they are acknowledged. */
@@ -51,6 +54,15 @@ export async function startBenchStack(
     Object.assign(env, more);
     const stack = started.use(await startStack({ dir, report: () => {}, mergers, env }));
     const api = createApiClient(stack.api.url, stack.secrets.adminToken);
+    const connect = (credentials: MasterCredentials, more: Partial<BridgeClientOptions>) => {
+      const { redisUser: username, redisPassword: password, master, token } = credentials;
+      const { host, port } = stack.redis;
+      // A native parser, as Salt and the baseline's client have.
+      const readReply = JSON.parse;
+      return started.use(
+        connectBridge({ host, port, username, password, master, token, readReply, ...more }),
+      );
+    };
     return {
       place: env.STORE_URL ?? `sqlite://${stack.storePath}`,
       storeDir: mongo?.members[0]?.dir ?? path.dirname(stack.storePath),
@@ -61,14 +73,8 @@ export async function startBenchStack(
         await admitMaster(stack.redis, credentials);
         return credentials;
       },
-      connect({ redisUser: username, redisPassword: password, master, token }, sharedReader = false) {
-        const { host, port } = stack.redis;
-        // A native parser, as Salt and the baseline's client have.
-        const readReply = JSON.parse;
-        return started.use(
-          connectBridge({ host, port, username, password, master, token, sharedReader, readReply }),
-        );
-      },
+      connect: (credentials, sharedReader = false) => connect(credentials, { sharedReader }),
+      connectSealed: (credentials) => connect(credentials, { bridgeKey: stack.secrets.bridgeKey?.publicKey }),
       [Symbol.asyncDispose]: () => started.disposeAsync(),
     };
   } catch (error) {

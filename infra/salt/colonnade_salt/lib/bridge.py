@@ -2,11 +2,12 @@
 
 import json
 import logging
+import re
 import sys
 import time
 
 from .connection import connected
-from .errors import ColonnadeError
+from .errors import ColonnadeError, misconfigured
 from .options import is_text
 from .outline import from_outline
 from .redis_client import translate
@@ -27,6 +28,18 @@ MERGER_CODES = frozenset(
 )
 # Worth one more try with a new id: nothing was decided about this minion, and another try may meet another merger.
 _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
+_PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
+
+
+def seal_of(conf):
+    """What seals this master's requests, or None without the option ``bridge_key``. Raises ``misconfigured``."""
+    if "bridge_key" not in conf:
+        return None
+    try:
+        from .seal import seal_for
+    except ImportError:
+        raise misconfigured("option bridge_key needs the package cryptography: salt-pip install cryptography") from None
+    return seal_for(conf["master"], conf["bridge_key"])
 
 
 def ask(redis, conf, minion_id, pillarenv, deadline):
@@ -46,7 +59,8 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
     ttl_ms = int((deadline - time.monotonic()) * 1000)
     if ttl_ms < MIN_TTL_MS:
         raise ColonnadeError("timeout", "too little of budget_ms was left to ask")
-    request = _encode_request(conf, minion_id, pillarenv, ttl_ms)
+    seal = seal_of(conf)
+    request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
     master = conf["master"]
     try:
         with connected(redis, conf, deadline) as call:
@@ -60,7 +74,17 @@ def _exchange(redis, conf, minion_id, pillarenv, deadline):
         raise translate(redis, error) from None
     if popped is None:
         raise ColonnadeError("timeout", f"no merger answered request {entry}")
-    return _check_reply(popped[1], entry)
+    return _check_reply(popped[1] if seal is None else _open_reply(seal, request, popped[1], entry), entry)
+
+
+def _open_reply(seal, request, reply, entry):
+    text = seal.open_reply(request, reply)
+    if text is not None:
+        return text
+    # A merger that cannot open a request can only refuse it in plain text. Redis can write the same, so it is only logged.
+    refusal = _PLAIN_REFUSAL.match(reply)
+    hint = f"; it claims {refusal[1].decode()!r}" if refusal else ""
+    raise ColonnadeError("not_sealed", f"the reply to request {entry} is not sealed for it{hint}")
 
 
 def _trace_of_salt() -> dict:
@@ -72,7 +96,7 @@ def _trace_of_salt() -> dict:
     return {"traceparent": carrier["traceparent"]} if "traceparent" in carrier else {}
 
 
-def _encode_request(conf, minion_id, pillarenv, ttl_ms):
+def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
     if not is_text(minion_id) or not is_text(pillarenv):
         raise ColonnadeError("bad_request", "minion id and pillarenv must be text")
     request = {
@@ -88,10 +112,14 @@ def _encode_request(conf, minion_id, pillarenv, ttl_ms):
     if conf.get("register") is False:
         # Left out otherwise: mergers from before this field refuse it.
         request["register"] = False
+    if seal is not None:
+        request["sent_at_ms"] = int(time.time() * 1000)
     try:
         data = json.dumps(request, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
     except UnicodeEncodeError:
         raise ColonnadeError("bad_request", "minion id or pillarenv is not valid Unicode") from None
+    if seal is not None:
+        data = seal.seal_request(data)
     if len(data) > MAX_REQUEST_BYTES:
         raise ColonnadeError("bad_request", f"the request is longer than {MAX_REQUEST_BYTES} bytes")
     return data

@@ -13,6 +13,7 @@ log = logging.getLogger(__name__)
 
 MARKER = "colonnade"
 _MASTER = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}\Z")
+_BRIDGE_KEY = re.compile(r"[A-Za-z0-9+/]{43}=\Z")
 _TOKEN = re.compile(r"[A-Za-z0-9._~+/=-]{1,8192}\Z")
 
 
@@ -51,6 +52,7 @@ _OPTIONS = {
     "identity_file": is_text,
     # Read by the engine alone.
     "enrol_token_file": is_text,
+    "bridge_key": lambda value: isinstance(value, str) and _BRIDGE_KEY.match(value),
     "pillarenv": is_text,
     "budget_ms": _integer(200, 10_000),
     "max_queue": _integer(1, 1_000_000),

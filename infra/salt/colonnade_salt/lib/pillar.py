@@ -11,7 +11,7 @@ import re
 import time
 
 from .breaker import Breaker
-from .bridge import MERGER_CODES, ask
+from .bridge import MERGER_CODES, ask, seal_of
 from .errors import ColonnadeError
 from .inventory import send_if_changed
 from .options import MARKER, read_options
@@ -20,7 +20,7 @@ from .redis_client import import_redis
 log = logging.getLogger(__name__)
 
 # The bridge itself does not answer, so asking again for the next minion only holds another of Salt's workers.
-_TRIPS = frozenset(["no_merger", "redis_unavailable", "timeout"])
+_TRIPS = frozenset(["no_merger", "not_sealed", "redis_unavailable", "timeout"])
 
 
 def pillar_of(opts, minion_id, args, kwargs):
@@ -42,8 +42,9 @@ def pillar_of(opts, minion_id, args, kwargs):
 
 def _fetch(opts, minion_id, args, kwargs):
     conf = read_options(opts, args, kwargs)
-    # Before the clock starts: a worker imports it once, which on a busy host takes a good part of the budget.
+    # Before the clock starts: a worker imports both libraries once, which on a busy host takes much of the budget.
     redis = import_redis()
+    seal_of(conf)
     deadline = time.monotonic() + conf["budget_ms"] / 1000
     breaker = Breaker(opts, conf)
     if not breaker.allows():

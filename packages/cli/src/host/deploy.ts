@@ -117,7 +117,7 @@ export const DEPLOY = [
     path: 'doctor',
     summary: 'check the installation of colonnade.yaml',
     details:
-      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
+      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, unsealed masters, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
     options: {
       ...FILE,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },

@@ -37,7 +37,7 @@ export const MASTERS = [
     group: 'logical Salt masters',
     summary: 'register a logical master',
     details:
-      'Its token and its Redis password are shown only once. With --save they go into new files of mode 0600 instead: token, redis-password, users.acl.',
+      'Its token and its Redis password are shown only once. With --save they go into new files of mode 0600 instead: token, redis-password, users.acl. If the installation has a sealed bridge, the command also shows the option bridge_key for Salt.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: {
       ...options,
@@ -62,6 +62,8 @@ export const MASTERS = [
       const { token, bridge, ...master } = created;
       const { redis_user: user, redis_password } = bridge;
       const rules = bridge.redis_acl_rules.join(' ');
+      const sealing: Record<string, string> =
+        bridge.bridge_key === undefined ? {} : { bridge_key: bridge.bridge_key };
       if (save !== undefined) {
         await saveCredentials(save, {
           token: token.token,
@@ -69,7 +71,7 @@ export const MASTERS = [
           'users.acl': `user ${user} ${rules}`,
         });
         session.out.note(`token, redis-password and users.acl are in the folder ${save}`);
-        return await show(session, { ...master, redis_user: user }, allFields);
+        return await show(session, { ...master, redis_user: user, ...sealing }, allFields);
       }
       session.out.note('the token and the password are shown only once: save them now');
       await show(session, created, () => [
@@ -79,6 +81,7 @@ export const MASTERS = [
         ['redis_user', user],
         ['redis_password', redis_password],
         ['redis_acl', `ACL SETUSER ${user} ${rules}`],
+        ...allFields(sealing),
       ]);
     },
   }),

@@ -53,6 +53,15 @@ export const OPERATE_STEPS: readonly Step[] = [
     },
   },
   {
+    command: 'bridge-key',
+    args: ({ dir }) => [path.join(dir, 'bridge-key')],
+    shows: /[A-Za-z0-9+/]{43}=/,
+    reads: true,
+    async after({ dir }) {
+      assert.equal((await stat(path.join(dir, 'bridge-key'))).mode & 0o777, 0o600);
+    },
+  },
+  {
     command: 'audit find',
     args: () => ['--verb', 'create', '--resource', 'pillars', '--since', '1h'],
     shows: /bootstrap-admin +create +pillars\/root/,

@@ -59,6 +59,8 @@ export const zMasterCreated = zMasterView.extend({
     redis_password: secretField(z.string()),
     /** For `ACL SETUSER <redis_user> …`, or joined with blanks in an aclfile; the password only as its hash. */
     redis_acl_rules: secretField(z.array(z.string())),
+    /** The master's option `bridge_key`, if the installation has a sealed bridge. */
+    bridge_key: z.string().optional(),
   }),
 });
 

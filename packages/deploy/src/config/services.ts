@@ -1,5 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { bundleOf } from '@colonnade/service-kit/programs';
+import { bridgeKeyFiles, bridgeKeySettings } from '../bridge-keys.ts';
 import { authority } from '../certificates.ts';
 import { addressesOf, hostsOf, type Installation, stateDir } from '../installation.ts';
 import { configDir, DEFAULT_PORTS, type Service } from '../parts.ts';
@@ -41,6 +42,7 @@ export function serviceFiles(site: Installation, service: Service, host: string)
   const settings: Settings = { ...defaults, ...fixed, ...given };
   const hooks = service === 'hook-runner' ? ownHooks(site) : undefined;
   const files = { ...ownFiles(site, service), ...hooks?.files };
+  if (service === 'pillar-merger') Object.assign(files, bridgeKeyFiles(site.secrets));
   const lines = Object.entries(settings).map(([name, value]) => {
     if (typeof value === 'string') return `export ${name}=${quote(value)}\n`;
     const file = name
@@ -75,6 +77,7 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
     case 'pillar-api':
       return {
         ...storeSettings(site, service),
+        ...bridgeKeySettings(secrets, service),
         ...(site.description.exchange && exchangeSettings(site)),
         ...(site.description.kubernetes && { HTTP_HOST: '0.0.0.0' }),
         BOOTSTRAP_TOKEN_FILE: { text: secrets.adminToken() },
@@ -82,6 +85,7 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
     case 'pillar-merger':
       return {
         ...storeSettings(site, service),
+        ...bridgeKeySettings(secrets, service),
         REDIS_URL: `rediss://${addressesOf(site, 'redis')[0]}`,
         REDIS_SENTINELS: addressesOf(site, 'sentinel').join(','),
         REDIS_USER: service,

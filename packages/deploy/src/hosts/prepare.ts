@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { ColonnadeError } from '@colonnade/contracts';
+import { seedBridgeKey } from '../bridge-keys.ts';
 import { filesOf } from '../config/files.ts';
 import { hostsOf, type Installation, imageOf, instancesOf, partsOn } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, isService, LEAST_CLUSTER_NATS, PROGRAMS, STATE_ROOT } from '../parts.ts';
@@ -38,6 +39,7 @@ export async function checkHosts(site: Installation, mayMove = false): Promise<R
 
 /** Creates the missing secrets, before any part changes. @throws ColonnadeError `misconfigured` */
 export function prepareSecrets(site: Installation): void {
+  seedBridgeKey(site.secrets);
   for (const instance of instancesOf(site)) filesOf(site, instance);
   // No file needs it, but provisioning does.
   if (site.isCluster) site.secrets.get('mongodb-admin');

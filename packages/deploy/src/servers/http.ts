@@ -44,6 +44,13 @@ export async function probeService(site: Installation, service: Service, host: s
   );
 }
 
+/** The text that Prometheus gets from a service with an own port for it. @throws ColonnadeError `unavailable` */
+export async function readMetrics(site: Installation, service: Service, host: string): Promise<string> {
+  const { status, body } = await send(site, `http://${host}:${site.ports[service]}/metrics`);
+  if (status === 200) return body;
+  throw new ColonnadeError('unavailable', `the metrics of ${service} on ${host} answer ${status}`);
+}
+
 /** @throws Error unless the proxy answers, whatever the state of pillar-api */
 export async function probeProxy(site: Installation, host: string): Promise<string> {
   await send(site, `https://${host}:${site.ports.proxy}/healthz`);

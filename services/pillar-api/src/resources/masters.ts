@@ -42,10 +42,11 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
       });
       const { clock } = await revokeQuietly(kms, principal, token.jti, call, written);
       const view = viewMaster({ ...record, tick: clock.tick }, clock.incarnation);
-      return {
-        body: { ...view, token, bridge: await createRedisUser(id, config.redisUsersDir) },
-        location: `/masters/${id}`,
+      const bridge = {
+        ...(await createRedisUser(id, config.redisUsersDir)),
+        ...(config.bridgePublicKey !== undefined && { bridge_key: config.bridgePublicKey }),
       };
+      return { body: { ...view, token, bridge }, location: `/masters/${id}` };
     }),
     implement(
       'GET /masters',

@@ -50,6 +50,7 @@ export type Parts = {
     | 'inboxEvents'
     | 'requestBudgetMs'
     | 'redisUsersDir'
+    | 'bridgePublicKey'
     | 'store'
     | 'mongodbImportMaxMib'
   >;

@@ -20,6 +20,7 @@ type BridgeOptions = Answering & {
   /** Requests that waited longer before they were read make this merger not ready. */
   backlogMs: number;
   listMasters: () => Promise<readonly string[]>;
+  openSeal: HandleDeps['openSeal'];
   /** Wakes the job that calls `session.beat`. */
   wakeSession(): void;
   events: SessionEvents & {
@@ -125,6 +126,7 @@ function createHandleDeps(options: BridgeOptions, commands: Redis, session: Sess
   return {
     answer: options.answer,
     recordRefusal: options.recordRefusal,
+    openSeal: options.openSeal,
     nowMs: session.nowMs,
     onOutcome: options.events.outcome,
     async storeReply(reply) {

@@ -35,6 +35,7 @@ async function handle(
     // A neighbour that never answers.
     answer: () => new Promise(() => {}),
     recordRefusal: async () => {},
+    openSeal: async (_master, json) => ({ json }),
     storeReply: async (reply) => {
       replies.push(reply);
       return true;
@@ -55,12 +56,12 @@ for (const [what, startMs] of [
   }, async () => {
     const { replies, outcomes } = await handle(startMs, 200);
     assert.equal(replies.length, 1);
-    assert.match(replies[0]?.text ?? '', /"code":"unavailable"/u);
+    assert.match(String(replies[0]?.text), /"code":"unavailable"/u);
     assert.equal(outcomes[0]?.code, 'unavailable');
   });
 }
 
 test('an entry whose time is over is answered so at once', async () => {
   const { replies } = await handle(NOW_MS - 300, 200);
-  assert.match(replies[0]?.text ?? '', /"code":"expired"/u);
+  assert.match(String(replies[0]?.text), /"code":"expired"/u);
 });

@@ -5,6 +5,7 @@ import {
   startCall,
   toColonnadeError,
 } from '@colonnade/contracts';
+import { SEALED_REPLY_OVERHEAD } from '@colonnade/contracts/bridge-seal';
 import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { MergeAnswer } from '../answer-merge.ts';
@@ -13,12 +14,14 @@ import {
   type Entry,
   errorText,
   parseRequest,
+  requestBytesOf,
   startOf,
   successText,
   toBridgeError,
   ttlOf,
 } from './messages.ts';
 import type { StoredReply, StoreReply } from './replies.ts';
+import type { Opened, OpenSeal } from './seals.ts';
 
 /** How one entry ended. `lost`: the reply was not stored, and another merger or nobody will answer. */
 export type EntryOutcome = {
@@ -30,6 +33,7 @@ export type EntryOutcome = {
 };
 
 export type HandleDeps = Answering & {
+  openSeal: OpenSeal;
   storeReply: StoreReply;
   /** Redis's clock. */
   nowMs: () => number;
@@ -45,7 +49,7 @@ const KEEP_SLACK_MS = 250;
 /** Answers one entry: always exactly one attempt to store one reply, whatever happens. Never throws. */
 export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void> {
   const startedMs = performance.now();
-  const read = readEntry(entry);
+  const read = await readEntry(entry, deps.openSeal);
   const receivedAtMs = performance.timeOrigin + startedMs;
   const attributes = {
     'colonnade.master': entry.master,
@@ -64,29 +68,32 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
   );
 }
 
-/** The request in an entry, or why it is refused unread. */
-type ReadEntry = { request?: BridgeRequest; fault?: unknown };
+/** The request in an entry, or why it is refused unread. If its seal has opened, `seal` is for the reply. */
+type ReadEntry = { request?: BridgeRequest; fault?: unknown; seal: Opened['seal'] };
 
-function readEntry(entry: Entry): ReadEntry {
-  if (entry.deliveries > MAX_DELIVERIES) {
-    return { fault: new ColonnadeError('internal', 'the request was given up after it was delivered twice') };
-  }
+async function readEntry(entry: Entry, openSeal: OpenSeal): Promise<ReadEntry> {
+  let opened: Opened | undefined;
   try {
-    return { request: parseRequest(entry) };
+    // The seal comes first, because a master that seals believes no plain refusal.
+    opened = await openSeal(entry.master, requestBytesOf(entry));
+    if (entry.deliveries > MAX_DELIVERIES)
+      throw new ColonnadeError('internal', 'the request was given up after it was delivered twice');
+    return { request: parseRequest(entry, opened), seal: opened.seal };
   } catch (fault) {
-    return { fault };
+    return { fault, seal: opened?.seal };
   }
 }
 
 async function reply(
   entry: Entry,
-  { request, fault }: ReadEntry,
+  { request, fault, seal }: ReadEntry,
   receivedAtMs: number,
   deps: HandleDeps,
 ): Promise<Pick<EntryOutcome, 'code' | 'error'>> {
   const attempt = async (): Promise<string> => {
     if (request === undefined) throw fault;
-    return successText(entry.id, await answerInTime(entry, request, receivedAtMs, deps));
+    const answer = await answerInTime(entry, request, receivedAtMs, deps);
+    return successText(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
   };
   let error: ColonnadeError | undefined;
   try {
@@ -97,7 +104,7 @@ async function reply(
       return errorText(entry.id, error);
     });
     const stored = await inSpan('redis reply', { kind: 'client' }, () =>
-      deps.storeReply({ ...timesOf(entry, request, deps), text }),
+      deps.storeReply({ ...timesOf(entry, request, deps), text: seal?.(text) ?? text }),
     );
     if (!stored) return { code: 'late', error };
     return { code: error === undefined ? 'ok' : toBridgeError(error).code, error };

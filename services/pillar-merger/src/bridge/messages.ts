@@ -13,6 +13,7 @@ import {
 import { currentTraceId } from '@colonnade/service-kit/spans';
 import { canonicalMembers, canonicalText, orderedText, type Value } from '@colonnade/value';
 import type { MergeAnswer } from '../answer-merge.ts';
+import type { Opened } from './seals.ts';
 
 /** One entry of a master's stream, as it came from Redis. */
 export type Entry = {
@@ -46,22 +47,37 @@ function bounded(data: Buffer | undefined): Entry['data'] {
   return data !== undefined && data.length > LIMITS.bridgeRequestBytes ? 'too_long' : data;
 }
 
-/**
- * Reads the request of an entry.
- * @throws ColonnadeError `bad_request`, or `forbidden` when it names another master than its stream does
- */
-export function parseRequest(entry: Entry): BridgeRequest {
-  const { data } = entry;
+/** The bytes of an entry's request. @throws ColonnadeError `bad_request` */
+export function requestBytesOf({ data }: Entry): Buffer {
   if (data === undefined)
     throw new ColonnadeError('bad_request', 'the entry does not have the one field of a request');
   if (data === 'too_long') {
     throw new ColonnadeError('bad_request', `the request is longer than ${LIMITS.bridgeRequestBytes} bytes`);
   }
-  const request = readBridgeRequest(data);
+  return data;
+}
+
+/**
+ * Reads the request of an entry.
+ * @throws ColonnadeError `bad_request`, `expired`, or `forbidden` when it names another master than its stream does
+ */
+export function parseRequest(entry: Entry, { json, seal }: Opened): BridgeRequest {
+  const request = readBridgeRequest(json);
   // Only this master may write to its stream, so the stream's name tells the truth.
   if (request.master !== entry.master)
     throw new ColonnadeError('forbidden', 'the request names another master');
+  if (seal !== undefined) requireRecent(request);
   return request;
+}
+
+/** Limits how long Redis can repeat a sealed request. So this host's clock counts here, and not that of Redis. */
+function requireRecent({ sent_at_ms: sentAtMs }: BridgeRequest): void {
+  if (sentAtMs === undefined) throw new ColonnadeError('bad_request', 'a sealed request needs sent_at_ms');
+  if (Math.abs(Date.now() - sentAtMs) <= LIMITS.bridgeClockDifferenceMs) return;
+  throw new ColonnadeError(
+    'expired',
+    `the request's time is more than ${LIMITS.bridgeClockDifferenceMs / 1000} s from the merger's: set the clocks of master and mergers`,
+  );
 }
 
 /** Milliseconds a request may take from its entry's id on: as it asks, capped; the cap when it cannot be read. */
@@ -78,22 +94,22 @@ const NEEDS_NEWER_MODULE = canonicalText({
 /**
  * The text of a good reply. Written out here and not by the schema's encoder, which would walk and copy the
  * whole pillar twice more.
+ * @param sealBytes what sealing will add
  * @throws ColonnadeError `too_large`
  */
-export function successText(entryId: string, { clock, pillar, marked }: MergeAnswer): string {
+export function successText(entryId: string, { clock, pillar, marked }: MergeAnswer, sealBytes = 0): string {
   const text =
     marked === undefined
       ? `{"clock":${clock},"id":"${entryId}","ok":true,"pillar":${pillarText(pillar)},"v":1}`
       : `{"error":${NEEDS_NEWER_MODULE},"id":"${entryId}","marked":{"clock":${clock},"names":${canonicalText([...marked])},"pillar":${pillarText(pillar)}},"ok":false,"v":1}`;
-  return checkReplySize(text);
+  return checkReplySize(text, sealBytes);
 }
 
 /** @returns the same text @throws ColonnadeError `too_large` */
-export function checkReplySize(text: string): string {
+export function checkReplySize(text: string, sealBytes = 0): string {
+  const room = LIMITS.bridgeReplyBytes - sealBytes;
   // A text of n units has at least n bytes, so most replies need no second count.
-  const fits =
-    3 * text.length <= LIMITS.bridgeReplyBytes || Buffer.byteLength(text) <= LIMITS.bridgeReplyBytes;
-  if (fits) return text;
+  if (3 * text.length <= room || Buffer.byteLength(text) <= room) return text;
   throw new ColonnadeError('too_large', `the merged pillar is over ${LIMITS.bridgeReplyBytes} bytes`);
 }
 

@@ -8,7 +8,8 @@ export type StoredReply = {
   ttlMs: number;
   /** How long the reply waits for the master to take it. */
   keepMs: number;
-  text: string;
+  /** Bytes if it is sealed. */
+  text: string | Buffer;
 };
 
 /** Stores a reply. False: it was too late, or the entry had been answered. @throws what the Redis client throws */
@@ -40,7 +41,7 @@ export function createReplyStore(redis: Redis): StoreReply {
 /** Settles every member; never throws. */
 async function storeGroup(redis: Redis, group: readonly Waiting[]): Promise<void> {
   const keys: string[] = [];
-  const args: (string | number)[] = [BRIDGE_GROUP];
+  const args: (string | number | Buffer)[] = [BRIDGE_GROUP];
   for (const { reply } of group) {
     keys.push(bridgeRequestKey(reply.master), bridgeReplyKey(reply.master, reply.entryId));
     args.push(reply.entryId, reply.ttlMs, reply.keepMs, reply.text);

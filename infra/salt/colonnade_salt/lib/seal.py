@@ -1,0 +1,96 @@
+"""
+The sealed form of the bridge's messages. ``packages/contracts/src/bridge-seal.ts`` is the mergers' side.
+
+    header  = 0x02, key id (8), enc (32), nonce (12)
+    request = header, ciphertext, tag (16)
+    reply   = 0x02, nonce (12), ciphertext, tag (16)
+
+Only a master with the option ``bridge_key`` imports this, because Salt can be installed without ``cryptography``.
+"""
+
+import base64
+import functools
+import hashlib
+import hmac
+import os
+import time
+
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.kdf.hkdf import HKDFExpand
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+
+from .errors import misconfigured
+
+SEALED = b"\x02"
+KEY_BYTES, KEY_ID_BYTES, ENC_BYTES, NONCE_BYTES, TAG_BYTES = 32, 8, 32, 12, 16
+HEADER_BYTES = 1 + KEY_ID_BYTES + ENC_BYTES + NONCE_BYTES
+CONTEXT_LIFE_S = 3600
+
+# The ids of RFC 9180 for DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and export-only.
+_KEM = b"KEM\x00\x20"
+_SUITE = b"HPKE\x00\x20\x00\x01\xff\xff"
+_BASE_MODE = b"\x00"
+
+
+def seal_for(master, bridge_key):
+    """This process's seal for the present hour. Raises ``misconfigured`` if the key is unusable."""
+    return _seal_of_period(master, bridge_key, time.monotonic() // CONTEXT_LIFE_S)
+
+
+@functools.lru_cache(maxsize=16)
+def _seal_of_period(master, bridge_key, _period):
+    try:
+        return Seal(master, base64.b64decode(bridge_key))
+    except ValueError:
+        raise misconfigured('option bridge_key is no public key; "colonnade bridge-key FILE" prints it') from None
+
+
+class Seal:
+    """Two keys that are shared with the mergers. Nonces are random, so forks and threads may share a seal."""
+
+    def __init__(self, master, public_key):
+        info = b"colonnade bridge v2\x00" + master.encode()
+        enc, export = set_up_sender(public_key, info, X25519PrivateKey.generate())
+        self._start = SEALED + hashlib.sha256(public_key).digest()[:KEY_ID_BYTES] + enc
+        self._request, self._reply = AESGCM(export(b"request")), AESGCM(export(b"reply"))
+
+    def seal_request(self, text):
+        nonce = os.urandom(NONCE_BYTES)
+        header = self._start + nonce
+        return header + self._request.encrypt(nonce, text, header)
+
+    def open_reply(self, request, reply):
+        """The reply's text. None unless a merger has sealed it for this very request, and it is unchanged."""
+        start = 1 + NONCE_BYTES
+        if reply[:1] != SEALED or len(reply) < start + TAG_BYTES:
+            return None
+        try:
+            return self._reply.decrypt(reply[1:start], reply[start:], request[:HEADER_BYTES])
+        except InvalidTag:
+            return None
+
+
+def set_up_sender(public_key, info, ephemeral):
+    """
+    ``SetupBaseS`` of RFC 9180: ``enc``, and the function that exports a key for a label.
+
+    The versions of ``cryptography`` that Salt ships have the primitives, but no HPKE that exports keys.
+    """
+    enc = ephemeral.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
+    agreed = ephemeral.exchange(X25519PublicKey.from_public_bytes(public_key))
+    shared = _expand(_KEM, _extract(_KEM, b"", b"eae_prk", agreed), b"shared_secret", enc + public_key)
+    context = _BASE_MODE + _extract(_SUITE, b"", b"psk_id_hash", b"") + _extract(_SUITE, b"", b"info_hash", info)
+    exporter = _expand(_SUITE, _extract(_SUITE, shared, b"secret", b""), b"exp", context)
+    return enc, functools.partial(_expand, _SUITE, exporter, b"sec")
+
+
+def _extract(suite, salt, label, material):
+    return hmac.digest(salt, b"HPKE-v1" + suite + label + material, "sha256")
+
+
+def _expand(suite, key, label, info):
+    labelled = KEY_BYTES.to_bytes(2, "big") + b"HPKE-v1" + suite + label + info
+    return HKDFExpand(SHA256(), KEY_BYTES, labelled).derive(key)

@@ -1,0 +1,26 @@
+import { writeFile } from 'node:fs/promises';
+import { createBridgeKey, publicBridgeKey } from '@colonnade/contracts';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
+import { readPrivate } from './profiles.ts';
+
+export const bridgeKey = defineCommand({
+  path: 'bridge-key',
+  summary: 'create the key of the sealed bridge, and print its public key',
+  details:
+    "The file holds the private key, for BRIDGE_KEY_FILES of all mergers. A file that exists stays as it is. The public key is no secret: it is the option bridge_key of Salt's masters.",
+  args: { file: { help: 'the private key; a missing file is created with mode 0600' } },
+  examples: [['bridge-key bridge-key', 'a second run prints the same public key']],
+  async run({ out, json }, { args: { file } }) {
+    const found = readPrivate(file, 'the bridge key');
+    const privateKey = found?.trim() ?? createBridgeKey();
+    if (found === undefined) {
+      await writeFile(file, `${privateKey}\n`, { mode: 0o600, flag: 'wx' }).catch((thrown: Error) => {
+        throw usageError(`${file} cannot be written: ${thrown.message}`);
+      });
+      out.note(`the new private key is in ${file}`);
+    }
+    const publicKey = publicBridgeKey(privateKey, file);
+    await (json ? out.json({ bridge_key: publicKey }) : out.line(publicKey));
+  },
+});

@@ -1,0 +1,36 @@
+import { hostsOf, type Installation } from './installation.ts';
+import type { Finding } from './look.ts';
+import { readMetrics } from './servers/http.ts';
+import { messageOf } from './text.ts';
+
+const CHECK = 'sealed bridge';
+const LAST_PLAIN =
+  /^colonnade_merger_last_plain_request_timestamp_seconds\{.*?master="([^"]+)".*\} (\S+)$/gmu;
+/** A master that was sealed since then is no longer named. */
+const RECENT_MS = 86_400_000;
+
+/** Warns of the masters whose tokens and pillars Redis still sees. */
+export async function examineSealing(site: Installation): Promise<Finding[]> {
+  const asked = hostsOf(site, 'pillar-merger').map((host) => readMetrics(site, 'pillar-merger', host));
+  try {
+    return judgeSealing((await Promise.all(asked)).join('\n'), Date.now());
+  } catch (thrown) {
+    // The merger's own check reports the fault.
+    return [{ check: CHECK, ok: true, warning: true, detail: `cannot be checked: ${messageOf(thrown)}` }];
+  }
+}
+
+/** @param metrics of all mergers, as Prometheus reads them */
+export function judgeSealing(metrics: string, nowMs: number): Finding[] {
+  const lastMs = new Map<string, number>();
+  for (const [, master = '', seconds] of metrics.matchAll(LAST_PLAIN))
+    lastMs.set(master, Math.max(lastMs.get(master) ?? 0, 1000 * Number(seconds)));
+  const recent = [...lastMs].filter(([, atMs]) => nowMs - atMs < RECENT_MS).sort();
+  if (recent.length === 0) return [{ check: CHECK, ok: true, detail: 'no unsealed request within a day' }];
+  return recent.map(([master, atMs]) => ({
+    check: CHECK,
+    ok: true,
+    warning: true,
+    detail: `${master} sends unsealed requests, the last at ${new Date(atMs).toISOString()}: docs/sealed-bridge.md says how to seal them`,
+  }));
+}

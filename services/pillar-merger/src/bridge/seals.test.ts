@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BRIDGE_EVENT, createBridgeKey, LIMITS, publicBridgeKey } from '@colonnade/contracts';
+import { openReply, type SenderSeal, sealRequest, setUpSender } from '@colonnade/contracts/bridge-seal';
+import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { fc } from '../../../../test/support/property.ts';
+import { handleEntry, MAX_DELIVERIES } from './handle-entry.ts';
+import { createSealOpener } from './seals.ts';
+
+function createPair() {
+  const privateKey = createBridgeKey();
+  return { privateKey, publicKey: publicBridgeKey(privateKey, 'the key') };
+}
+
+const [key, oldKey] = [createPair(), createPair()];
+const seal = await setUpSender(key.publicKey, 'm1');
+
+function requestText(changes: object = {}): string {
+  return JSON.stringify({
+    v: 1,
+    event: BRIDGE_EVENT,
+    master: 'm1',
+    minion_id: 'web',
+    pillarenv: 'base',
+    token: 't',
+    ttl_ms: LIMITS.bridgeTtlMaxMs,
+    sent_at_ms: Date.now(),
+    ...changes,
+  });
+}
+
+/** A merger with both keys. `ask` gives the form and the code of a reply, such as `sealed ok`. */
+function createMerger({ requireSealed = false, value = 'x' } = {}) {
+  const plainOf: string[] = [];
+  const sizes: number[] = [];
+  const onPlain = (master: string) => void plainOf.push(master);
+  const openSeal = createSealOpener({ keys: [key, oldKey], requireSealed, onPlain });
+  const ask = async (data: Buffer, { master = 'm1', deliveries = 1, sender = seal } = {}) => {
+    let reply: Buffer = Buffer.alloc(0);
+    await handleEntry(
+      { master, id: '1000-0', data, deliveries },
+      {
+        answer: async () => ({ clock: 1, pillar: { value } }),
+        recordRefusal: async () => {},
+        openSeal,
+        async storeReply({ text }) {
+          reply = Buffer.from(text);
+          return true;
+        },
+        nowMs: () => 1000,
+        onOutcome() {},
+      },
+    );
+    sizes.push(reply.length);
+    const opened = openReply(sender, data, reply);
+    return `${opened ? 'sealed' : 'plain'} ${JSON.parse(String(opened ?? reply)).error?.code ?? 'ok'}`;
+  };
+  const askWith = (sender: SenderSeal, changes?: object) =>
+    ask(sealRequest(sender, requestText(changes)), { sender });
+  return { ask, askWith, plainOf, sizes };
+}
+
+test('a merger answers each form in kind, with each of its keys, and counts the plain requests', async () => {
+  const { ask, askWith, plainOf } = createMerger();
+  assert.equal(await askWith(seal), 'sealed ok');
+  assert.equal(await askWith(await setUpSender(oldKey.publicKey, 'm1')), 'sealed ok');
+  assert.equal(await askWith(await setUpSender(createPair().publicKey, 'm1')), 'plain bad_request');
+  assert.equal(await ask(Buffer.from(requestText({ sent_at_ms: undefined }))), 'plain ok');
+  assert.deepEqual(plainOf, ['m1']);
+});
+
+test('where sealing is required, a plain request is refused and still counted', async () => {
+  const { ask, askWith, plainOf } = createMerger({ requireSealed: true });
+  assert.equal(await ask(Buffer.from(requestText())), 'plain forbidden');
+  assert.equal(await askWith(seal), 'sealed ok');
+  assert.deepEqual(plainOf, ['m1']);
+});
+
+test("a request does not open on another master's stream, also once its keys are known", async () => {
+  const { ask, askWith } = createMerger();
+  assert.equal(await askWith(seal), 'sealed ok');
+  assert.equal(
+    await ask(sealRequest(seal, requestText({ master: 'm2' })), { master: 'm2' }),
+    'plain bad_request',
+  );
+});
+
+test('the refusals of a request that has opened are sealed', async () => {
+  const { ask, askWith } = createMerger();
+  const tooFarMs = 2 * LIMITS.bridgeClockDifferenceMs;
+  assert.equal(await askWith(seal, { sent_at_ms: Date.now() - tooFarMs }), 'sealed expired');
+  assert.equal(await askWith(seal, { sent_at_ms: Date.now() + tooFarMs }), 'sealed expired');
+  assert.equal(await askWith(seal, { sent_at_ms: undefined }), 'sealed bad_request');
+  assert.equal(await askWith(seal, { master: 'm2' }), 'sealed forbidden');
+  const deliveries = MAX_DELIVERIES + 1;
+  assert.equal(await ask(sealRequest(seal, requestText()), { deliveries }), 'sealed internal');
+});
+
+test('the limit of a reply includes its seal', async () => {
+  const empty = createMerger({ value: '' });
+  await empty.askWith(seal);
+  const value = 'x'.repeat(LIMITS.bridgeReplyBytes - Number(empty.sizes[0]));
+  assert.equal(await createMerger({ value }).askWith(seal), 'sealed ok');
+  assert.equal(await createMerger({ value: `${value}x` }).askWith(seal), 'sealed too_large');
+});
+
+test('fuzz: a damaged request is refused as such, and the next good one is answered', async () => {
+  const { ask, askWith } = createMerger();
+  const good = sealRequest(seal, requestText());
+  // Zeros are a point of low order, on which no key can be agreed.
+  const noise = fc.oneof(fc.uint8Array({ maxLength: 100, size: 'max' }), fc.constant(new Uint8Array(100)));
+  await fc.assert(
+    fc.asyncProperty(fc.constantFrom(1, 9, 41, 53, 60), noise, async (kept, rest) => {
+      assert.equal(await ask(Buffer.concat([good.subarray(0, kept), rest])), 'plain bad_request');
+    }),
+    { numRuns: generatedCases(4000) },
+  );
+  assert.equal(await askWith(seal), 'sealed ok');
+});

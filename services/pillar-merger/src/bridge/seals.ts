@@ -1,0 +1,81 @@
+import { ColonnadeError, publicBridgeKey } from '@colonnade/contracts';
+import {
+  type BridgeKeyPair,
+  bridgeKeyId,
+  headerOf,
+  isSealed,
+  openRequest,
+  type SealKeys,
+  sealReply,
+  setUpRecipient,
+} from '@colonnade/contracts/bridge-seal';
+import { readPrivateText } from '@colonnade/service-kit';
+import { LRUCache } from 'lru-cache';
+
+/** The JSON of a request. `seal` is there if the request was sealed, and seals its reply. */
+export type Opened = { json: Buffer; seal?: (reply: string) => Buffer };
+
+/**
+ * Opens a request of either form.
+ * @param master the owner of the stream that the request came from
+ * @throws ColonnadeError `bad_request`, or `forbidden` for a plain request where none is allowed
+ */
+export type OpenSeal = (master: string, request: Buffer) => Promise<Opened>;
+
+type SealOptions = {
+  keys: readonly BridgeKeyPair[];
+  requireSealed: boolean;
+  onPlain(master: string): void;
+};
+
+/** Each Salt worker has one an hour. A dropped one only costs another key agreement. */
+const MAX_CONTEXTS = 10_000;
+
+/** @throws ColonnadeError `misconfigured` */
+export function readBridgeKeys(files: readonly string[]): BridgeKeyPair[] {
+  return files.map((file) => {
+    const privateKey = readPrivateText(file, 'BRIDGE_KEY_FILES').trim();
+    return { privateKey, publicKey: publicBridgeKey(privateKey, file) };
+  });
+}
+
+export function createSealOpener({ keys, requireSealed, onPlain }: SealOptions): OpenSeal {
+  const pairs = new Map(keys.map((pair) => [bridgeKeyId(pair.publicKey), pair]));
+  const contexts = new LRUCache<string, SealKeys>({ max: MAX_CONTEXTS });
+
+  const agree = async (master: string, keyId: string, request: Buffer): Promise<SealKeys> => {
+    const pair = pairs.get(keyId);
+    if (pair === undefined)
+      throw new ColonnadeError(
+        'bad_request',
+        "this merger does not have the key of the request: compare the master's bridge_key with BRIDGE_KEY_FILES",
+      );
+    return await setUpRecipient(pair, master, request).catch((cause) => Promise.reject(doesNotOpen(cause)));
+  };
+
+  return async (master, request) => {
+    if (!isSealed(request)) {
+      onPlain(master);
+      if (!requireSealed) return { json: request };
+      throw new ColonnadeError(
+        'forbidden',
+        'only sealed requests are answered: set bridge_key on the master',
+      );
+    }
+    const header = headerOf(request);
+    if (header === undefined) throw doesNotOpen();
+    const name = header.context + master;
+    const known = contexts.get(name);
+    const agreed = known ?? (await agree(master, header.keyId, request));
+    const json = openRequest(agreed, request);
+    if (json === undefined) throw doesNotOpen();
+    // Only now, so that damaged requests push no context out.
+    if (known === undefined) contexts.set(name, agreed);
+    return { json, seal: (reply) => sealReply(agreed, request, reply) };
+  };
+}
+
+function doesNotOpen(cause?: unknown): ColonnadeError {
+  const message = 'the sealed request does not open: it was changed on its way, or is of another master';
+  return new ColonnadeError('bad_request', message, { cause });
+}
