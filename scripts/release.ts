@@ -1,6 +1,6 @@
 // `npm run release`: the npm package as an archive for hosts, or as a folder for the image.
 // It imports the workspace only after installing it, so that it runs in a fresh checkout.
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -11,7 +11,8 @@ const root = path.dirname(import.meta.dirname);
 const ARCHIVE = `dist/colonnade-${manifest.version}.tar.gz`;
 const USAGE = `npm run release [-- --archive FILE | --folder DIR]
 
-  --archive FILE   write the release to this file (default: ${ARCHIVE})
+  --archive FILE   write the release to this file (default: ${ARCHIVE}),
+                   and beside it its bill of materials and SHA256SUMS
   --folder DIR     write it into a new folder, unpacked`;
 
 async function prepare() {
@@ -36,6 +37,10 @@ async function writeArchive(file: string): Promise<void> {
   } finally {
     rmSync(draft, { recursive: true, force: true });
   }
+  const bill = `${file.replace(/\.(?:tar\.gz|tgz)$/u, '')}.cdx.json`;
+  copyFileSync(path.join(root, 'lib', 'bom.cdx.json'), bill);
+  const { writeChecksums } = await import('../packages/deploy/src/checksums.ts');
+  await writeChecksums(path.dirname(file), [path.basename(file), path.basename(bill)]);
 }
 
 try {

@@ -1,21 +1,15 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { PACKAGE_ROOT } from '../../packages/service-kit/src/programs.ts';
+import type { Package } from './packages.ts';
 
-/** The name, version and licence of each package that some of these files belong to. */
-export function licencesOf(inputs: readonly string[]): string {
-  const folders = inputs.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(file) ?? []);
-  return [...new Set(folders)]
-    .map((folder) => licenceOf(path.resolve(PACKAGE_ROOT, folder)))
-    .sort()
-    .join('\n\n');
+/** The name, version and licence of each package. */
+export function licencesOf(packages: readonly Package[]): string {
+  return packages.map(licenceOf).join('\n\n');
 }
 
-function licenceOf(folder: string): string {
-  const read = (name: string) => readFileSync(path.join(folder, name), 'utf8');
-  const { name, version, license = 'see below' } = JSON.parse(read('package.json'));
-  const files = readdirSync(folder, { withFileTypes: true }).filter(
-    (file) => file.isFile() && /^(?:licen[cs]e|notice)/iu.test(file.name),
-  );
-  return [`==== ${name} ${version} (${license})`, ...files.map((file) => read(file.name))].join('\n\n');
+function licenceOf({ name, version, license = 'see below', folder }: Package): string {
+  const texts = readdirSync(folder, { withFileTypes: true })
+    .filter((file) => file.isFile() && /^(?:licen[cs]e|notice)/iu.test(file.name))
+    .map((file) => readFileSync(path.join(folder, file.name), 'utf8'));
+  return [`==== ${name} ${version} (${license})`, ...texts].join('\n\n');
 }

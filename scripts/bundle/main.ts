@@ -1,4 +1,5 @@
-// Writes `lib/`: every program as one file, and the console. `bootstrap/bundle.mjs` runs this when a source has changed.
+// Writes `lib/`: every program as one file, the console, and the bill of materials.
+// `bootstrap/bundle.mjs` runs this when a source has changed.
 import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, utimes } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -7,8 +8,10 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { buildConsole } from '../../packages/console/src/build.ts';
 import { PACKAGE_ROOT, PROGRAMS } from '../../packages/service-kit/src/programs.ts';
 import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
+import { billOf } from './bill.ts';
 import { licencesOf } from './licences.ts';
 import { BESIDE_SOURCES, BUNDLE_OPTIONS, ENGLISH_ONLY } from './options.ts';
+import { distinct, packagesIn } from './packages.ts';
 import { WORKERS } from './workers.ts';
 
 const LIB = path.join(PACKAGE_ROOT, 'lib');
@@ -62,7 +65,7 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
       [`${name}.cjs`, starter],
     ];
   });
-  return { files, inputs: Object.keys(metafile.inputs) };
+  return { files, packages: packagesIn(metafile, PACKAGE_ROOT) };
 }
 
 /** Replaces one file after the other, so that a program which starts meanwhile finds whole files. */
@@ -85,11 +88,17 @@ const bundles = await Promise.all([
   bundle({ ...services, ...WORKERS }),
   bundle(Object.fromEntries(libraries), { plugins: [] }),
 ]);
+const webConsole = await buildConsole();
+const packages = distinct([
+  ...bundles.flatMap((one) => one.packages),
+  ...packagesIn(webConsole.metafile, webConsole.dir),
+]);
 await writeLib([
   ['warm-start.cjs', await readFile(path.join(import.meta.dirname, 'warm-start.cjs'))],
   ...bundles.flatMap(({ files }) => files),
-  ...(await buildConsole()).map(({ name, bytes }): File => [`console/${name}`, bytes]),
-  [MARK, licencesOf(bundles.flatMap(({ inputs }) => inputs))],
+  ...webConsole.files.map(({ name, bytes }): File => [`console/${name}`, bytes]),
+  ['bom.cdx.json', billOf(packages)],
+  [MARK, licencesOf(packages)],
 ]);
 // A source that was saved meanwhile counts as newer.
 await utimes(path.join(LIB, MARK), began, began);

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import type { Metafile } from 'esbuild';
 
 const ROOT = path.dirname(import.meta.dirname);
 
@@ -15,12 +16,16 @@ const SHIPPED = [
 
 export type BuiltFile = { name: string; bytes: Buffer };
 
+/** `metafile` says what the files were made from. Its paths begin in `dir`. */
+type Built = { files: BuiltFile[]; metafile: Metafile; dir: string };
+
 /** Builds the files of the console in memory. It writes nothing, and leaves no process behind. @throws esbuild's errors */
-export async function buildConsole(): Promise<BuiltFile[]> {
+export async function buildConsole(): Promise<Built> {
   const esbuild = await import('esbuild');
-  const { outputFiles } = await esbuild
+  const dir = path.join(ROOT, 'app');
+  const { outputFiles, metafile } = await esbuild
     .build({
-      absWorkingDir: path.join(ROOT, 'app'),
+      absWorkingDir: dir,
       entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'style.css'],
       loader: { '.html': 'copy', '.svg': 'copy', '.woff2': 'file' },
       tsconfigRaw: { compilerOptions: { jsx: 'react-jsx', jsxImportSource: 'preact' } },
@@ -30,6 +35,7 @@ export async function buildConsole(): Promise<BuiltFile[]> {
       format: 'esm',
       outdir: 'dist',
       write: false,
+      metafile: true,
       logLevel: 'silent',
     })
     .finally(esbuild.stop);
@@ -37,7 +43,8 @@ export async function buildConsole(): Promise<BuiltFile[]> {
     name: path.basename(file.path),
     bytes: Buffer.from(file.contents),
   }));
-  return [...built, { name: 'licences.txt', bytes: Buffer.from(await readLicences()) }];
+  const licences = { name: 'licences.txt', bytes: Buffer.from(await readLicences()) };
+  return { files: [...built, licences], metafile, dir };
 }
 
 async function readLicences(): Promise<string> {

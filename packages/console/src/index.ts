@@ -15,7 +15,7 @@ export type ConsoleFile = BuiltFile & { mediaType: string };
 
 /** The files of the console. A bundle reads them from `lib/console`, and the sources build them. */
 export async function loadConsole(): Promise<ConsoleFile[]> {
-  const files = IS_BUNDLED ? await readBuilt() : await buildConsole();
+  const files = IS_BUNDLED ? await readBuilt() : (await buildConsole()).files;
   return files.map((file) => ({
     ...file,
     mediaType: MEDIA_TYPES[path.extname(file.name)] ?? 'text/plain; charset=utf-8',

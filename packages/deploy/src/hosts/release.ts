@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { createReadStream, readFileSync } from 'node:fs';
+import { createReadStream, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { bundleOf, IS_BUNDLED, PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
-import { hashFile } from '../hash-file.ts';
+import { checkedHashOf } from '../checksums.ts';
 import type { Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { packRelease, workingFiles } from '../release-files.ts';
@@ -18,13 +18,16 @@ export type Release = { archive?: string; folder: string };
 
 /**
  * The release that the description names, or else this package.
- * @throws ColonnadeError `misconfigured` if it is no release, or of another version
+ * @throws ColonnadeError `misconfigured` if it is no release, of another version, or not what SHA256SUMS says
  */
-export async function readRelease({ description, dir, version }: Installation): Promise<Release> {
+export async function readRelease({ description, dir, version, say }: Installation): Promise<Release> {
   if (description.image !== undefined) return { folder: CODE_ROOT };
   const folderOf = (hash: string) => `${CODE_ROOT}/${version}-${hash.slice(0, 12)}`;
   if (description.release === undefined) return { folder: folderOf(hashPackage()) };
   const archive = path.resolve(dir, description.release);
+  if (!statSync(archive, { throwIfNoEntry: false })?.isFile()) throw noRelease(archive);
+  // First, so that tar reads nothing that was changed.
+  const hash = await checkedHashOf(archive, say);
   const found = versionOf(archive);
   if (found !== version) {
     throw new ColonnadeError(
@@ -37,7 +40,7 @@ export async function readRelease({ description, dir, version }: Installation): 
       'misconfigured',
       `${archive} is from an earlier release: use the command of that release, or remove "release" to install this one`,
     );
-  return { archive, folder: folderOf(await hashFile(archive)) };
+  return { archive, folder: folderOf(hash) };
 }
 
 /** Another hash restarts every service. */
@@ -65,7 +68,11 @@ function readFrom(archive: string, file: string): string | undefined {
 function versionOf(archive: string): string {
   const manifest = readFrom(archive, 'package.json');
   if (manifest !== undefined) return JSON.parse(manifest).version;
-  throw new ColonnadeError(
+  throw noRelease(archive);
+}
+
+function noRelease(archive: string): ColonnadeError {
+  return new ColonnadeError(
     'misconfigured',
     `release: ${archive} is missing, damaged, or not from "npm run release"`,
   );

@@ -1,0 +1,43 @@
+// The file SHA256SUMS beside a release, in the format of `sha256sum`.
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { replaceFile } from '@colonnade/service-kit/replace-file';
+import { hashFile } from './hash-file.ts';
+
+const listIn = (dir: string) => path.join(dir, 'SHA256SUMS');
+
+/** The hashes by the names of their files. */
+function readChecksums(dir: string): Map<string, string> {
+  if (!existsSync(listIn(dir))) return new Map();
+  const lines = readFileSync(listIn(dir), 'utf8').matchAll(/^([0-9a-f]{64}) [ *](?:\.\/)?(.+)$/gimu);
+  return new Map(Array.from(lines, ([, hash = '', name = '']) => [name, hash.toLowerCase()]));
+}
+
+/** Lists some files of a folder. Other releases that are still there keep their lines. */
+export async function writeChecksums(dir: string, names: readonly string[]): Promise<void> {
+  const sums = readChecksums(dir);
+  for (const name of names) sums.set(name, await hashFile(path.join(dir, name)));
+  const present = [...sums].filter(([name]) => existsSync(path.join(dir, name)));
+  await replaceFile(listIn(dir), present.map(([name, hash]) => `${hash}  ${name}\n`).join(''), {
+    mode: 0o644,
+  });
+}
+
+/**
+ * Hashes an archive, and compares it with the SHA256SUMS beside it, if there is one.
+ * @param warn is told of a list that lacks the archive: it may belong to other downloads
+ * @throws ColonnadeError `misconfigured` if the list has another hash
+ */
+export async function checkedHashOf(archive: string, warn: (text: string) => void): Promise<string> {
+  const dir = path.dirname(archive);
+  const hash = await hashFile(archive);
+  const listed = readChecksums(dir).get(path.basename(archive));
+  if (listed === undefined && existsSync(listIn(dir)))
+    warn(`warning: ${listIn(dir)} does not list ${path.basename(archive)}, so the archive is not checked`);
+  if (listed === undefined || listed === hash) return hash;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: ${archive} does not have the checksum that ${listIn(dir)} gives it. Fetch both again`,
+  );
+}

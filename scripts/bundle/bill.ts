@@ -1,0 +1,27 @@
+import manifest from '../../package.json' with { type: 'json' };
+import type { Package } from './packages.ts';
+
+/**
+ * The bill of materials in CycloneDX. The lockfile cannot give it: it also names packages that no bundle holds.
+ * It has no time and no serial number, because `deploy` restarts every service when a file of the package changes.
+ */
+export function billOf(packages: readonly Package[]): string {
+  const own = componentOf(manifest, 'application');
+  const components = packages.map((one) => componentOf(one, 'library'));
+  const bill = {
+    bomFormat: 'CycloneDX',
+    specVersion: '1.6',
+    version: 1,
+    metadata: { component: own },
+    components,
+    dependencies: [{ ref: own['bom-ref'], dependsOn: components.map((one) => one['bom-ref']) }],
+  };
+  return `${JSON.stringify(bill, undefined, 2)}\n`;
+}
+
+function componentOf({ name, version, license }: Omit<Package, 'folder'>, type: 'application' | 'library') {
+  const purl = `pkg:npm/${name.replace('@', '%40')}@${encodeURIComponent(version)}`;
+  // Old packages have an object here, or nothing.
+  const licenses = typeof license === 'string' ? [{ expression: license }] : [];
+  return { type, 'bom-ref': purl, name, version, purl, licenses };
+}

@@ -1,0 +1,75 @@
+// What `npm run release` writes, as somebody checks it who has fetched it.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import { Spec, Validation } from '@cyclonedx/cyclonedx-library';
+import manifest from '../../package.json' with { type: 'json' };
+import { readRelease } from '../../packages/deploy/src/hosts/release.ts';
+import { openInstallation } from '../../packages/deploy/src/installation.ts';
+import { tempDir } from '../support/temp.ts';
+
+const checkout = path.join(import.meta.dirname, '..', '..');
+const dir = await tempDir('release');
+after(() => dir[Symbol.asyncDispose]());
+const at = (name: string) => path.join(dir.path, name);
+const read = (name: string) => readFileSync(at(name), 'utf8');
+/** The bundler breaks long lines, also inside a string. */
+const readUnwrapped = (name: string) => read(name).replaceAll('\\\n', '');
+const run = (command: string, ...args: string[]) => String(execFileSync(command, args, { cwd: dir.path }));
+
+before(() => {
+  run(process.execPath, path.join(checkout, 'scripts', 'release.ts'), '--archive', 'r.tar.gz');
+  run('tar', '-xzf', 'r.tar.gz', 'colonnade/lib');
+});
+
+test('sha256sum accepts the archive and its bill', () => {
+  assert.match(run('sha256sum', '-c', 'SHA256SUMS'), /^r\.tar\.gz: \S+\nr\.cdx\.json: \S+\n$/u);
+  assert.equal(read('r.cdx.json'), read('colonnade/lib/bom.cdx.json'));
+});
+
+test('the bill is valid CycloneDX', async () => {
+  const validator = new Validation.JsonStrictValidator(Spec.Version.v1dot6);
+  assert.equal(await validator.validate(read('r.cdx.json')), null);
+});
+
+test('the bill lists every package that a bundle names, those of the console, and no tool of the build', () => {
+  const { components } = JSON.parse(read('r.cdx.json')) as {
+    components: { name: string; version: string }[];
+  };
+  const listed = new Set(components.map(({ name, version }) => `${name}@${version}`));
+  // A bundle keeps the path of each module that it wraps, and pnpm's folders have the version.
+  const named = globSync('colonnade/lib/*.js', { cwd: dir.path }).flatMap((file) =>
+    Array.from(
+      readUnwrapped(file).matchAll(/node_modules\/\.pnpm\/(@?[^@/]+@[^_/]+)[^/]*\/node_modules/gu),
+      ([, one]) => String(one).replace('+', '/'),
+    ),
+  );
+  assert.ok(new Set(named).size > 50);
+  assert.deepEqual([...new Set(named).difference(listed)], []);
+  const names = new Set(components.map(({ name }) => name));
+  for (const name of ['@hpke/core', 'mongodb', 'preact', '@fontsource/atkinson-hyperlegible-mono'])
+    assert.ok(names.has(name), name);
+  for (const name of ['esbuild', 'typescript', 'fast-check']) assert.ok(!names.has(name), name);
+});
+
+test('deploy refuses an archive that differs from its checksum, and warns of one that is not listed', async (t) => {
+  const said: string[] = [];
+  const open = (release: string) => {
+    writeFileSync(at('colonnade.yaml'), `hosts: [a.example]\nrelease: ${release}`);
+    const say = (text: string) => void said.push(text);
+    const caller = { version: manifest.version, signal: t.signal, say, createSecrets: false };
+    return readRelease(openInstallation(at('colonnade.yaml'), caller));
+  };
+  await open('r.tar.gz');
+  assert.deepEqual(said, []);
+  copyFileSync(at('r.tar.gz'), at('other.tar.gz'));
+  await open('other.tar.gz');
+  assert.match(said.join(), /does not list other\.tar\.gz/u);
+  appendFileSync(at('SHA256SUMS'), `${'0'.repeat(64)} *other.tar.gz\n`);
+  await assert.rejects(open('other.tar.gz'), {
+    code: 'misconfigured',
+    message: /does not have the checksum/u,
+  });
+});
