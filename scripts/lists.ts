@@ -37,18 +37,18 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
       name.endsWith('Routes'),
     );
     return textOf([
-      "import type { Route } from '../http/route.ts';",
+      "import type { OpenRoute, Route } from '../http/route.ts';",
       "import type { Parts } from './parts.ts';",
       ...imports,
       '',
       '/** The route of every operation. */',
-      'export const allRoutes = (parts: Parts): readonly Route[] => [',
+      'export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [',
       ...names.map((name) => `  ...${name}(parts),`),
       '];',
     ]);
   },
   async 'packages/cli/src/commands.generated.ts'(folder) {
-    const files = ['host', 'policies', 'resources'].flatMap((below) => sourcesIn(folder, below));
+    const files = ['files', 'host', 'policies', 'resources'].flatMap((below) => sourcesIn(folder, below));
     const { imports, names } = await findExports(folder, files, (_, value) => isCommand([value].flat()[0]));
     return textOf([
       ...imports,

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { withDuration } from '../src/look.ts';
 import { judgeSealing } from '../src/plain-masters.ts';
 import { judgeNatsVersion } from '../src/servers/nats.ts';
+import { judgeTokenLives } from '../src/token-cap.ts';
 
 test('a process that answers late is slow, and one that runs out of time may be', () => {
   const after = (ok: boolean, ms: number) => withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
@@ -31,4 +32,23 @@ test('a master is named while any merger has had an unsealed request of it withi
   assert.deepEqual([finding?.ok, finding?.warning, others], [true, true, []]);
   assert.match(String(finding?.detail), /^west sends unsealed requests, the last at 1970-01-10T12:00/u);
   assert.equal(judgeSealing(metrics, 11 * 86_400_000)[0]?.warning, undefined);
+});
+
+test('valid tokens that outlive the cap are listed, except the bootstrap token', () => {
+  const ends = {
+    'bootstrap-admin': null,
+    endless: null,
+    long: '2026-06-01',
+    capped: '2026-04-01',
+    over: '2026-01-05',
+  };
+  const tokens = Object.entries(ends).map(([sub, expires_at], index) => ({
+    id: String(index),
+    sub,
+    expires_at,
+    created_at: sub === 'over' ? '2025-01-01' : '2026-01-01',
+  }));
+  const { ok, warning, detail } = judgeTokenLives(tokens, 90, Date.parse('2026-02-01'));
+  assert.deepEqual([ok, warning], [true, true]);
+  assert.match(detail, /: endless \(1\), long \(2\)$/u);
 });

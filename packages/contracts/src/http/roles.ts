@@ -1,4 +1,4 @@
-export const ROLES = ['viewer', 'editor', 'secret-reader', 'admin'] as const;
+export const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
 export const PERMISSIONS = [
@@ -15,8 +15,10 @@ export const PERMISSIONS = [
   'minion:write',
   'master:write',
   'service:write',
+  'token:read',
   'token:write',
   'key:write',
+  'review:write',
   'hook:run',
 ] as const;
 /** What only workloads may, by their own identity; no role has any of these. */
@@ -38,6 +40,7 @@ export const ROLE_PERMISSIONS: Readonly<Record<Role, readonly Permission[]>> = {
   viewer: READ,
   editor: [...READ, 'pillar:write', 'collection:write', 'minion:write'],
   'secret-reader': [...READ, 'secret:reveal'],
+  auditor: [...READ, 'audit:read', 'token:read'],
   admin: PERMISSIONS,
 };
 

@@ -1,4 +1,4 @@
-import type { ScopedRole } from '@colonnade/contracts';
+import type { RepositoryScope, RepositoryTrust, ScopedRole, SignInIdentity } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { FormerRow, NoteRow } from './former.ts';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
@@ -43,7 +43,7 @@ export type MinionRecord = {
   tick: number;
 };
 
-export type Role = 'viewer' | 'editor' | 'secret-reader' | 'admin';
+export type Role = 'viewer' | 'editor' | 'secret-reader' | 'auditor' | 'admin';
 
 export type ApiTokenRecord = {
   id: string;
@@ -58,6 +58,12 @@ export type ApiTokenRecord = {
   expiresAtMs: number | undefined;
   /** Written now and then, outside of the clock: see `noteTokenUse`. */
   lastUsedAtMs: number | undefined;
+  /** This person or job signed in at an issuer. Absent: the token is no such sign-in. */
+  identity?: SignInIdentity;
+  /** This signed-in person created the token, or the first token that led to it. */
+  madeBy?: SignInIdentity;
+  /** The API token that was traded for this sign-in. */
+  parentId?: string;
   tick: number;
 };
 
@@ -128,6 +134,23 @@ export type ServiceRecord = {
   tick: number;
 };
 
+/** A folder in git whose files say what some scopes hold. */
+export type RepositoryRecord = {
+  id: string;
+  /** The user who owns the trees of collections that its files create. */
+  owner: string;
+  owns: readonly RepositoryScope[];
+  trusts: readonly RepositoryTrust[];
+  /** The tick at which it got the scopes that it has now. Files that were pulled earlier may lack some. */
+  ownsSince: number;
+  /** The last applied commit. The two ticks come with it. */
+  appliedCommit?: string;
+  /** The clock of the estate with which that commit was compared. */
+  comparedTick?: number;
+  appliedTick?: number;
+  tick: number;
+};
+
 /** What is kept alike: by a key, whole, with the tick of its last change. */
 export type Records = {
   collections: CollectionRecord;
@@ -138,6 +161,7 @@ export type Records = {
   tasks: TaskRecord;
   inventories: InventoryRecord;
   services: ServiceRecord;
+  repositories: RepositoryRecord;
   former: FormerRow;
   notes: NoteRow;
 };
@@ -206,6 +230,9 @@ const TABLES = {
     createdAtMs: 'time',
     expiresAtMs: 'time?',
     lastUsedAtMs: 'time?',
+    identity: 'plain??',
+    madeBy: 'plain??',
+    parentId: 'text??',
     tick: 'number',
   },
   pillars: pillar,
@@ -236,6 +263,17 @@ const TABLES = {
     tick: 'number',
   },
   services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
+  repositories: {
+    id: 'text',
+    owner: 'text',
+    owns: 'plain',
+    trusts: 'plain',
+    ownsSince: 'number',
+    appliedCommit: 'text??',
+    comparedTick: 'number??',
+    appliedTick: 'number??',
+    tick: 'number',
+  },
   former: {
     id: 'text',
     was: 'text',

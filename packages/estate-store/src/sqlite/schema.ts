@@ -285,6 +285,9 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   'pillar_versions.key_order': 'ALTER TABLE pillar_versions ADD COLUMN key_order TEXT',
   'import_rows.key_order': 'ALTER TABLE import_rows ADD COLUMN key_order TEXT',
   'services.subscription': 'ALTER TABLE services ADD COLUMN subscription TEXT',
+  'tokens.identity': 'ALTER TABLE tokens ADD COLUMN identity TEXT',
+  'tokens.made_by': 'ALTER TABLE tokens ADD COLUMN made_by TEXT',
+  'tokens.parent_id': 'ALTER TABLE tokens ADD COLUMN parent_id TEXT',
   former: `CREATE TABLE former (
     id TEXT NOT NULL PRIMARY KEY,
     was TEXT NOT NULL,
@@ -295,6 +298,17 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   ) STRICT, WITHOUT ROWID`,
   notes:
     'CREATE TABLE notes (id TEXT NOT NULL PRIMARY KEY, reason TEXT NOT NULL, tick INTEGER NOT NULL) STRICT',
+  repositories: `CREATE TABLE repositories (
+    id TEXT NOT NULL PRIMARY KEY,
+    owner TEXT NOT NULL,
+    owns TEXT NOT NULL,
+    trusts TEXT NOT NULL,
+    owns_since INTEGER NOT NULL,
+    applied_commit TEXT,
+    compared_tick INTEGER,
+    applied_tick INTEGER,
+    tick INTEGER NOT NULL
+  ) STRICT`,
   // 1 for an outline that a user wrote: see hasWrittenOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (

@@ -1,9 +1,10 @@
 // Written by `npm run generate`.
-import type { Route } from '../http/route.ts';
+import type { OpenRoute, Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 import { authorityRoutes } from './authorities.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
+import { estateFileRoutes } from './estate-files.ts';
 import { eventRoutes } from './events.ts';
 import { explainRoutes } from './explain.ts';
 import { exposureRoutes } from './exposure.ts';
@@ -19,6 +20,7 @@ import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secrecyRoutes } from './pillars.ts';
 import { referenceRoutes } from './references.ts';
 import { relocateRoutes } from './relocate.ts';
+import { repositoryRoutes } from './repositories.ts';
 import { revocationRoutes } from './revocations.ts';
 import { rotateRoutes } from './rotate.ts';
 import { scopeRestoreRoutes } from './scope-restore.ts';
@@ -26,6 +28,7 @@ import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
 import { enrolmentRoutes, serviceRoutes } from './services.ts';
 import { sharedFileRoutes } from './shared-files.ts';
+import { signInRoutes } from './sign-in.ts';
 import { deadLetterRoutes, subscriptionRoutes } from './subscriptions.ts';
 import { taskRoutes } from './tasks.ts';
 import { templateRoutes } from './templates.ts';
@@ -33,10 +36,11 @@ import { tokenRoutes } from './tokens.ts';
 import { versionRoutes } from './versions.ts';
 
 /** The route of every operation. */
-export const allRoutes = (parts: Parts): readonly Route[] => [
+export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...authorityRoutes(parts),
   ...bulkRoutes(parts),
   ...collectionRoutes(parts),
+  ...estateFileRoutes(parts),
   ...eventRoutes(parts),
   ...explainRoutes(parts),
   ...exposureRoutes(parts),
@@ -53,6 +57,7 @@ export const allRoutes = (parts: Parts): readonly Route[] => [
   ...secrecyRoutes(parts),
   ...referenceRoutes(parts),
   ...relocateRoutes(parts),
+  ...repositoryRoutes(parts),
   ...revocationRoutes(parts),
   ...rotateRoutes(parts),
   ...scopeRestoreRoutes(parts),
@@ -61,6 +66,7 @@ export const allRoutes = (parts: Parts): readonly Route[] => [
   ...enrolmentRoutes(parts),
   ...serviceRoutes(parts),
   ...sharedFileRoutes(parts),
+  ...signInRoutes(parts),
   ...deadLetterRoutes(parts),
   ...subscriptionRoutes(parts),
   ...taskRoutes(parts),

@@ -1,6 +1,7 @@
 import type { Bus } from '@colonnade/bus';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Oidc } from '../auth/oidc.ts';
+import type { SignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Changes } from '../estate/changes/changes.ts';
@@ -19,12 +20,12 @@ import type { TaskIdentities } from '../tasks/task-identities.ts';
 import type { Events } from '../telemetry.ts';
 
 /** What operations are made of; each resource takes what it needs. */
-export type Parts = {
+export type Parts = SignInSetup & {
   estate: Estate;
   kms: Kms;
   bus: Pick<
     Bus,
-    'request' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds'
+    'request' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds' | 'survey'
   >;
   /** Limits the events of each service. */
   eventRates: RateLimiter;
@@ -52,6 +53,7 @@ export type Parts = {
     | 'redisUsersDir'
     | 'bridgePublicKey'
     | 'store'
+    | 'oidcMaxTokenAgeS'
     | 'mongodbImportMaxMib'
   >;
   schemas: Schemas;
