@@ -59,10 +59,13 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
     await a.sh('/opt/colonnade/bin/colonnade audit tail --lines 1 --once');
     await runExample('deploy master salt-east');
+    // So each pillar below is sealed, also those after the failover of Redis.
+    await operator.run('grep -F "bridge_key: " secrets/masters/salt-east/colonnade.conf');
     await operator.run('printf first | colonnade pillar create password --root --secret');
     await site.untilSaltGets('first');
     const report = await site.untilRuns('colonnade doctor');
     assert.match(report, /stream KMS_STATE +3 of 3 copies/u);
+    assert.match(report, /^ok +sealed bridge +no unsealed request/mu);
     assert.match(report, /^WARN +proven backup +none yet/mu);
     assert.equal(await a.sh('systemd-analyze verify /etc/systemd/system/colonnade-*.service 2>&1'), '');
     await a.sh(

@@ -55,6 +55,17 @@ printf first | last pillar create password --root --secret`);
     assert.deepEqual(failed, []);
   });
 
+  test('its master stays plain, also beside a bridge key, until its configuration is written anew', async () => {
+    const conf = 'secrets/masters/salt-east/colonnade.conf';
+    await operator.run(`[ ! -e secrets/bridge-key ]
+colonnade bridge-key secrets/bridge-key; colonnade deploy apply; colonnade deploy master salt-east
+[ -z "$(grep bridge_key ${conf})" ]`);
+    await site.untilSaltGets('first');
+    assert.match(await site.untilRuns('colonnade doctor'), /^WARN +sealed bridge +salt-east sends/mu);
+    await operator.run(`rm ${conf}; colonnade deploy master salt-east; grep bridge_key ${conf}`);
+    await site.untilSaltGets('first');
+  });
+
   test('a host that leaves the description is stopped and wiped, after a question', async () => {
     await describeAs({ hosts: [a, b, c].map(({ address }) => address) });
     await operator.refused('colonnade deploy apply', new RegExp(`stop ${d.address} .*add --yes`, 'u'));

@@ -10,6 +10,7 @@ import { skipWithout } from '../support/servers.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { checkOldModule, checkTwoSealedHosts } from './other-hosts.ts';
 import {
   type BridgeDescription,
   checkApply,
@@ -40,7 +41,7 @@ import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 const MASTER = 'm1';
 
 type SaltRun = Pick<SaltOptions, 'version' | 'install'> & {
-  /** `basics`: a pillar arrives, and a run without it is refused. `others`: runners, syncs, more outages, the guard. */
+  /** `basics`: a pillar arrives, and a run without it is refused. `others`: more hosts, runners, syncs, more outages, the guard. */
   cases: readonly ('basics' | 'others')[];
 };
 
@@ -94,6 +95,8 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
       test('no run without the kms', () => checkPart(scene, partOf('kms', stack, scene)));
     }
     if (cases.includes('others')) {
+      test('two sealed hosts of one master get the pillar', () => checkTwoSealedHosts(scene));
+      test("the last release's module gets the pillar, and refuses bridge_key", () => checkOldModule(scene));
       test('an orchestration registers no minion', () => checkOrchestration(scene, listMinions));
       test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
       test('the module is still there after Salt has synced its modules and cleared its caches', () =>

@@ -18,7 +18,7 @@ const DB = 'db-1';
 /** A pillar file of both minions. A minion that has refreshed holds its newest text. */
 const witness = (text: string) => `witness: ${text}\n`;
 
-describe('the engines refresh pillars and deliver tokens', {
+describe('the engines of a sealed master with an identity refresh pillars and deliver tokens', {
   skip: await reasonToSkip(),
   timeout: 1_200_000,
 }, () => {
@@ -31,7 +31,7 @@ describe('the engines refresh pillars and deliver tokens', {
     world = await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50', HOOKS_GRACE_MS: '100' } });
     estate = writeEstate(world.api);
     const { redis, secrets } = world.stack;
-    const { token, redisUser, redisPassword } = await world.addMaster(MASTER);
+    const { redisUser, redisPassword } = await world.addMaster(MASTER);
     for (const id of [WEB, DB]) await estate.minion(MASTER, id, []);
     const identity = JSON.stringify({
       token: await enrolMaster(world, MASTER),
@@ -43,15 +43,15 @@ describe('the engines refresh pillars and deliver tokens', {
       install: 'package',
       minion: WEB,
       otherMinion: DB,
-      secrets: { password: redisPassword, token, identity, 'api-token': secrets.adminToken },
+      secrets: { password: redisPassword, identity, 'api-token': secrets.adminToken },
       colonnade: (file) => ({
         master: MASTER,
         host: redis.host,
         port: redis.port,
         username: redisUser,
         password_file: file('password'),
-        token_file: file('token'),
         identity_file: file('identity'),
+        bridge_key: secrets.bridgeKey?.publicKey,
         api_url: world.stack.api.url,
         breaker: { cooldown_ms: 500 },
       }),

@@ -135,7 +135,7 @@ class Answers(ModuleCase):
 
     def test_the_request_is_canonical_json(self):
         conf = {"master": MASTER, "token": TOKEN}
-        data = bridge._encode_request(conf, "я-1", "base", 900)
+        data = bridge._encode_request(None, conf, "я-1", "base", 900)
         again = json.dumps(json.loads(data), sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
         self.assertEqual(data, again)
 

@@ -13,11 +13,8 @@ type Line = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: st
 
 const SALT_REQUIREMENTS = path.join(import.meta.dirname, '../../../test/salt/requirements-3008.txt');
 
-const OLD_CRYPTOGRAPHY = {
-  title: 'the seal with cryptography 42',
-  findPython: () => ensureVenv('cryptography', ['cryptography==42.0.5', 'redis==8.1.0']),
-  modules: ['test_seal'],
-};
+/** The version of the tests' Salt 3008, and the oldest one that the module is written for. */
+const CRYPTOGRAPHY = ['50.0.2', ...(isSoakTest ? ['42.0.5'] : [])];
 
 /** The newest client library, the oldest one that the package allows, and Salt itself for the files of minions. */
 const runs = [
@@ -35,11 +32,15 @@ const runs = [
     modules: ['test_engine', 'test_failures', 'test_transport'],
   },
   {
-    title: 'the files of minions and the seal with Salt 3008',
+    title: 'the files of minions with Salt 3008',
     findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
-    modules: ['test_windows', 'test_seal'],
+    modules: ['test_windows'],
   },
-  ...(isSoakTest ? [OLD_CRYPTOGRAPHY] : []),
+  ...CRYPTOGRAPHY.map((version) => ({
+    title: `the seal with cryptography ${version}`,
+    findPython: () => ensureVenv('cryptography', [`cryptography==${version}`, 'redis==8.1.0']),
+    modules: ['test_seal'],
+  })),
 ];
 
 test('the external pillar carries the present library', async () => {

@@ -31,6 +31,9 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.description.kubernetes) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
+  // After a restore into an empty folder, this also meets masters that were plain.
+  if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
+    site.say(`the master ${id} is sealed: a Salt module of an earlier release refuses its option bridge_key`);
   secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id, bridgeKey));
   if (site.description.kubernetes) {
     site.say('Redis learns the user at the next "colonnade deploy files" and "kubectl apply"');

@@ -1,7 +1,7 @@
 import { existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { seedBridgeKey } from './bridge-keys.ts';
+import { OLD_BRIDGE_KEY, seedBridgeKey } from './bridge-keys.ts';
 import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
@@ -40,9 +40,12 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
   writePrivate(mark, IGNORE);
-  // An earlier run may have left root keys that the hosts no longer get.
-  for (const name of globSync(`*${configDir('crypto-kms')}/{kms-,}{old-,}root-key{,.*}`, { cwd: dir }))
-    rmSync(path.join(dir, name));
+  // An earlier run may have left keys that the hosts no longer get.
+  const keys = [
+    `*${configDir('crypto-kms')}/{kms-,}{old-,}root-key{,.*}`,
+    `*${configDir('pillar-merger')}/${OLD_BRIDGE_KEY}`,
+  ];
+  for (const name of globSync(keys, { cwd: dir })) rmSync(path.join(dir, name));
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   return files.length;
 }

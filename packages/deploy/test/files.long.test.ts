@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { createBridgeKey, publicBridgeKey, zSignInSettings } from '@colonnade/contracts';
@@ -338,6 +338,19 @@ test('the manifests are not written without a bridge key that they had', async (
   assert.throws(() => writeFiles(site, out), /are missing in .*: bridge-key\./u);
   writeFiles(site, out, ['bridge-key']);
   assert.notEqual(site.secrets.find('bridge-key') ?? key, key);
+});
+
+test('the files of hosts lose an old bridge key that was removed', async (t) => {
+  const site = await siteOf(t, ONE);
+  const out = path.join(site.dir, 'out');
+  const written = () => {
+    writeFiles(site, out);
+    return globSync('**/*bridge-key', { cwd: out }).map((file) => path.basename(file));
+  };
+  site.secrets.put('old-bridge-key', createBridgeKey());
+  assert.deepEqual(written().sort(), ['bridge-key', 'old-bridge-key']);
+  site.secrets.remove('old-bridge-key');
+  assert.deepEqual(written(), ['bridge-key']);
 });
 
 test('a new master is sealed if there is a key, and a known one keeps its form', async (t) => {

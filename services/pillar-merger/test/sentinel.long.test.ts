@@ -5,12 +5,13 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
+import { connectBridge } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
 import { freePort } from '../../../test/support/free-port.ts';
 import { findForTests, redisForTests } from '../../../test/support/servers.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { firstReply, outcomeOf, rootTarget, startWorld, type World } from './support.ts';
+import { BRIDGE_PUBLIC_KEY, firstReply, outcomeOf, rootTarget, startWorld, type World } from './support.ts';
 
 const NAME = 'colonnade-bridge';
 let dir: TempDir;
@@ -66,7 +67,9 @@ async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
   const reply = await firstReply(() => master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' }));
   assert.deepEqual(outcomeOf(reply), { role: 'any' });
 
-  await using other = await redisForTests({ aclUsers: [await aclOf('pillar-merger')] });
+  await using other = await redisForTests({
+    aclUsers: [await aclOf('pillar-merger'), await aclOf(master.login.username)],
+  });
   const asked = new Redis({ port, host: '127.0.0.1' });
   await asked.call('SENTINEL', 'REMOVE', NAME);
   await asked.call('SENTINEL', 'MONITOR', NAME, other.host, other.port, '1');
@@ -78,6 +81,9 @@ async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
     await waitFor('the merger at the other', async () => (await admin.exists(BRIDGE_ALIVE_KEY)) === 1, {
       limitMs: 60_000,
     });
+    await using moved = connectBridge({ ...master.login, port: otherPort, bridgeKey: BRIDGE_PUBLIC_KEY });
+    const next = await firstReply(() => moved.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+    assert.deepEqual(outcomeOf(next), { role: 'any' });
   } finally {
     admin.disconnect();
     // One that hangs answers no client that says goodbye.

@@ -18,7 +18,13 @@ import {
   mergerAclRules,
   publicBridgeKey,
 } from '@colonnade/contracts';
-import { type BridgeClient, connectBridge, type ServiceProcess, startService } from '@colonnade/embedded';
+import {
+  type BridgeClient,
+  type BridgeClientOptions,
+  connectBridge,
+  type ServiceProcess,
+  startService,
+} from '@colonnade/embedded';
 import type { RedisServer } from '@colonnade/embedded/servers';
 import { type EstateStore, type MasterRecord, openSqliteStore } from '@colonnade/estate-store';
 import { toPlain } from '@colonnade/value';
@@ -39,6 +45,7 @@ export type TestMaster = {
   tokenId: string;
   client: BridgeClient;
   sealed: BridgeClient;
+  login: BridgeClientOptions;
 };
 
 /** Real servers, a real crypto-kms and the estate, which the test writes itself; mergers are started by the test. */
@@ -68,6 +75,7 @@ export { collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts
 
 const REDIS_USER = 'pillar-merger';
 const BRIDGE_KEY = createBridgeKey();
+export const BRIDGE_PUBLIC_KEY = publicBridgeKey(BRIDGE_KEY, 'the key');
 
 export async function startWorld(options: { redisConfig?: string } = {}): Promise<World> {
   const owned = new AsyncDisposableStack();
@@ -173,10 +181,8 @@ function createMasters({ redis, admin, estate, issueToken, owned }: MasterParts)
       const { host, port } = redis;
       const login = { host, port, username: masterRedisUser(id), password, master: id, token };
       const client = owned.use(connectBridge(login));
-      const sealed = owned.use(
-        connectBridge({ ...login, bridgeKey: publicBridgeKey(BRIDGE_KEY, 'the key') }),
-      );
-      return { id, token, tokenId: jti, client, sealed };
+      const sealed = owned.use(connectBridge({ ...login, bridgeKey: BRIDGE_PUBLIC_KEY }));
+      return { id, token, tokenId: jti, client, sealed, login };
     },
   };
 }

@@ -103,7 +103,7 @@ export const DEPLOY = [
     path: 'deploy master',
     summary: 'register a Salt master, add its user to every Redis, and write its files',
     details:
-      'For a master that is registered, the command makes the files that are missing. Its earlier credentials stay valid.',
+      'For a master that is registered, the command makes the files that are missing. Its earlier credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master with a colonnade.conf there stays sealed or plain.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: FILE,
     examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],

@@ -1,0 +1,38 @@
+// More Salt hosts of the scene's logical master, as in a failover group. Each only compiles a pillar.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { CHECKOUT } from '../faults/cluster/replicas.ts';
+import { compilePillar } from '../support/compile-pillar.ts';
+import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { MINION, type Scene, SECRET } from './scenario.ts';
+
+type Host = { id: string; release?: string; isSealed: boolean };
+
+async function compileOn(scene: Scene, { id, release = CHECKOUT, isSealed }: Host) {
+  const config = JSON.parse(await readFile(path.join(scene.dir, 'etc', 'master'), 'utf8'));
+  const { bridge_key, ...options } = config.ext_pillar[0].colonnade;
+  const colonnade = { ...options, budget_ms: 10_000, ...(isSealed && { bridge_key }) };
+  const module_dirs = [path.join(release, 'infra/salt/colonnade_salt')];
+  return await compilePillar(
+    path.join(scene.dir, id),
+    { id, module_dirs, ext_pillar: [{ colonnade }] },
+    MINION,
+  );
+}
+
+/** Both have the same token and the same `bridge_key`, and each agrees on keys of its own. */
+export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
+  const compiled = ['first', 'second'].map((id) => compileOn(scene, { id, isSealed: true }));
+  for (const pillar of await Promise.all(compiled))
+    assert.equal(pillar.db_password, SECRET, String(pillar._errors));
+}
+
+/** The mergers have a key. The module of the last release works as before, and never ignores `bridge_key`. */
+export async function checkOldModule(scene: Scene): Promise<void> {
+  const release = await installRelease(LAST_RELEASE);
+  const plain = await compileOn(scene, { id: 'old', release, isSealed: false });
+  assert.equal(plain.db_password, SECRET, String(plain._errors));
+  const sealed = await compileOn(scene, { id: 'old', release, isSealed: true });
+  assert.match(String(sealed._errors), /COLONNADE_MISCONFIGURED/u);
+}
