@@ -13,6 +13,8 @@ const WARM_UP_MERGES = 20_000;
 /** What the floor leaves out, as it was measured: see docs/performance.md. */
 const ONE_REASON =
   'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
+const SEALED_REASON =
+  '`node:crypto` makes a new native cipher and several buffers for each message, in the merger and in the client';
 const MANY_REASON =
   'each group of merges waits for a linearizable read, which three MongoDB members on the same two cores must confirm';
 
@@ -106,6 +108,7 @@ function sealedRow(store: BenchStore, found: Found<string>, processes: readonly 
       what: `merge, ${store}, sealed, processor time at ${MANY}`,
       floor: found.floor.all as Spread,
       floorIs: 'the same merge, not sealed',
+      reason: SEALED_REASON,
     },
     { atMost: 1.1 },
   );
