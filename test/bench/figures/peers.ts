@@ -33,6 +33,7 @@ const LEVEL = 1.1;
 const FLOOR_REPLY_BYTES = 3000;
 /** Services run for months: what they do is compiled by then. */
 const WARMING_MERGES = 20_000;
+const WARMING_AT_ONCE = 32;
 /** As long as the modules of the others have their turns, milliseconds. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
@@ -89,7 +90,11 @@ type Found = { inRow: Map<string, number[]>; first: number[] };
 
 async function warm(bench: BenchStack, credentials: MasterCredentials): Promise<void> {
   const bridge = bench.connectSealed(credentials);
-  for (let i = 0; i < WARMING_MERGES; i++) await askForPillar(bridge);
+  let left = WARMING_MERGES;
+  const askAll = async () => {
+    while (left-- > 0) await askForPillar(bridge);
+  };
+  await Promise.all(Array.from({ length: WARMING_AT_ONCE }, askAll));
 }
 
 function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
