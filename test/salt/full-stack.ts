@@ -10,6 +10,7 @@ import { skipWithout } from '../support/servers.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { checkOldModule, checkTwoSealedHosts } from './other-hosts.ts';
 import {
   type BridgeDescription,
   checkApply,
@@ -25,6 +26,7 @@ import {
   checkMine,
   checkOrchestration,
   checkPart,
+  checkPlainIsEqual,
   checkShowPillar,
   MINION,
   OTHER_MINION,
@@ -39,7 +41,7 @@ import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 const MASTER = 'm1';
 
 type SaltRun = Pick<SaltOptions, 'version' | 'install'> & {
-  /** `basics`: a pillar arrives, and a run without it is refused. `others`: runners, syncs, more outages, the guard. */
+  /** `basics`: a pillar arrives, and a run without it is refused. `others`: more hosts, runners, syncs, more outages, the guard. */
   cases: readonly ('basics' | 'others')[];
 };
 
@@ -70,6 +72,8 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
 
     if (cases.includes('basics')) {
       test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
+      test('sealed and plain requests get the same pillar', () =>
+        checkPlainIsEqual(scene, () => countPlainRequests(stack)));
       test('looking at a pillar registers no minion', () => checkLook(scene, listMinions));
       test('a state renders a secret into a file', () => checkApply(scene));
       test('the mine finds a minion by grain and by pillar', () => checkMine(scene));
@@ -91,6 +95,8 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
       test('no run without the kms', () => checkPart(scene, partOf('kms', stack, scene)));
     }
     if (cases.includes('others')) {
+      test('two sealed hosts of one master get the pillar', () => checkTwoSealedHosts(scene));
+      test("the last release's module gets the pillar, and refuses bridge_key", () => checkOldModule(scene));
       test('an orchestration registers no minion', () => checkOrchestration(scene, listMinions));
       test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
       test('the module is still there after Salt has synced its modules and cleared its caches', () =>
@@ -135,7 +141,13 @@ async function fillEstate({ api, stack, addMaster }: TestStack): Promise<BridgeD
     password: credentials.redisPassword,
     token: credentials.token,
     master: MASTER,
+    bridgeKey: String(stack.secrets.bridgeKey?.publicKey),
   };
+}
+
+async function countPlainRequests({ stack }: TestStack): Promise<number> {
+  const metrics = await (await fetch(`${stack.mergers[0]?.url}/metrics`)).text();
+  return Number(/^colonnade_merger_plain_requests_total\{master="m1".*\} (\d+)$/mu.exec(metrics)?.[1] ?? 0);
 }
 
 /** Pipes a text into `colonnade pillar create`. @returns the pid */

@@ -5,12 +5,16 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { SALT_PILLAR_FILE, saltPillarText } from '../../../scripts/salt-pillar.ts';
+import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../../../test/support/python.ts';
 import { findForTests } from '../../../test/support/servers.ts';
 
 type Line = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: string };
 
 const SALT_REQUIREMENTS = path.join(import.meta.dirname, '../../../test/salt/requirements-3008.txt');
+
+/** The version of the tests' Salt 3008, and the oldest one that the module is written for. */
+const CRYPTOGRAPHY = ['50.0.2', ...(isSoakTest ? ['42.0.5'] : [])];
 
 /** The newest client library, the oldest one that the package allows, and Salt itself for the files of minions. */
 const runs = [
@@ -32,6 +36,11 @@ const runs = [
     findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
     modules: ['test_windows'],
   },
+  ...CRYPTOGRAPHY.map((version) => ({
+    title: `the seal with cryptography ${version}`,
+    findPython: () => ensureVenv('cryptography', [`cryptography==${version}`, 'redis==8.1.0']),
+    modules: ['test_seal'],
+  })),
 ];
 
 test('the external pillar carries the present library', async () => {

@@ -1,5 +1,6 @@
 // Compares the folder `secrets` with what the hosts hold.
 import { globSync } from 'node:fs';
+import { OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import { isOwnAuthority } from './certificates.ts';
 import { DOCTOR_KEY } from './config/sign-in.ts';
 import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
@@ -33,11 +34,12 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const namesOf = (found: readonly Credential[]) => [...new Set(found.map(({ name }) => name))].sort();
   const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
   // `checkMastersKept` knows which masters are deleted. A root key counts as one, whatever files it has.
-  // The client secret is removed on purpose.
+  // The client secret and the old bridge key are removed on purpose.
   const mayGo = (name: string) =>
     name.startsWith('masters/') ||
     isOfRootKey(name) ||
     name === 'oidc-client-secret' ||
+    name === OLD_BRIDGE_KEY ||
     isLeafCertificate(name);
   const keyIds = heldKeyIds(held);
   const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isNewKeyAsked(site);

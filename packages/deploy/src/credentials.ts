@@ -2,6 +2,7 @@
 import { readUserNkey } from '@colonnade/bus';
 import { DOCTOR_RULE, zSignInSettings } from '@colonnade/contracts';
 import { publicKeyOf } from '@colonnade/identity';
+import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import { DOCTOR_KEY } from './config/sign-in.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
@@ -36,7 +37,12 @@ const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> =
     'store-password': 'mongodb-pillar-api',
     'oidc-client-secret': 'oidc-client-secret',
   },
-  'pillar-merger': { 'redis-password': 'redis-merger', 'store-password': 'mongodb-pillar-merger' },
+  'pillar-merger': {
+    'redis-password': 'redis-merger',
+    'store-password': 'mongodb-pillar-merger',
+    [BRIDGE_KEY]: BRIDGE_KEY,
+    [OLD_BRIDGE_KEY]: OLD_BRIDGE_KEY,
+  },
 };
 
 const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;

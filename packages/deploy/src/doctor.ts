@@ -18,6 +18,7 @@ import {
 import { asDoctor } from './key-sign-ins.ts';
 import { type Finding, look, withDuration } from './look.ts';
 import { CONFIG_ROOT, isNats } from './parts.ts';
+import { examineSealing } from './plain-masters.ts';
 import { plainKeysOf } from './root-key/protect.ts';
 import { findApi, listApi } from './servers/http.ts';
 import { checkNatsVersion, checkStoring, copiesOf, listAllStreams } from './servers/nats.ts';
@@ -48,6 +49,7 @@ export async function examine(described: Installation, timeoutMs: number): Promi
     examineStreams(site, streams),
     look('storage of nats', () => checkStoring(site)),
     examineAccess(site),
+    examineSealing(site),
     ...site.hosts.flatMap((host) => [
       look(`clock of ${host}`, () => checkClock(site, host)),
       look(`disk of ${host}`, () => checkDisk(site, host)),

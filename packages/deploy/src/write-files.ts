@@ -1,6 +1,7 @@
 import { existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { OLD_BRIDGE_KEY, seedBridgeKey } from './bridge-keys.ts';
 import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
@@ -33,17 +34,19 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   protectRootKeys(site);
   rootKeyIdOf(site);
   const files = withKeptSecrets(site, renewed, () => {
+    seedBridgeKey(site.secrets);
     // No file needs it, but `deploy provision` does.
     if (site.isCluster) site.secrets.get('mongodb-admin');
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
   writePrivate(mark, IGNORE);
-  // An earlier run may have left root keys that the hosts no longer get.
-  for (const name of globSync(`*${configDir('crypto-kms')}/{kms-,}{old-,}root-key{,.*}`, { cwd: dir }))
-    rmSync(path.join(dir, name));
-  // The same for a retired token. One that is in use is written again.
-  for (const name of globSync(`*${CONFIG_ROOT}/*/bootstrap-token`, { cwd: dir }))
-    rmSync(path.join(dir, name));
+  // An earlier run may have left credentials that the hosts no longer get. Those in use are written again.
+  const credentials = [
+    `*${configDir('crypto-kms')}/{kms-,}{old-,}root-key{,.*}`,
+    `*${configDir('pillar-merger')}/${OLD_BRIDGE_KEY}`,
+    `*${CONFIG_ROOT}/*/bootstrap-token`,
+  ];
+  for (const name of globSync(credentials, { cwd: dir })) rmSync(path.join(dir, name));
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   return files.length;
 }

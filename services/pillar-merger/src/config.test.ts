@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { readMergerConfig } from './config.ts';
 
+const REQUIRED = { STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' };
+
 test('every fault of the environment is named at once', () => {
   const env = {
     REDIS_URL: 'http://x',
@@ -24,7 +26,7 @@ test('every fault of the environment is named at once', () => {
 });
 
 test('the defaults claim within a third of the usual time of a request', () => {
-  const config = readMergerConfig({ STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' });
+  const config = readMergerConfig(REQUIRED);
   assert.equal(config.pillarenvPolicy, 'entitled');
   assert.ok(config.claimIdleMs <= 2000 / 3);
 });
@@ -32,8 +34,10 @@ test('the defaults claim within a third of the usual time of a request', () => {
 test("Salt.Box's channel needs tokens, and a Redis that is not the bridge's", () => {
   const read = (url: string, more: Record<string, string> = {}) =>
     readMergerConfig({
-      ...{ STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' },
-      ...{ SALT_BOX_REDIS_URL: url, SALT_BOX_TOKENS_DIR: '/tokens', ...more },
+      ...REQUIRED,
+      SALT_BOX_REDIS_URL: url,
+      SALT_BOX_TOKENS_DIR: '/tokens',
+      ...more,
     });
   assert.throws(() => read('redis://box', { SALT_BOX_TOKENS_DIR: '' }), /SALT_BOX_TOKENS_DIR: is missing/u);
   assert.throws(() => read('rediss://LOCALHOST/1'), /is the bridge's Redis/u);
@@ -41,4 +45,14 @@ test("Salt.Box's channel needs tokens, and a Redis that is not the bridge's", ()
   assert.throws(() => read('redis://box', { SALT_BOX_REDIS_CA_FILE: '/ca' }), /uses no TLS/u);
   assert.ok(read('redis://localhost:6380'));
   assert.ok(read('redis://localhost', { REDIS_SENTINELS: 'a:26379' }));
+});
+
+test("requiring sealed requests needs a key, and excludes Salt.Box's plain channel", () => {
+  const sealed = { ...REQUIRED, BRIDGE_REQUIRE_SEALED: 'true', BRIDGE_KEY_FILES: '/new, /old' };
+  assert.deepEqual(readMergerConfig(sealed).bridgeKeyFiles, ['/new', '/old']);
+  assert.throws(() => readMergerConfig({ ...sealed, BRIDGE_KEY_FILES: '' }), /BRIDGE_KEY_FILES: is missing/u);
+  assert.throws(
+    () => readMergerConfig({ ...sealed, SALT_BOX_REDIS_URL: 'redis://box', SALT_BOX_TOKENS_DIR: '/tokens' }),
+    /excludes SALT_BOX_REDIS_URL/u,
+  );
 });

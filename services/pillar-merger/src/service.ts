@@ -22,9 +22,10 @@ import {
 } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
+import type { Answering } from './answering.ts';
 import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
-import type { HandleDeps } from './bridge/handle-entry.ts';
+import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
@@ -108,8 +109,6 @@ type BridgeParts = {
   wakeSession(): void;
 };
 
-/** How a request is merged or refused, on the bridge and on Salt.Box's channel. */
-type Answering = Pick<HandleDeps, 'answer' | 'recordRefusal'>;
 type MergeParts = Omit<BridgeParts, 'reader' | 'wakeSession'>;
 
 function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
@@ -167,6 +166,11 @@ function openBridge(
     backlogMs: config.backlogMs,
     listMasters: async () => (await reader.listMasters()).map(({ id }) => id),
     ...answering,
+    openSeal: createSealOpener({
+      keys: readBridgeKeys(config.bridgeKeyFiles ?? []),
+      requireSealed: config.requireSealed,
+      onPlain: telemetry.plainRequest,
+    }),
     wakeSession,
     events: telemetry,
   });

@@ -13,6 +13,8 @@ const WARM_UP_MERGES = 20_000;
 /** What the floor leaves out, as it was measured: see docs/performance.md. */
 const ONE_REASON =
   'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
+const SEALED_REASON =
+  '`node:crypto` makes a new native cipher and several buffers for each message, in the merger and in the client';
 const MANY_REASON =
   'each group of merges waits for a linearizable read, which three MongoDB members on the same two cores must confirm';
 
@@ -33,6 +35,7 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
   const credentials = await bench.addMaster('m1');
   await fillBenchEstate(bench.api, 'm1');
   const bridge = bench.connect(credentials);
+  const sealed = bench.connectSealed(credentials);
   const replyBytes = JSON.stringify((await askForPillar(bridge)).pillar).length;
   report(`${store}: a reply has ${replyBytes} bytes`);
   await using floor = await startMergeFloor(replyBytes - SECRET_BYTES);
@@ -43,10 +46,12 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
     { concurrency: MANY, ms: trialMs },
   ];
   await warmUp(() => askForPillar(bridge));
+  await warmUp(() => askForPillar(sealed));
   await warmUp(floor.ask);
   await warmUp(recorded.ask);
   const atMany = await interleave(repeats, {
     ours: () => withProcessorTime(pids, () => drive(many, () => askForPillar(bridge))),
+    sealed: () => withProcessorTime(pids, () => drive(many, () => askForPillar(sealed))),
     floor: () => withProcessorTime(floor.pids, () => drive(many, floor.ask)),
   });
   const atOne = await interleave(repeats, {
@@ -57,6 +62,7 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
     ...rowsAtOne(store, atOne),
     ...rowsAtMany(store, atMany as Found),
     processorRow(store, atMany, Object.keys(pids)),
+    sealedRow(store, { ours: atMany.sealed, floor: atMany.ours }, Object.keys(pids)),
   ];
 }
 
@@ -93,6 +99,19 @@ function processorRow(store: BenchStore, { ours, floor }: Found<string>, process
     floorIs: FLOOR_IS,
     note: processes.map((name) => `${name} ${ours[name]?.median.toFixed(0)}`).join(', '),
   };
+}
+
+function sealedRow(store: BenchStore, found: Found<string>, processes: readonly string[]): Row {
+  return against(
+    {
+      ...processorRow(store, found, processes),
+      what: `merge, ${store}, sealed, processor time at ${MANY}`,
+      floor: found.floor.all as Spread,
+      floorIs: 'the same merge, not sealed',
+      reason: SEALED_REASON,
+    },
+    { atMost: 1.1 },
+  );
 }
 
 function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {

@@ -131,7 +131,7 @@ export const DEPLOY = [
     path: 'deploy master',
     summary: 'register a Salt master, add its user to every Redis, and write its files',
     details:
-      'For a master that is registered, the command makes the files that are missing. Its earlier credentials stay valid.',
+      'For a master that is registered, the command makes the files that are missing. Its earlier credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master with a colonnade.conf there stays sealed or plain.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: FILE,
     examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
@@ -162,7 +162,7 @@ export const DEPLOY = [
     path: 'doctor',
     summary: 'check the installation of colonnade.yaml',
     details:
-      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
+      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, unsealed masters, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
     options: {
       ...FILE,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },

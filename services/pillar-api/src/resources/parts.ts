@@ -51,6 +51,7 @@ export type Parts = SignInSetup & {
     | 'inboxEvents'
     | 'requestBudgetMs'
     | 'redisUsersDir'
+    | 'bridgePublicKey'
     | 'store'
     | 'oidcMaxTokenAgeS'
     | 'mongodbImportMaxMib'
