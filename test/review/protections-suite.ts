@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
 import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
@@ -68,7 +69,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     ({ pid: ntp } = await write.pillar({ tgt_type: 'root' }, 'ntp', 'old.example'));
     await run('admin', PROD, 5);
     await run('admin', 'review enable');
-    assert.match(await run('admin', PROD), /The token \w+ of lead is believed/u);
+    assert.match(await run('admin', PROD), /The token \w+ of lead, created by \S+ is believed/u);
   });
   after(() => owned.disposeAsync());
 
@@ -169,6 +170,21 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     const onFacts = await setRule('web', { any: [{ field: 'hostname', op: 'exists' }] }, '?emergency=true');
     assert.match(String(onFacts.detail), /uses hostname, which a minion chooses itself/u);
     await run('admin', 'review disable', 5);
+  });
+
+  test('a minion does not slip into a protected tree when its other memberships make room', async () => {
+    const many = Array.from({ length: LIMITS.collectionsPerMinion }, (_, i) => `c${i}`);
+    await run(
+      'author',
+      'import - --yes',
+      0,
+      many.map((id) => `{kind: collection, id: ${id}, name: ${id}}`).join('\n---\n'),
+    );
+    const minion = 'PUT /masters/m1/minions/web-9';
+    assert.equal((await ask('author', minion, { collections: many }, { 'if-none-match': '*' })).status, 201);
+    assert.ok(isHeld(await change('author', minion, { collections: [] })));
+    await run('author', 'import - --yes', 5, '{kind: minion, master: m1, id: web-9, collections: []}');
+    assert.equal((await change('author', 'DELETE /masters/m1/minions/web-9')).status, 204);
   });
 
   test('only trusted users move a protected minion by its inventory, give it tasks, or delete it', async () => {
@@ -293,6 +309,32 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await ask('author', `GET /proposals/${waiting.id}`)).state, 'closed');
   });
 
+  test('a scoped author sees only their own changes; an approver sees each value to its end', async () => {
+    const scoped_roles = [{ role: 'editor', collections: ['web'] }];
+    tokens.set('team', String((await ask('admin', 'POST /tokens', { sub: 'team', scoped_roles })).token));
+    const pillar = { ...inCollection('web'), name: 'long', value: `${'x'.repeat(900)}end` };
+    const { id } = await ask('team', 'POST /pillars?propose=true', pillar);
+    const { changes, effects } = await ask('team', `GET /proposals/${id}/effects`);
+    assert.deepEqual([(changes as Row[]).length, effects], [1, undefined]);
+    assert.deepEqual(
+      ((await ask('team', 'GET /proposals')).items as Row[]).map((one) => one.id),
+      [id],
+    );
+    const other = await addPillar('author', inCollection('web'), 'other', '?propose=true');
+    assert.equal((await ask('team', `GET /proposals/${other.id}`)).status, 404);
+    assert.match(await run('lead', `proposal get ${id}`), /xend"/u);
+  });
+
+  test('a write that two protections hold needs both', async () => {
+    await run('admin', 'protection set linux --collection linux --approver deputy');
+    assert.equal((await addPillar('night', inCollection('linux'), 'both', '?emergency=true')).status, 403);
+    const { id } = await addPillar('author', inCollection('web'), 'both', '?propose=true');
+    await approve('lead', id);
+    assert.match(String((await apply('lead', id)).detail), /the protection linux needs 1 approval/u);
+    await pass(id, 'deputy');
+    await pass((await change('admin', 'DELETE /protections/linux?propose=true')).id, 'deputy');
+  });
+
   test('a restore of a scope is proposed whole, and only an emergency breaks a schema', async () => {
     const { clock, pillarenv } = await addPillar('admin', inCollection('web'), 'first', '?emergency=true');
     await addPillar('admin', inCollection('web'), 'second', '?emergency=true');
@@ -320,6 +362,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   test('a CA that protected minions use is rotated only with an approval', async () => {
     for (const name of ['used', 'unused'])
       await ask('admin', 'POST /authorities', { name, names: ['*.example'] });
+    const early = await ask('admin', 'POST /authorities/used/rotate?propose=true');
     const recipe = '!generate {type: certificate, ca: used, names: [www.example]}';
     await pass(
       idIn(
@@ -328,6 +371,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     );
     assert.equal((await ask('admin', 'POST /authorities/unused/rotate')).status, 200);
     assert.ok(isHeld(await ask('admin', 'POST /authorities/used/rotate')));
+    assert.equal((await apply('admin', early.id)).status, 409);
     const { id } = await ask('admin', 'POST /authorities/used/rotate?propose=true');
     await approve('lead', id);
     assert.equal((await apply('lead', id)).status, 403);

@@ -16,6 +16,8 @@ export type Session = {
   readonly signal: AbortSignal;
   readonly env: NodeJS.ProcessEnv;
   readonly chosen: Chosen;
+  /** How its writes get past protections. */
+  readonly review?: ReviewWay | undefined;
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
   /** The same session with a reason for its writes, unless the person gave one. */
@@ -48,6 +50,7 @@ export function createSession(
     env,
     chosen,
     csv: options.csv ?? false,
+    review: options.review,
     api() {
       if (api !== undefined) return api;
       const { url, token, caFile, otherUrls } = apiSettings(env, chosen);

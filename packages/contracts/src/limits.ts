@@ -240,7 +240,9 @@ export const LIMITS = {
   protectionEntries: 100,
   /** Changes of one proposal. Memberships by rule do not count. */
   proposalChanges: 1000,
-  /** Bytes of the changes of one proposal. */
+  /** Fields that one proposal changes. An approver is shown each. */
+  proposalRows: 10_000,
+  /** Bytes of the new values of one proposal, and of those that it replaces. */
   proposalBytes: 4 * 1024 * 1024,
   /** Open proposals of one author. */
   proposalsPerAuthor: 100,

@@ -49,7 +49,14 @@ export async function addMaster(site: Installation, id: string): Promise<string>
 async function checkUsersKept(site: Installation, id: string): Promise<void> {
   const held = heldCredentials(site, await readInstalled(site, hostsOf(site, 'redis')));
   await checkMastersKept(site, held);
-  const others = compareSecrets(site, held).changed.filter(
+  const { lost, changed } = compareSecrets(site, held);
+  // The master would get a key that no merger has, or none at all.
+  if ([...lost, ...changed].includes(BRIDGE_KEY))
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was changed: the mergers have another key than ${site.secrets.path(BRIDGE_KEY)}. Bring the present file, or run "colonnade deploy apply" first`,
+    );
+  const others = changed.filter(
     (name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name) && !name.startsWith(`masters/${id}/`),
   );
   if (others.length === 0) return;

@@ -12,12 +12,14 @@ const RECENT_MS = 86_400_000;
 /** Warns of the masters whose tokens and pillars Redis still sees. */
 export async function examineSealing(site: Installation): Promise<Finding[]> {
   const asked = hostsOf(site, 'pillar-merger').map((host) => readMetrics(site, 'pillar-merger', host));
-  try {
-    return judgeSealing((await Promise.all(asked)).join('\n'), Date.now());
-  } catch (thrown) {
-    // The merger's own check reports the fault.
-    return [{ check: CHECK, ok: true, warning: true, detail: `cannot be checked: ${messageOf(thrown)}` }];
-  }
+  const answers = await Promise.allSettled(asked);
+  const metrics = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  const failed = answers.find((one) => one.status === 'rejected');
+  const findings = judgeSealing(metrics.join('\n'), Date.now());
+  if (failed === undefined) return findings;
+  // The merger's own check reports the fault.
+  const detail = `cannot be checked on every merger: ${messageOf(failed.reason)}`;
+  return [...findings.filter(({ warning }) => warning), { check: CHECK, ok: true, warning: true, detail }];
 }
 
 /** @param metrics of all mergers, as Prometheus reads them */
@@ -26,7 +28,10 @@ export function judgeSealing(metrics: string, nowMs: number): Finding[] {
   for (const [, master = '', seconds] of metrics.matchAll(LAST_PLAIN))
     lastMs.set(master, Math.max(lastMs.get(master) ?? 0, 1000 * Number(seconds)));
   const recent = [...lastMs].filter(([, atMs]) => nowMs - atMs < RECENT_MS).sort();
-  if (recent.length === 0) return [{ check: CHECK, ok: true, detail: 'no unsealed request within a day' }];
+  if (recent.length === 0)
+    return [
+      { check: CHECK, ok: true, detail: 'no unsealed request within a day, or since the mergers started' },
+    ];
   return recent.map(([master, atMs]) => ({
     check: CHECK,
     ok: true,

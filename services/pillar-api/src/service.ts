@@ -47,6 +47,8 @@ import { listTouchedRoute } from './minions/list-touched.ts';
 import { settleAll } from './minions/membership/settle.ts';
 import { registerMinionRoute } from './minions/register-minion.ts';
 import { openApiRoutes } from './openapi/serve.ts';
+import { findEmergencies } from './proposals/emergencies.ts';
+import { createGate } from './proposals/gate.ts';
 import { allRoutes } from './resources/index.generated.ts';
 import { createSchemas } from './schemas/schemas.ts';
 import { createRewrap } from './secrets/rewrap/worker.ts';
@@ -139,7 +141,16 @@ export async function createPillarApi(
   const references = createReferenceCache(store);
   const write: Estate['write'] = (batch) => estate.write(batch);
   const generator = createGenerator(store, { estate: { write }, kms, auditor });
-  const examine = createExaminer({ store, references, bus, subscriptions, config, events, generator });
+  const examine = createExaminer({
+    findEmergencies: () => findEmergencies(store),
+    store,
+    references,
+    bus,
+    subscriptions,
+    config,
+    events,
+    generator,
+  });
   const wakeDelivery = (): void => jobs.deliverEvents.wake();
   const jobs = stack.use(
     startJobs(
@@ -169,7 +180,7 @@ export async function createPillarApi(
     await checkEffects(mutations);
     await checkCertificateNames({ store, kms }, mutations);
   };
-  const estate = createEstate(store, checkWrite, (mutations) => {
+  const estate = createEstate(store, { check: checkWrite, createGate }, (mutations) => {
     generator.notice(mutations);
     jobs.generateValues.wake();
     jobs.relayOutbox.wake();

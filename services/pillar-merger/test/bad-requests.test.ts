@@ -9,11 +9,13 @@ import {
   LIMITS,
   zBridgeRequest,
 } from '@colonnade/contracts';
+import type { ServiceProcess } from '@colonnade/embedded';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { minionTarget, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
 
 let world: World;
 let master: TestMaster;
+let merger: ServiceProcess;
 let other: TestMaster;
 
 before(async () => {
@@ -24,7 +26,7 @@ before(async () => {
   await world.addMinion('salt-1', 'db-1');
   await world.addPillar(rootTarget, 'role', 'none');
   await world.addSecret(minionTarget('db-1', 'salt-1'), 'password', 'of db-1');
-  await world.startMerger();
+  merger = await world.startMerger();
   await waitFor('an answer', async () => (await ask()).ok);
 });
 after(() => world[Symbol.asyncDispose]());
@@ -238,4 +240,15 @@ test('MONITOR shows the token and the values of a plain master, and neither of a
   const seenOf = (commands: string) => hidden.filter((text) => commands.includes(text));
   assert.deepEqual(seenOf(await watch(master.client)), hidden);
   assert.deepEqual(seenOf(await watch(master.sealed)), []);
+});
+
+// It replaces the merger, so it stands last.
+test('with BRIDGE_REQUIRE_SEALED, only a sealed master gets its pillar', async () => {
+  await merger[Symbol.asyncDispose]();
+  await world.startMerger({ BRIDGE_REQUIRE_SEALED: 'true' });
+  await waitFor(
+    'an answer',
+    async () => (await master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' })).ok,
+  );
+  assert.equal(outcomeOf(await ask()), 'forbidden');
 });

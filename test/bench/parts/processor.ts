@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
 import type { Load } from '../measure.ts';
 
 /** Linux counts in hundredths of a second. */
@@ -12,6 +13,15 @@ export function processorUs(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) * TICK_US;
 }
 
+/** What a load leaves behind, such as audit records, is its own cost and not that of the next trial. */
+async function untilIdle(pids: readonly number[]): Promise<void> {
+  const used = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+  for (let tries = 0, last = 0; tries < 50 && used() - last > 2 * TICK_US; tries++) {
+    last = used();
+    await setTimeout(100);
+  }
+}
+
 /** A load, and the microseconds of processor time that one call cost each named process, and `all` of them. */
 export async function withProcessorTime<Name extends string>(
   pids: Readonly<Record<Name, number>>,
@@ -21,6 +31,7 @@ export async function withProcessorTime<Name extends string>(
   const startedMs = performance.now();
   const load = await run();
   const calls = (load.perSecond * (performance.now() - startedMs)) / 1000;
+  await untilIdle(Object.values<number>(pids));
   const each = before.map(({ name, pid, us }) => [name, (processorUs(pid) - us) / calls] as const);
   const all = each.reduce((sum, [, us]) => sum + us, 0);
   return { ...load, ...Object.fromEntries(each), all } as Load & Record<Name | 'all', number>;

@@ -49,17 +49,18 @@ export function viewPlan(plan: PlacedPlan, { values }: { values: boolean }): Pla
 /** The sections on the changed records, and on what minions get. */
 export function viewChanges(
   { changes = [], changes_more: more = 0, effects }: Pick<PlacedPlan, 'changes' | 'changes_more' | 'effects'>,
-  { values }: { values: boolean },
+  { values, valueChars = VALUE_CHARS }: { values: boolean; valueChars?: number },
 ): PlanView['sections'] {
-  const sidesOf = (sides: Sides) => (values ? sidesText(sides) : '');
+  const sidesOf = (sides: Sides) => (values ? sidesText(sides, valueChars) : '');
+  const cellChars = 2 * valueChars + NAME_CHARS;
   const rowOf = (one: ChangeRow) => {
     const isHidden = one.secret && one.before === undefined && one.after === undefined;
     return [`${SIGNS[one.op]} ${one.scope}`, one.path, isHidden ? '(secret)' : sidesOf(one)];
   };
   const title = `Effects on ${quantity(effects?.affected ?? 0, 'minion')}${effects?.more ? ', not all shown' : ''}`;
   return [
-    { title: 'Changes', lines: aligned(changes.map(rowOf)), more },
-    { title, lines: aligned(effectRows(effects, sidesOf)), more: 0 },
+    { title: 'Changes', lines: aligned(changes.map(rowOf), cellChars), more },
+    { title, lines: aligned(effectRows(effects, sidesOf), cellChars), more: 0 },
   ];
 }
 
@@ -106,15 +107,13 @@ function minionsText({ count, minions, new_minion: isForNew }: Effects['changes'
   return [present, isForNew ? 'new minions' : ''].filter((part) => part !== '').join('; ');
 }
 
-function sidesText({ before, after }: Sides): string {
+function sidesText({ before, after }: Sides, chars: number): string {
   const shown = [before, after].filter((value) => value !== undefined);
-  return shown.map((value) => clipText(escapeLine(outlineText(value)), VALUE_CHARS)).join(' -> ');
+  return shown.map((value) => clipText(escapeLine(outlineText(value)), chars)).join(' -> ');
 }
 
-function aligned(rows: readonly (readonly string[])[]): string[] {
-  const cells = rows.map((row) =>
-    row.map((cell) => clipText(escapeLine(cell), 2 * VALUE_CHARS + NAME_CHARS)),
-  );
+function aligned(rows: readonly (readonly string[])[], cellChars: number): string[] {
+  const cells = rows.map((row) => row.map((cell) => clipText(escapeLine(cell), cellChars)));
   const widthOf = (column: number) =>
     Math.min(WIDEST_COLUMN, Math.max(0, ...cells.map((row) => row[column]?.length ?? 0)));
   const widths = [widthOf(0), widthOf(1)];

@@ -144,11 +144,16 @@ async function selectMinions(
 }
 
 async function writeAll(session: Session, changes: readonly Change[]): Promise<void> {
+  if (session.review !== undefined && changes.length > 1)
+    throw usageError(
+      `--${session.review} takes one minion here, because each is a write of its own; for many, use "colonnade import"`,
+    );
   using progress = createProgress();
   for (const [done, one] of changes.entries()) {
     progress.say(`${done} of ${quantity(changes.length, 'minion')} changed`);
     await write(session, one).catch((thrown) => {
-      session.out.note(`stopped at ${one.id}, after ${done} of ${quantity(changes.length, 'minion')}`);
+      if (changes.length > 1)
+        session.out.note(`stopped at ${one.id}, after ${done} of ${quantity(changes.length, 'minion')}`);
       throw thrown;
     });
   }

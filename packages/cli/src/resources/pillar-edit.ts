@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { ProposalWaits } from '@colonnade/api-client';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   asOutlineYaml,
@@ -62,6 +63,7 @@ export const pillarEdit = defineCommand({
     pointOutOutline(session.out, pillar.name, edited);
     if (valuesIdentical(before, edited.value)) return session.out.note('nothing was changed');
     await writeOutline(session, pillar, edited.value, given.options).catch(async (thrown) => {
+      if (thrown instanceof ProposalWaits) throw thrown;
       const file = draft.keep();
       session.out.note(`your text is kept in ${file}`);
       if (thrown instanceof ColonnadeError && thrown.code === 'precondition_failed') {

@@ -128,13 +128,15 @@ async function showProposal(
   const plan = decodeTree(zProposalPlan.loose(), answer);
   const sections = [
     { title: 'Refused', lines: plan.problems.map((problem) => `! ${escapeLine(problem)}`), more: 0 },
-    ...viewChanges(plan, { values: true }),
+    // An approver must see each value to its end.
+    ...viewChanges(plan, { values: true, valueChars: Number.POSITIVE_INFINITY }),
+    { title: 'Notes', lines: plan.notes.map((note) => `* ${escapeLine(note)}`), more: 0 },
   ].filter(({ lines }) => lines.length > 0);
   const digest = plan.problems.length === 0 ? plan.digest : undefined;
   await session.out.line(planText({ sections, summary: summaryOf(plan), digest }));
 }
 
-function summaryOf({ needs, problems, effects }: ProposalPlan): string {
+function summaryOf({ needs, problems, effects, notes }: ProposalPlan): string {
   if (problems.length > 0) return 'It cannot be applied.';
   const lines = needs.map(({ protection, approvals, approvers, approved_by: given }) => {
     const has = given.length === 0 ? 'none' : `that of ${given.join(' and of ')}`;
@@ -142,7 +144,8 @@ function summaryOf({ needs, problems, effects }: ProposalPlan): string {
       `Protection ${protection} needs ${quantity(approvals, 'approval')} of ${approvers.join(', ')}, and has ${has}.`,
     );
   });
-  const reach = effects?.affected === 0 ? ['It changes the pillar of no present minion.'] : [];
+  const reach =
+    effects?.affected === 0 && notes.length === 0 ? ['It changes the pillar of no present minion.'] : [];
   return [...reach, ...(lines.length === 0 ? ['No protection holds it.'] : lines)].join('\n');
 }
 

@@ -38,8 +38,11 @@ export type ProposalView = z.output<typeof zProposalView>;
 export const zProposalPlan = z.strictObject({
   /** Names the changes, their effects and the protections. Other writes and new minions do not change it. */
   digest: z.string(),
+  /** All of them. A proposal whose records have changed since has none. */
   changes: z.array(zChangeRow),
   changes_more: int(),
+  /** What the changes and the effects do not show. */
+  notes: z.array(z.string()),
   /** Left out for a caller who may not read the whole estate. */
   effects: zEffects.optional(),
   /** The protections that hold it now. `approved_by` has the approvals that count. */

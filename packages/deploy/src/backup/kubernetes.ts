@@ -1,7 +1,9 @@
 // Backup and restore in Kubernetes. kubectl takes the place of SSH, and `in-pod.ts` talks to the servers.
+
 import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { seedBridgeKey } from '../bridge-keys.ts';
 import { hostsOf, type Installation } from '../installation.ts';
 import { type Part, SERVERS, SERVICES } from '../parts.ts';
 import { type Program, readOutput, saveOutput, startProgram } from '../program.ts';
@@ -77,6 +79,7 @@ export async function restoreInCluster(
       `the namespace ${site.description.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
     );
   }
+  seedBridgeKey(site.secrets);
   protectRootKeys(site);
   const groups = manifestsOf(site);
   const apply = (items: readonly object[]) =>

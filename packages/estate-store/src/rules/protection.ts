@@ -214,6 +214,7 @@ export function checkProtectedRules(
       throw new ColonnadeError(
         'conflict',
         `${why}. Under the protection ${protection.id}, rules may use only minion_id and master`,
+        { field: 'rule' },
       );
     }
   }

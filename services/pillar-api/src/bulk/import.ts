@@ -10,9 +10,9 @@ import {
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { describeMisfits } from '../effects/describe.ts';
+import type { Gate } from '../estate/gate.ts';
 import type { Kms } from '../kms/kms.ts';
-import { changeOf, rulingOf } from '../minions/membership/settle.ts';
-import type { Gate } from '../proposals/gate.ts';
+import { rulingOf, withJoined } from '../minions/membership/settle.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Events } from '../telemetry.ts';
@@ -140,9 +140,10 @@ async function* plan(
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);
       const { change } = planned;
-      // The guard must see the protected trees that a new minion joins. Their rules need no facts.
-      if (change?.kind === 'minion.put' && change.expect === 'absent')
-        change.byRule = changeOf({ ...change.record, tick: 0 }, undefined, ruling)?.collections;
+      if (change?.kind === 'minion.put') {
+        const before = await lookup.getMinion(change.record.master, change.record.id);
+        change.byRule = withJoined(ruling, { ...change.record, facts: undefined }, before);
+      }
       if (change !== undefined) lookup.note(change);
       if ('record' in read) warn(warningsOf(line, record, read));
       yield { line, planned };

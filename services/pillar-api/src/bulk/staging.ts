@@ -12,11 +12,10 @@ import type {
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { noteChange } from '../estate/audit-changes.ts';
+import type { Gate, Offered } from '../estate/gate.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import { presentReason } from '../estate/reasons.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { Offered } from '../proposals/draft.ts';
-import type { Gate } from '../proposals/gate.ts';
 import { createImportEvents } from './import-events.ts';
 import { createOffer } from './offer.ts';
 import type { Planned, Step } from './planned.ts';

@@ -127,7 +127,7 @@ export function mutateMinions(
 function minionAfter(mutation: Mutation, before: Minion | undefined): Minion | undefined {
   if (mutation.kind === 'minion.put') {
     const { master, id, collections } = mutation.record;
-    return { master, id, ...joinMemberships(collections, (before ?? mutation).byRule ?? []) };
+    return { master, id, ...joinMemberships(collections, mutation.byRule ?? before?.byRule ?? []) };
   }
   if (mutation.kind !== 'minion.ruled' || before === undefined) return undefined;
   const { master, id, collections } = mutation;

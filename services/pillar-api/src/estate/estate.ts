@@ -9,9 +9,9 @@ import {
   type WriteResult,
 } from '@colonnade/estate-store';
 import { inSpan } from '@colonnade/service-kit/spans';
-import { createGate, type Gate } from '../proposals/gate.ts';
 import { notePillars } from './audit-changes.ts';
 import { isForced } from './force.ts';
+import type { Gate, Keep } from './gate.ts';
 import { withTrace } from './outbox-trace.ts';
 import { presentReason } from './reasons.ts';
 
@@ -43,7 +43,7 @@ const NOTHING = { since: undefined, scopes: [], collections: false, masters: [],
 
 export function createEstate(
   store: EstateStore,
-  check: Estate['check'],
+  { check, createGate }: { check: Estate['check']; createGate: (store: EstateStore, keep: Keep) => Gate },
   onWritten: (mutations: readonly Mutation[]) => void,
 ): Estate {
   async function commit({ idempotency, ...batch }: Batch) {

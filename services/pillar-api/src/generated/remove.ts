@@ -1,6 +1,6 @@
 import type { EstateStore } from '@colonnade/estate-store';
 import { pillarEvent } from '../estate/estate-events.ts';
-import type { Write } from '../http/records.ts';
+import type { Write } from '../estate/gate.ts';
 import { readOwnPillars } from './find.ts';
 import { isGenerated, type MinionKey } from './slots.ts';
 

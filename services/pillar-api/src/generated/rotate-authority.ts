@@ -1,15 +1,21 @@
 import { type Authority, type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { everyRow } from '../estate/estate.ts';
-import type { Parts } from '../resources/parts.ts';
+import { type Estate, everyRow } from '../estate/estate.ts';
+import type { Kms } from '../kms/kms.ts';
 import { findAllSlots } from './find.ts';
+import type { Generator } from './generator.ts';
 import { hasOtherBundle, type Slot, showSlot, sourcesIn } from './slots.ts';
 
-type Needs = Pick<Parts, 'estate' | 'kms' | 'generator' | 'config'>;
+export type RotationParts = {
+  estate: Estate;
+  kms: Kms;
+  generator: Generator;
+  config: { requestBudgetMs: number };
+};
 
 /** @returns the step that the CA is at @throws ColonnadeError `not_found` | `conflict` */
 export async function requireRotatable(
-  { estate, kms, generator }: Needs,
+  { estate, kms, generator }: RotationParts,
   name: string,
   call: Call,
 ): Promise<number> {
@@ -24,7 +30,7 @@ export async function requireRotatable(
 
 /** Takes the step after this one. @throws ColonnadeError of crypto-kms */
 export async function rotateAuthority(
-  { kms, generator, config }: Needs,
+  { kms, generator, config }: RotationParts,
   principal: Principal,
   at: { name: string; step: number },
   call: Call,
@@ -36,10 +42,7 @@ export async function rotateAuthority(
 }
 
 /** The pillarenvs that hold a recipe of a certificate from this CA. */
-export async function findScopesOfAuthority(
-  store: Parts['estate']['store'],
-  name: string,
-): Promise<string[]> {
+export async function findScopesOfAuthority(store: Estate['store'], name: string): Promise<string[]> {
   const scopes = new Set<string>();
   for await (const pillar of everyRow((page) => store.listOutlines(page)))
     if (sourcesIn(pillar).some(({ recipe }) => recipe.type === 'certificate' && recipe.ca === name))
@@ -48,7 +51,7 @@ export async function findScopesOfAuthority(
 }
 
 /** A certificate of this CA that the next step would cut off from its peers. */
-async function findBehind(store: Parts['estate']['store'], { name, bundle }: Authority) {
+async function findBehind(store: Estate['store'], { name, bundle }: Authority) {
   const isBehind = (slot: Slot) => {
     const { recipe } = slot.source;
     return recipe.type === 'certificate' && recipe.ca === name && hasOtherBundle(slot, bundle);

@@ -14,7 +14,6 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Generator } from '../generated/generator.ts';
 import type { Events } from '../telemetry.ts';
 import { watchReferences } from './broken-references.ts';
-import { findEmergencies } from './emergencies.ts';
 import { type Finding, unanswering } from './finding.ts';
 import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeDisk, judgeDisks } from './judge-disks.ts';
@@ -34,6 +33,7 @@ type Parts = SubscriberParts & {
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS'>;
   events: Pick<Events, 'examined'>;
   references: ReferenceCache;
+  findEmergencies(): Promise<Finding[]>;
   generator: Pick<Generator, 'lastPass'>;
 };
 
@@ -68,7 +68,7 @@ export function createExaminer(parts: Parts): Examine {
           if (found === undefined) return undefined;
           const more = await ask(
             'The store',
-            Promise.all([examineReferences(), examineMasters(survey?.vitals ?? []), findEmergencies(store)]),
+            Promise.all([examineReferences(), examineMasters(survey?.vitals ?? []), parts.findEmergencies()]),
           );
           return [...found, ...(more?.flat() ?? [])];
         },

@@ -22,11 +22,11 @@ import {
 } from '../auth/authenticate.ts';
 import { consoleCookieOf } from '../auth/console-cookie.ts';
 import { requirePermission } from '../auth/rights.ts';
+import { runAsked } from '../estate/asked.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
 import { asksForce, runForced } from '../estate/force.ts';
+import { Waiting } from '../estate/gate.ts';
 import { collectNotes } from '../estate/reasons.ts';
-import { runAsked } from '../proposals/asked.ts';
-import { viewProposal, Waiting } from '../proposals/proposal.ts';
 import type { Events } from '../telemetry.ts';
 import { notesOf } from './audit.ts';
 import { isJsonBody, parseBody } from './body.ts';
@@ -281,7 +281,7 @@ function registerRoute(
 /** Answers a request whose write has become a proposal. @throws anything else */
 function answerWaiting(reply: FastifyReply, thrown: unknown): string {
   if (!(thrown instanceof Waiting)) throw thrown;
-  const body = viewProposal(thrown.proposal);
+  const body = thrown.proposal;
   return writeAnswer(reply, zProposalView, { status: 202, body, location: `/proposals/${body.id}` });
 }
 

@@ -1,9 +1,9 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Mutation, OutboxDraft } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn, type Target } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
+import type { Write } from '../estate/gate.ts';
 import { checkIfMatch, requireIfMatch } from './etag.ts';
 import { type Filled, fillPage, pageOptions, writeCursor } from './pages.ts';
 import type { Answer, Input } from './route.ts';
@@ -35,9 +35,6 @@ type Read<R> = (
   ask: { after: string | undefined; limit: number },
   isVisible: (record: R) => boolean,
 ) => Promise<Filled<R, string>>;
-
-/** The mutations and events of one change. */
-export type Write = { mutations: readonly Mutation[]; events: readonly OutboxDraft[] };
 
 /** What handlers of every kind of record do alike: rights, ETags, pages. */
 export function recordsOf<P, R extends { tick: number }, V extends { etag: string }>(

@@ -2,16 +2,18 @@ import { AUDIT_APPROVERS, AUDIT_REASON, type Call, ColonnadeError, quantity } fr
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 import { noteChange } from '../estate/audit-changes.ts';
+import type { Content } from '../estate/gate.ts';
 import { annotate } from '../estate/reasons.ts';
-import { requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
+import { type RotationParts, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
+import type { Lifecycle } from '../minions/lifecycle.ts';
 import { settleAll, settleMinion } from '../minions/membership/settle.ts';
-import type { Parts } from '../resources/parts.ts';
 import { unchangedScopes } from '../review/apply.ts';
 import { passOf } from './gate.ts';
 import { nameOf } from './people.ts';
 import { type Need, type Planned, writeContent } from './plan.ts';
-import { type Content, endProposal, type Proposal, putProposal } from './proposal.ts';
+import { endProposal, type Proposal, putProposal } from './proposal.ts';
 
+type Parts = RotationParts & { lifecycle: Lifecycle };
 type Caller = { principal: Principal; call: Call };
 
 export function isMet({ approvals, approvedBy }: Need): boolean {

@@ -154,7 +154,7 @@ async function readSides(
     case 'scope.requireUnchanged':
       return undefined;
     default:
-      // Templates, tasks and services of an import are only named.
+      // Only an import in an emergency brings templates, tasks and services. Its record names them.
       return [null, null];
   }
 }

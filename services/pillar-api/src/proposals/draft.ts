@@ -1,50 +1,27 @@
-import { ColonnadeError, LIMITS, type ProposalState } from '@colonnade/contracts';
+import { type ChangeRow, ColonnadeError, LIMITS, type ProposalState } from '@colonnade/contracts';
 import {
   type EstateStore,
   type Mutation,
   type ProtectionRecord,
-  type RepositoryRecord,
   writeProposed,
 } from '@colonnade/estate-store';
+import { canonicalBytes } from '@colonnade/value';
 import { pidOf } from '../effects/mutated.ts';
 import { everyRow } from '../estate/estate.ts';
+import type { Keep, Offered } from '../estate/gate.ts';
 import { presentReason } from '../estate/reasons.ts';
-import type { Write } from '../http/records.ts';
 import { describeChanges } from './describe.ts';
 import { nameOf, type Person } from './people.ts';
-import {
-  type Content,
-  endProposal,
-  newProposalId,
-  type Proposal,
-  putProposal,
-  readProposal,
-} from './proposal.ts';
-
-/** A write, as far as a proposal can hold it. */
-export type Offered = {
-  content: Content;
-  /** How many changes are left out, because there are too many. */
-  more: number;
-  /** These three are for an apply. */
-  repository?: RepositoryRecord;
-  commit?: string;
-  planned?: string;
-};
+import { endProposal, newProposalId, type Proposal, putProposal, readProposal } from './proposal.ts';
 
 type Draft = Offered & { author: Person; protections: readonly ProtectionRecord[] };
 
 /** The records that a proposal names after it has lost its values. */
 const CHANGES_NAMED = 100;
 
-export async function draftProposal(
-  store: EstateStore,
-  draft: Draft,
-  state: ProposalState,
-): Promise<Proposal> {
+export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: ProposalState): Proposal {
   const { content, more, author, protections, repository, commit, planned } = draft;
   const { mutations } = content;
-  const rows = await describeChanges(store, mutations);
   const createdAtMs = Date.now();
   return {
     id: newProposalId(createdAtMs),
@@ -67,45 +44,47 @@ export async function draftProposal(
 
 /**
  * Stores a write as a proposal. An apply that runs again finds its open one.
- * @param write gives the tick
- * @throws ColonnadeError `too_large` | `conflict` | of the store
+ * @throws ColonnadeError `too_large` | `unprocessable` | `conflict` | of the store
  */
-export async function propose(
-  store: EstateStore,
-  write: (by: string, write: Write) => Promise<number>,
-  draft: Draft,
-): Promise<Proposal> {
+export async function propose(store: EstateStore, keep: Keep, draft: Draft): Promise<Proposal> {
   const by = nameOf(draft.author);
-  const text = writeProposed({
-    ...draft.content,
-    mutations: await withTicks(store, draft.content.mutations),
-  });
-  if (draft.more > 0 || Buffer.byteLength(text) > LIMITS.proposalBytes) {
-    const most = `${LIMITS.proposalChanges} changes and ${LIMITS.proposalBytes / 2 ** 20} MiB`;
-    throw new ColonnadeError(
-      'too_large',
-      `a proposal holds at most ${most}. Nothing was written: split the change`,
-    );
-  }
-  const open = await readOpen(store);
-  const proposal = await draftProposal(store, draft, 'open');
-  const twin = open.find(
-    ({ repository, commit }) => commit && commit === draft.commit && repository === proposal.repository,
+  const mutations = await withTicks(store, draft.content.mutations);
+  const text = writeProposed({ ...draft.content, mutations });
+  const rows = await describeChanges(store, mutations);
+  checkReadable(draft, text, rows);
+  const proposal = draftProposal(draft, rows, 'open');
+  const own = (await readOpen(store)).filter(
+    ({ author, expiresAtMs }) => nameOf(author) === by && expiresAtMs > Date.now(),
   );
-  if (twin !== undefined && twin.planned === draft.planned) return twin;
+  const twin = own.find(
+    ({ repository, commit }) => commit && commit === proposal.commit && repository === proposal.repository,
+  );
+  if (twin !== undefined && twin.planned === proposal.planned) return twin;
   if (twin !== undefined) {
     const replaced = endProposal(twin, 'closed', by, `replaced by ${proposal.id}`);
-    await write(by, putProposal(replaced, { type: 'proposal.closed', by }));
+    await keep(by, putProposal(replaced, { type: 'proposal.closed', by }));
+  } else if (own.length >= LIMITS.proposalsPerAuthor) {
+    const why = `you have ${LIMITS.proposalsPerAuthor} open proposals: close one first`;
+    throw new ColonnadeError('conflict', why, { field: 'propose' });
   }
-  if (open.filter(({ author }) => nameOf(author) === by).length >= LIMITS.proposalsPerAuthor)
-    throw new ColonnadeError(
-      'conflict',
-      `you have ${LIMITS.proposalsPerAuthor} open proposals: close one first`,
-    );
-  return {
-    ...proposal,
-    tick: await write(by, putProposal(proposal, { type: 'proposal.created', by }, text)),
-  };
+  return { ...proposal, tick: await keep(by, putProposal(proposal, { type: 'proposal.created', by }, text)) };
+}
+
+/** An approver must see all that is written. @throws ColonnadeError `too_large` | `unprocessable` */
+function checkReadable({ content, more }: Draft, text: string, rows: readonly ChangeRow[]): void {
+  if (content.mutations.some(({ kind }) => /^(?:task|template|service)\./u.test(kind))) {
+    const why =
+      'a proposal holds no tasks, templates or services. Nothing was written: import these separately';
+    throw new ColonnadeError('unprocessable', why, { field: 'propose' });
+  }
+  const replaced = rows.reduce((sum, { before = null }) => sum + canonicalBytes(before).length, 0);
+  const bytes = Math.max(Buffer.byteLength(text), replaced);
+  if (more === 0 && bytes <= LIMITS.proposalBytes && rows.length <= LIMITS.proposalRows) return;
+  const most = `${LIMITS.proposalChanges} records, ${LIMITS.proposalRows} fields and ${LIMITS.proposalBytes / 2 ** 20} MiB`;
+  throw new ColonnadeError(
+    'too_large',
+    `a proposal changes at most ${most}. Nothing was written: split the change`,
+  );
 }
 
 /** An approval is for the pillars as they are now, also where the write would have taken any version. */

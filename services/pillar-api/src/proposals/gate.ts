@@ -5,45 +5,26 @@ import {
   AUDIT_PROTECTIONS,
   ColonnadeError,
 } from '@colonnade/contracts';
-import {
-  type Clearance,
-  type EstateStore,
-  HeldError,
-  type Pass,
-  type ProtectionRecord,
-} from '@colonnade/estate-store';
+import { type EstateStore, HeldError, type Pass, type ProtectionRecord } from '@colonnade/estate-store';
+import { type Asked, presentAsked } from '../estate/asked.ts';
+import { type Attempt, type Gate, type Keep, Waiting } from '../estate/gate.ts';
 import { annotate } from '../estate/reasons.ts';
-import type { Write } from '../http/records.ts';
 import { isTrustedToApply } from '../review/rights.ts';
-import { type Asked, presentAsked } from './asked.ts';
-import { draftProposal, type Offered, propose } from './draft.ts';
+import { describeChanges } from './describe.ts';
+import { draftProposal, propose } from './draft.ts';
 import { nameOf, nameUnder, type Person, personOf } from './people.ts';
-import { putProposal, Waiting } from './proposal.ts';
+import { putProposal, viewProposal } from './proposal.ts';
 
-/** A write of a user, as a batch or as staged changes. */
-export type Attempt<R> = {
-  /** What a proposal would keep of it. */
-  offer(): Offered;
-  /** One try, with `also` in its transaction. */
-  commit(clearance: Clearance, also?: Write): Promise<R>;
-};
-
-/**
- * Takes a write past the protections in the way that its request has asked for.
- * @throws Waiting if it became a proposal; ColonnadeError `conflict` if it is held; what the write throws
- */
-export type Gate = <R>(attempt: Attempt<R>) => Promise<R>;
-
-export function createGate(store: EstateStore, write: (by: string, write: Write) => Promise<number>): Gate {
+export function createGate(store: EstateStore, keep: Keep): Gate {
   /** @throws Waiting */
   async function wait(
     attempt: Attempt<unknown>,
     author: Person,
     held: readonly ProtectionRecord[],
   ): Promise<never> {
-    const proposal = await propose(store, write, { ...attempt.offer(), author, protections: held });
+    const proposal = await propose(store, keep, { ...attempt.offer(), author, protections: held });
     annotate({ [AUDIT_PROPOSAL]: proposal.id });
-    throw new Waiting(proposal);
+    throw new Waiting(viewProposal(proposal));
   }
 
   async function override<R>(attempt: Attempt<R>, { principal }: Asked, author: Person): Promise<R> {
@@ -54,9 +35,10 @@ export function createGate(store: EstateStore, write: (by: string, write: Write)
       const who = 'an admin, or a user who is on call for each protection that holds the change';
       throw new ColonnadeError('forbidden', `emergency: needs ${who}`, { field: 'emergency' });
     }
-    const proposal = await draftProposal(
-      store,
-      { ...attempt.offer(), author, protections: held },
+    const draft = { ...attempt.offer(), author, protections: held };
+    const proposal = draftProposal(
+      draft,
+      await describeChanges(store, draft.content.mutations),
       'overridden',
     );
     annotate({ [AUDIT_PROPOSAL]: proposal.id });

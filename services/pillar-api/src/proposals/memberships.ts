@@ -3,9 +3,9 @@ import { compareCodePoints } from '@colonnade/value';
 import { minionKeyOf, mutateFleet, mutateMinions } from '../effects/mutated.ts';
 import { readMinions } from '../effects/read-change.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
+import type { Content } from '../estate/gate.ts';
 import { changeOf, ruledEvent, rulingOf } from '../minions/membership/settle.ts';
 import { keyOf } from '../minions/reach.ts';
-import type { Content } from './proposal.ts';
 
 type Store = Estate['store'];
 

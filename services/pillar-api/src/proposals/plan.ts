@@ -2,16 +2,16 @@ import { ColonnadeError, type Effects } from '@colonnade/contracts';
 import { type Clearance, type Clock, type ProtectionRecord, readProposed } from '@colonnade/estate-store';
 import { openStage } from '../bulk/staging.ts';
 import { findEffects } from '../effects/effects.ts';
-import { readChanges } from '../effects/reference-cache.ts';
+import { type ReferenceCache, readChanges } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import { runForced } from '../estate/force.ts';
-import type { Write } from '../http/records.ts';
-import type { Parts } from '../resources/parts.ts';
+import type { Content, Write } from '../estate/gate.ts';
+import { findScopesOfAuthority } from '../generated/rotate-authority.ts';
 import { digestOf } from '../review/report.ts';
 import { findHeld } from './gate.ts';
 import { withMemberships } from './memberships.ts';
 import { isApprover, isSamePerson, nameOf, nameUnder, type Person } from './people.ts';
-import type { Content, Proposal } from './proposal.ts';
+import type { Proposal } from './proposal.ts';
 
 /** A protection that holds a proposal, with the people whose approvals count. */
 export type Need = { protection: ProtectionRecord; approvals: number; approvedBy: string[] };
@@ -30,14 +30,17 @@ export type Planned = {
 
 /** @throws ColonnadeError `conflict` unless it is open; `unavailable` */
 export async function planProposal(
-  { estate, references }: Pick<Parts, 'estate' | 'references'>,
+  { estate, references }: { estate: Estate; references: ReferenceCache },
   proposal: Proposal,
 ): Promise<Planned> {
   const { store } = estate;
   const { clock } = await readChanges(store, undefined);
   const text = await store.getProposed(proposal.id);
   if (text === undefined || proposal.expiresAtMs <= Date.now()) throw notOpen(proposal);
-  const { content, mutations } = await withMemberships(store, readProposed<Content>(text));
+  const { content, mutations } = await withMemberships(
+    store,
+    await withAuthorityScopes(store, readProposed<Content>(text)),
+  );
   const commit = (clearance: Clearance) => writeContent(estate, nameOf(proposal.author), content, clearance);
   const held = await orRefusal(findHeld(store, { commit }));
   if (held instanceof ColonnadeError) {
@@ -68,6 +71,14 @@ export async function planProposal(
   };
 }
 
+/** Protected minions may have begun to use a CA since its rotation was proposed. */
+async function withAuthorityScopes(store: Estate['store'], content: Content): Promise<Content> {
+  const mutations = content.mutations.map(async (one) =>
+    one.kind === 'authority.rotate' ? { ...one, scopes: await findScopesOfAuthority(store, one.id) } : one,
+  );
+  return { ...content, mutations: await Promise.all(mutations) };
+}
+
 export function notOpen({ state }: Proposal): ColonnadeError {
   return new ColonnadeError(
     'conflict',
@@ -83,7 +94,7 @@ function orRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {
 }
 
 /** The real author of a proposal from CI is unknown, and may be one of its approvers. */
-function needOf(protection: ProtectionRecord, { author, approvals }: Proposal, digest: string): Need {
+export function needOf(protection: ProtectionRecord, { author, approvals }: Proposal, digest: string): Need {
   const people: Person[] = [];
   for (const { person } of approvals.filter((one) => one.digest === digest))
     if (mayApprove(protection, [author, ...people], person)) people.push(person);

@@ -1,10 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import type { Changed } from '@colonnade/audit';
 import type { EventType, ProposalState, ProposalView } from '@colonnade/contracts';
-import type { Mutation, ProposalRecord, Proposed, ProtectionRecord } from '@colonnade/estate-store';
+import type { Mutation, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { estateEvent } from '../estate/estate-events.ts';
+import type { Write } from '../estate/gate.ts';
 import { viewTime } from '../estate/view-fields.ts';
-import type { Write } from '../http/records.ts';
 import { nameOf, type Person } from './people.ts';
 
 export type Approval = { person: Person; digest: string; atMs: number };
@@ -24,24 +23,6 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit'> 
 };
 
 export type Proposal = Omit<ProposalRecord, 'about'> & About;
-
-/** What an open proposal would write. */
-export type Content = Proposed & {
-  /** The audit records of an import or an apply, which is staged again. Undefined: it was one batch. */
-  staged?: readonly Changed[];
-  /** Its author allowed references to break. */
-  isForced: boolean;
-};
-
-/** Ends a request whose write has become a proposal. The answer is 202. */
-export class Waiting extends Error {
-  readonly proposal: Proposal;
-
-  constructor(proposal: Proposal) {
-    super(`the proposal ${proposal.id} waits`);
-    this.proposal = proposal;
-  }
-}
 
 /** The time comes first, so that later proposals have greater ids. */
 export function newProposalId(nowMs: number): string {

@@ -57,9 +57,20 @@ export function refuseClose(
   return isAdmin(reviewer) ? undefined : refuseApply(reviewer, proposal, protections);
 }
 
-/** An emergency that no protection held has no approvers, so any admin will do. */
-export function refuseAcknowledgement(reviewer: Reviewer, proposal: Proposal): Refusal {
-  if (proposal.protections.length > 0) return refuseApproval(reviewer, proposal, proposal.protections);
+/**
+ * Later approvers count too, since the former ones may have left. Who is a second person follows from the protection as
+ * it was. An emergency that no protection held has no approvers, so any admin will do.
+ */
+export function refuseAcknowledgement(
+  reviewer: Reviewer,
+  proposal: Proposal,
+  present: readonly ProtectionRecord[],
+): Refusal {
+  const protections = proposal.protections.map((former) => {
+    const later = present.find(({ id }) => id === former.id)?.approvers ?? [];
+    return { ...former, approvers: [...former.approvers, ...later] };
+  });
+  if (protections.length > 0) return refuseApproval(reviewer, proposal, protections);
   return isAdmin(reviewer) ? undefined : forbid('only an admin can do this');
 }
 

@@ -1,9 +1,9 @@
 import { type Authority, ColonnadeError } from '@colonnade/contracts';
+import { presentAsked } from '../estate/asked.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { findScopesOfAuthority, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { presentAsked } from '../proposals/asked.ts';
 import type { Parts } from './parts.ts';
 
 /** The certificate authorities of crypto-kms. Their keys never come here. */

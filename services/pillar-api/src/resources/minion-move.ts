@@ -58,7 +58,7 @@ export function minionMoveRoutes({ estate, kms, lifecycle }: Parts): readonly Ro
       }
       // Another host may hold the key of the new id, and would get the collections' secrets.
       if (isRenamed) await requireMemberships(principal, [], moved.collections);
-      const expect = await checkDestination(estate, to);
+      const before = await checkDestination(estate, to);
       const own = await pillarsOf(estate, minion);
       for (const pillar of own) await requireOn(principal, 'pillar:write', pillar);
       const misnamed = own.filter((pillar) => hasOtherNamesAt(pillar, placeAt(pillar, to)));
@@ -66,10 +66,9 @@ export function minionMoveRoutes({ estate, kms, lifecycle }: Parts): readonly Ro
       const values = await sealedFor(kms, principal, pillars, to, call);
       const dropped = await removeGenerated(estate.store, minion, namesOf(misnamed));
       const replaced = await removeGenerated(estate.store, to, namesOf(pillars));
-      // The rules of protected trees need no facts, and the others are settled afterwards.
-      const { mutation, written } = await putMinion(estate.store, moved, { expect, facts: undefined });
+      const { mutation, written } = await putMinion(estate.store, moved, { before });
       const events = isRenamed
-        ? await renameEvents(minion, written, { isNew: expect === 'absent', principal, call })
+        ? await renameEvents(minion, written, { isNew: before === undefined, principal, call })
         : [minionMovedEvent(written, minion.master)];
       const { clock } = await estate.write({
         by: principal.sub,
@@ -102,15 +101,18 @@ function namesOf(pillars: readonly PillarRecord[]): Set<string> {
 /**
  * A minion that has already asked under its new name was registered there without data. That record is replaced, with
  * the values that were generated for it.
- * @returns what the write must find there
+ * @returns that record
  */
-async function checkDestination(estate: Estate, { master, id }: MinionKey): Promise<number | 'absent'> {
+async function checkDestination(
+  estate: Estate,
+  { master, id }: MinionKey,
+): Promise<MinionRecord | undefined> {
   if ((await estate.store.getMaster(master)) === undefined)
     throw new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
   const there = await estate.store.getMinion(master, id);
-  if (there === undefined) return 'absent';
+  if (there === undefined) return undefined;
   if (namedCollections(there).length === 0 && (await pillarsOf(estate, there)).every(isGenerated))
-    return there.tick;
+    return there;
   const how = `the minion ${master}/${id} exists, with collections or pillars of its own: delete or move those first`;
   throw new ColonnadeError('already_exists', how);
 }

@@ -38,10 +38,7 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
         const registeredBy = before?.registeredBy ?? principal.sub;
         const record = { master, id, collections: body.collections, registeredBy };
         const facts = await lifecycle.factsOf(master, id);
-        const { mutation, written } = await putMinion(estate.store, record, {
-          expect: before?.tick ?? 'absent',
-          facts,
-        });
+        const { mutation, written } = await putMinion(estate.store, record, { before, facts });
         const { clock } = await estate.write({
           by: principal.sub,
           mutations: [mutation],

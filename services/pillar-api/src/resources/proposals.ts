@@ -7,6 +7,7 @@ import { type InputOf, implement, type Route } from '../http/route.ts';
 import { applyProposal, isMet } from '../proposals/apply.ts';
 import { describeChanges } from '../proposals/describe.ts';
 import { annotateHeld } from '../proposals/gate.ts';
+import { notesOnProposal } from '../proposals/notes.ts';
 import { nameOf, nameUnder, personOf } from '../proposals/people.ts';
 import { notOpen, type Planned, planProposal } from '../proposals/plan.ts';
 import {
@@ -26,7 +27,6 @@ import {
   refuseApproval,
   refuseClose,
 } from '../proposals/rights.ts';
-import { showRows } from '../review/change-rows.ts';
 import { createTurns } from '../review/turns.ts';
 import type { Parts } from './parts.ts';
 
@@ -100,8 +100,11 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
       const planned = await plan(proposal);
-      const rows = showRows(await describeChanges(estate.store, planned.content.mutations));
-      return { body: { ...rows, ...viewPlan(planned, proposal, reviewer) } };
+      // The records of a stale proposal may have moved to where the caller may not read them.
+      const mutations = planned.effects === undefined ? [] : planned.content.mutations;
+      const changes = await describeChanges(estate.store, mutations);
+      const notes = readsAll(input.principal) ? await notesOnProposal(parts, mutations) : [];
+      return { body: { changes, changes_more: 0, notes, ...viewPlan(planned, proposal, reviewer) } };
     }),
     implement('POST /proposals/:id/approve', (input) =>
       change(input, async (proposal, reviewer) => {
@@ -148,7 +151,8 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
         const by = input.principal.sub;
         const seen = endProposal(proposal, 'overridden', by, presentReason());
         return (
-          refuseAcknowledgement(reviewer, proposal) ?? (await store(seen, { type: 'proposal.closed', by }))
+          refuseAcknowledgement(reviewer, proposal, await estate.store.listProtections()) ??
+          (await store(seen, { type: 'proposal.closed', by }))
         );
       }),
     ),
@@ -159,7 +163,7 @@ function viewPlan(
   { digest, effects, needs, problem }: Planned,
   proposal: Proposal,
   reviewer: Reviewer,
-): Omit<ProposalPlan, 'changes' | 'changes_more'> {
+): Omit<ProposalPlan, 'changes' | 'changes_more' | 'notes'> {
   const protections = needs.map(({ protection }) => protection);
   const hasApproved = needs.some(({ protection, approvedBy }) =>
     approvedBy.includes(nameUnder(protection, reviewer.person)),

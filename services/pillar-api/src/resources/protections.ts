@@ -1,13 +1,12 @@
 import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
 import type { ProtectionDraft, ProtectionRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { isLive, isSignIn } from '../auth/api-token.ts';
 import { estateEvent } from '../estate/estate-events.ts';
 import { checkPut, etagOf } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
-import { holderOf, nameUnder } from '../proposals/people.ts';
+import { notesOnProtection } from '../proposals/notes.ts';
 import type { Parts } from './parts.ts';
 
 /** Protections: what some minions get changes only with approvals. */
@@ -29,7 +28,10 @@ export function protectionRoutes(parts: Parts): readonly Route[] {
         events: [changedEvent(id, false)],
       });
       const written = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
-      const view = { ...viewProtection(written, clock.incarnation), notes: await notesOn(parts, written) };
+      const view = {
+        ...viewProtection(written, clock.incarnation),
+        notes: await notesOnProtection(parts, written),
+      };
       return before === undefined
         ? { body: view, location: `/protections/${id}` }
         : { body: view, status: 200 };
@@ -70,30 +72,6 @@ function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): Pro
     onCall: distinct(body.on_call),
     tokens: distinct(body.tokens),
   };
-}
-
-/** Says which tokens can act under the names of a protection, since an admin may have made them beforehand. */
-async function notesOn({ estate, signInSettings }: Parts, protection: ProtectionRecord): Promise<string[]> {
-  const { approvers, approvals, trusted, onCall } = protection;
-  const hasSignIn = signInSettings?.people !== undefined;
-  const names = new Set([...(hasSignIn ? [] : approvers), ...trusted, ...onCall]);
-  const tokens = (await estate.store.listTokens()).filter(
-    (token) => !isSignIn(token) && isLive(token, Date.now()),
-  );
-  const notes = [...names].flatMap((name) => {
-    const own = tokens.filter(({ sub }) => sub === name);
-    if (own.length === 0 && !hasSignIn)
-      return `No token is named ${name}. A later one counts as its maker, until the protection lists it.`;
-    return own.map((token) => {
-      const counted = nameUnder(protection, holderOf(token));
-      const how = counted === name ? 'is believed' : `counts as ${counted}, until the protection lists it`;
-      return `The token ${token.id} of ${name} ${how}.`;
-    });
-  });
-  const isTight = approvals === approvers.length;
-  return isTight
-    ? [...notes, 'It needs every approver, so a proposal of an approver or of CI can never be applied.']
-    : notes;
 }
 
 function viewProtection(protection: ProtectionRecord, incarnation: string): z.output<typeof zProtectionView> {

@@ -1,6 +1,7 @@
 import { ColonnadeError, type zScopeRestore, type zScopeRestored } from '@colonnade/contracts';
 import type { Mutation, OutboxDraft } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { presentAsked } from '../estate/asked.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
 import {
   arrange,
@@ -12,7 +13,6 @@ import {
 } from '../history/scope-changes.ts';
 import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
-import { presentAsked } from '../proposals/asked.ts';
 import { requireRestoreRights } from '../secrets/outlines/rights.ts';
 import type { Parts } from './parts.ts';
 import { requireNamePermission } from './pillars.ts';

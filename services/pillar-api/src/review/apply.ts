@@ -51,6 +51,7 @@ export async function applyFiles(
       return { ...plan, report: { ...plan.report, clock: await write(parts, plan, ask) } };
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError) || !RACED.includes(thrown.code)) throw thrown;
+      if (thrown.field === 'propose') throw thrown;
       // The caller's rights and the files' ancestry were checked for the repository as it was.
       if ((await parts.store.getRepository(ask.repository.id))?.tick !== ask.repository.tick)
         throw refuse('precondition_failed', 'the repository has changed meanwhile, perhaps by another apply');

@@ -1,4 +1,4 @@
-import { type Call, type FilesHead, nameScope, type Plan } from '@colonnade/contracts';
+import { type Call, ColonnadeError, type FilesHead, nameScope, type Plan } from '@colonnade/contracts';
 import type { EstateStore, ImportChange, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { createLookup, type Planned, type Planning, type Step } from '../bulk/planned.ts';
@@ -8,7 +8,6 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
 import { keyOf } from '../minions/reach.ts';
-import { foreseeHeld } from '../proposals/foresee.ts';
 import { requireAuthorities } from '../secrets/outlines/write.ts';
 import { compareCollections, deleteCollections } from './compare-collections.ts';
 import { compareMinions, hasOtherRules, planRuled } from './compare-minions.ts';
@@ -17,6 +16,7 @@ import { compareSchemas } from './compare-schemas.ts';
 import { attempt, type Comparison, type Problem } from './comparison.ts';
 import { baselineOf, findDrift } from './drift.ts';
 import type { FileOf } from './file-form.ts';
+import { foreseeHeld } from './foresee.ts';
 import { checkDeletions, checkGenerated, checkUnseenSecrets } from './losses.ts';
 import { type OwnedEstate, placeOf, readOwnedEstate, scopeOfMinion } from './owned-estate.ts';
 import { EVERYTHING, refuseOverlap } from './ownership.ts';
@@ -80,7 +80,11 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
     });
   for (const misfit of effects?.misfits ?? [])
     problems.push({ code: 'schema', detail: describeMisfit(misfit) });
-  const held = isValid ? await foreseeHeld(store, changes) : [];
+  const held = await foreseeHeld(store, isValid ? changes : []).catch((thrown: unknown) => {
+    if (!(thrown instanceof ColonnadeError) || thrown.field !== 'rule') throw thrown;
+    problems.push({ code: 'invalid', detail: thrown.message });
+    return [];
+  });
   return { report: reportPlan(comparison, effects, held), estate, steps, changesRules };
 }
 

@@ -69,7 +69,7 @@ export function createSealOpener({ keys, requireSealed, onPlain }: SealOptions):
     const agreed = known ?? (await agree(master, header.keyId, request));
     const json = openRequest(agreed, request);
     if (json === undefined) throw doesNotOpen();
-    // Only now, so that damaged requests push no context out.
+    // Only now, so that a damaged request leaves no context.
     if (known === undefined) contexts.set(name, agreed);
     return { json, seal: (reply) => sealReply(agreed, request, reply) };
   };

@@ -15,6 +15,7 @@ import {
   namedCollections,
   type OutboxDraft,
 } from '@colonnade/estate-store';
+import { compareCodePoints } from '@colonnade/value';
 import { AUTOMATIC, type Estate, everyRow } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
 import { type Candidate, readRule, ruleHolds } from './rule.ts';
@@ -37,20 +38,33 @@ export async function findRuled(
   return heldBy(candidate, await readRules(store)).slice(0, LIMITS.collectionsPerMinion);
 }
 
-/** The mutation and the memberships of a minion that a user writes. A new one gets those by rule at once, for the guard. */
+/** The mutation for a minion that a user writes, and the minion as its event names it. */
 export async function putMinion(
   store: Pick<Store, 'listCollections'>,
   record: Omit<MinionRecord, 'tick'>,
-  { expect, facts }: { expect: number | 'absent'; facts: InventoryFacts | undefined },
+  { before, facts }: { before: MinionRecord | undefined; facts?: InventoryFacts | undefined },
 ): Promise<{ mutation: Mutation; written: Omit<MinionRecord, 'tick'> }> {
-  const held = expect === 'absent' ? await findRuled(store, { ...record, facts }) : [];
-  const named = record.collections;
-  const room = Math.max(0, LIMITS.collectionsPerMinion - named.length);
-  const byRule = held.filter((id) => !named.includes(id)).slice(0, room);
+  const byRule = withJoined(await readRules(store), { ...record, facts }, before);
   return {
-    mutation: { kind: 'minion.put', expect, record, byRule },
-    written: { ...record, ...joinMemberships(named, byRule) },
+    mutation: { kind: 'minion.put', expect: before?.tick ?? 'absent', record, byRule },
+    written: { ...record, ...joinMemberships(record.collections, byRule ?? []) },
   };
+}
+
+/**
+ * The memberships by rule of a minion that a user writes, so that the guard sees the protected trees that it joins. The
+ * rules of those need no facts. Undefined: it joins nothing.
+ * @param minion with its new memberships by name
+ */
+export function withJoined(
+  ruling: Ruling,
+  minion: Candidate & Pick<MinionRecord, 'collections'>,
+  { byRule = [] }: Pick<MinionRecord, 'byRule'> = {},
+): string[] | undefined {
+  const { collections: named } = minion;
+  const all = [...new Set([...byRule, ...heldBy(minion, ruling)])].filter((id) => !named.includes(id));
+  if (all.every((id) => byRule.includes(id))) return undefined;
+  return all.sort(compareCodePoints).slice(0, Math.max(0, LIMITS.collectionsPerMinion - named.length));
 }
 
 /** Whether these facts leave the memberships of a minion as they are. */

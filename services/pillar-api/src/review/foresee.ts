@@ -1,10 +1,13 @@
 import { collectionEnv } from '@colonnade/contracts';
-import { findHits, type Mutation, type ProtectionRecord } from '@colonnade/estate-store';
+import { checkProtectedRules, findHits, type Mutation, type ProtectionRecord } from '@colonnade/estate-store';
 import { both } from '../effects/compare.ts';
 import { readChange } from '../effects/read-change.ts';
 import type { Estate } from '../estate/estate.ts';
 
-/** The protections that would hold the changes of some files. Unlike a trial, this keeps no writer waiting. */
+/**
+ * The protections that would hold the changes of some files. Unlike a trial, this keeps no writer waiting.
+ * @throws ColonnadeError `conflict` for a rule on facts in a protected tree
+ */
 export async function foreseeHeld(
   store: Estate['store'],
   mutations: readonly Mutation[],
@@ -29,5 +32,6 @@ export async function foreseeHeld(
     collections: both(fleets, ({ collections }) => [...collections.values()]),
     minions: new Map([...minions[1]].map(([key, after]) => [key, [minions[0].get(key), after] as const])),
   };
+  checkProtectedRules(protections, touched.collections[1]);
   return (await findHits(protections, touched, store)).map(({ protection }) => protection);
 }

@@ -1,8 +1,8 @@
 import type { EstateStore } from '@colonnade/estate-store';
 import { everyRow } from '../estate/estate.ts';
-import { nameOf } from '../proposals/people.ts';
-import { isWaiting, readProposal } from '../proposals/proposal.ts';
-import type { Finding } from './finding.ts';
+import type { Finding } from '../health/finding.ts';
+import { nameOf } from './people.ts';
+import { isWaiting, readProposal } from './proposal.ts';
 
 /** The writes in an emergency that no second person has seen yet. @throws ColonnadeError `unavailable` */
 export async function findEmergencies(store: Pick<EstateStore, 'listProposals'>): Promise<Finding[]> {

@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ColonnadeError, type Operation } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { runUnchecked } from '../estate/force.ts';
-import { presentReason } from '../estate/reasons.ts';
+import { runUnchecked } from './force.ts';
+import { presentReason } from './reasons.ts';
 
 /** How the running request wants to get past protections. */
 export type Asked = {

@@ -1,0 +1,59 @@
+import type { SignInSettings } from '@colonnade/contracts';
+import type { Mutation, PillarRecord, ProtectionRecord } from '@colonnade/estate-store';
+import { isLive, isSignIn } from '../auth/api-token.ts';
+import { pidOf, pillarAfter, reachesMinions } from '../effects/mutated.ts';
+import type { Estate } from '../estate/estate.ts';
+import { sourcesIn } from '../generated/slots.ts';
+import { holderOf, nameUnder } from './people.ts';
+
+// What a reviewer must know beside changes and effects.
+
+type Parts = { estate: Estate; signInSettings: SignInSettings | undefined };
+
+export async function notesOnProposal(parts: Parts, mutations: readonly Mutation[]): Promise<string[]> {
+  const { store } = parts.estate;
+  const notes = new Set<string>();
+  for (const one of mutations) {
+    if (one.kind === 'authority.rotate')
+      notes.add('All certificates of this CA are issued anew. The effects do not show that.');
+    if (one.kind === 'protection.put') {
+      const { createdTick = Number.POSITIVE_INFINITY } = (await store.getProtection(one.record.id)) ?? {};
+      for (const note of await notesOnProtection(parts, { ...one.record, createdTick })) notes.add(note);
+    }
+    const pid = pidOf(one);
+    const before = pid === undefined ? undefined : await store.getPillar(pid);
+    const pillar = pillarAfter(one, before) ?? before;
+    if (pillar?.isSecret && sourcesIn({ ...before, ...pillar } as PillarRecord).length > 0)
+      notes.add(GENERATED);
+    if (pillar !== undefined && !reachesMinions(pillar))
+      notes.add(pillar.tgtType === 'minion' ? GENERATED : OF_TASKS);
+  }
+  return [...notes];
+}
+
+const GENERATED = 'Minions may get new generated values. The effects do not show all of these.';
+const OF_TASKS = 'The effects do not show the pillars of tasks and templates.';
+
+/** Says which tokens can act under the names of a protection, since an admin may have made them beforehand. */
+export async function notesOnProtection(
+  { estate, signInSettings }: Parts,
+  protection: Omit<ProtectionRecord, 'tick'>,
+): Promise<string[]> {
+  const { approvers, approvals, trusted, onCall } = protection;
+  const hasSignIn = signInSettings?.people !== undefined;
+  const names = new Set([...(hasSignIn ? [] : approvers), ...trusted, ...onCall]);
+  const tokens = (await estate.store.listTokens()).filter((one) => !isSignIn(one) && isLive(one, Date.now()));
+  const named = tokens.filter(({ id, sub }) => names.has(sub) || protection.tokens.includes(id));
+  const notes = named.map((token) => {
+    const holder = holderOf(token);
+    const counted = nameUnder(protection, holder);
+    const made = holder.tokens[1] === undefined ? '' : `, created by ${holder.tokens[1].sub},`;
+    const how = counted === token.sub ? 'is believed' : `counts as ${counted}, until the protection lists it`;
+    return `The token ${token.id} of ${token.sub}${made} ${how}.`;
+  });
+  for (const name of hasSignIn ? [] : names.difference(new Set(tokens.map(({ sub }) => sub))))
+    notes.push(`No token is named ${name}. A later one counts as its maker, until the protection lists it.`);
+  if (approvals === approvers.length)
+    notes.push('It needs every approver, so a proposal of an approver or of CI can never be applied.');
+  return notes;
+}
