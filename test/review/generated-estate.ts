@@ -1,0 +1,157 @@
+import { MERGE_OPTIONS } from '@colonnade/contracts';
+import type { Random } from '../support/random.ts';
+
+// A small estate as files, and random edits of it. Few names and keys, so that layers meet.
+
+/** Every value is YAML in one line. */
+type Scope = { pillars: Record<string, string>; hidden?: Record<string, string> };
+type Collection = Scope & { parent?: string | undefined; rule?: string | undefined };
+
+export type GeneratedEstate = {
+  base: Required<Scope>;
+  dev: Scope;
+  collections: Record<string, Collection>;
+  minions: Record<string, Scope & { collections: string[] }>;
+};
+
+export const MASTER = 'm1';
+export const MINIONS = ['web-1', 'web-2', 'db-1', 'db-2'];
+/** No edit and no rule names it, so it stands for a new minion. */
+export const SPARE = 'spare';
+
+const COLLECTIONS = ['c1', 'c2', 'c3', 'c4', 'c5'];
+/** A value refers only to earlier names, so there is no cycle. `base` has all of them. */
+const NAMES = ['site', 'ntp', 'nginx', 'users'];
+const KEYS = ['a', 'b', 'c'];
+const SCALARS = ['1', '1.0', '2', 'x', 'z', 'true', 'null'];
+const STRATEGIES = ['whole', 'deep', 'deep', 'deep_append', 'deep_unique'];
+const PATTERNS = ['web-*', 'db-*', '*-1', '*-2', '*-?'];
+const TEXT = `!text '\${colonnade:host}.\${site:name}'`;
+
+/** An estate that has every kind of record. */
+export function generateEstate(random: Random): GeneratedEstate {
+  const pillars = Object.fromEntries(NAMES.map((name) => [name, `{a: 1, b: [x], name: ${name}}`]));
+  const some = () => ({ pillars: { nginx: mappingOf(random, [], 2), ntp: mappingOf(random, [], 2) } });
+  return {
+    base: {
+      pillars: { ...pillars, users: `{a: !ref ntp, b: ${TEXT}}`, [MERGE_OPTIONS]: '{nginx: deep}' },
+      hidden: {},
+    },
+    dev: some(),
+    collections: {
+      c1: some(),
+      c2: { ...some(), parent: 'c1' },
+      c3: { ...some(), rule: ruleOf(random) },
+    },
+    minions: Object.fromEntries(
+      MINIONS.map((id, i) => [
+        id,
+        i % 2 ? { ...some(), collections: [] } : { pillars: {}, collections: ['c2'] },
+      ]),
+    ),
+  };
+}
+
+type Edit = (estate: GeneratedEstate, random: Random) => void;
+
+/** An edit may change nothing, or break a reference. */
+export const EDITS: Readonly<Record<string, Edit>> = {
+  'set a pillar'(estate, random) {
+    const name = random.pick([...NAMES, 'extra']);
+    const { pillars, hidden = {} } = pickScope(estate, random);
+    const targets = name === 'extra' ? NAMES : NAMES.slice(0, NAMES.indexOf(name));
+    (name in hidden ? hidden : pillars)[name] =
+      name === 'site'
+        ? `{name: ${random.pick(KEYS)}, a: ${memberOf(random, [], 1)}}`
+        : mappingOf(random, targets, 2);
+  },
+  'set merge options'(estate, random) {
+    const options = random.some(NAMES, 4).map((name) => `${name}: ${random.pick(STRATEGIES)}`);
+    pickScope(estate, random).pillars[MERGE_OPTIONS] = `{${options.join(', ')}}`;
+  },
+  'change a rule'({ collections }, random) {
+    random.pick(Object.values(collections)).rule = random.chance(0.7) ? ruleOf(random) : undefined;
+  },
+  'change memberships'({ collections, minions }, random) {
+    random.pick(Object.values(minions)).collections = random.some(Object.keys(collections), 3);
+  },
+  'move a collection'({ collections }, random) {
+    const [id, moved] = random.pick(Object.entries(collections));
+    const parent = random.pick(Object.keys(collections));
+    // A collection that moves below its own descendant leaves its children where it was.
+    for (let at: string | undefined = parent; at !== undefined; at = collections[at]?.parent) {
+      const above = collections[at];
+      if (above?.parent === id) above.parent = moved.parent;
+    }
+    moved.parent = parent === id ? undefined : parent;
+  },
+  'delete a pillar'(estate, random) {
+    const scope = pickScope(estate, random);
+    const name = random.pick(Object.keys(scope.pillars));
+    if (scope !== estate.base || !NAMES.includes(name)) delete scope.pillars[name];
+  },
+  'create or delete a collection'({ collections, minions }, random) {
+    const id = random.pick(COLLECTIONS.slice(1));
+    const found = collections[id];
+    if (found === undefined) {
+      const pillars = { nginx: mappingOf(random, ['ntp'], 2) };
+      collections[id] = { pillars, parent: random.pick(Object.keys(collections)), rule: ruleOf(random) };
+      return;
+    }
+    delete collections[id];
+    for (const child of Object.values(collections)) if (child.parent === id) child.parent = found.parent;
+    for (const minion of Object.values(minions))
+      minion.collections = minion.collections.filter((one) => one !== id);
+  },
+  'hide or show a pillar'({ base: { pillars, hidden } }) {
+    const [from, to] = 'ntp' in hidden ? [hidden, pillars] : [pillars, hidden];
+    to.ntp = from.ntp as string;
+    delete from.ntp;
+  },
+};
+
+/** The texts by their paths in the folder. */
+export function filesOf({ base, dev, collections, minions }: GeneratedEstate): [string, string][] {
+  const inFolder = (folder: string, scopes: Readonly<Record<string, Scope>>) =>
+    Object.entries(scopes).map(([id, scope]): [string, string] => [`${folder}/${id}.yaml`, textOf(scope)]);
+  return [
+    ...inFolder('.', { base }),
+    ...inFolder('envs', { dev }),
+    ...inFolder('collections', collections),
+    ...inFolder(`minions/${MASTER}`, minions),
+  ];
+}
+
+function textOf(scope: Scope): string {
+  const write = (field: unknown): string => {
+    if (typeof field === 'string') return field;
+    if (Array.isArray(field)) return `[${field.join(', ')}]`;
+    return `{${membersOf(field as object).join(', ')}}`;
+  };
+  const membersOf = (fields: object) =>
+    Object.entries(fields).flatMap(([key, field]) => (field === undefined ? [] : `${key}: ${write(field)}`));
+  return `${membersOf(scope).join('\n')}\n`;
+}
+
+function pickScope({ base, dev, collections, minions }: GeneratedEstate, random: Random): Scope {
+  return random.pick<Scope>([base, base, dev, ...Object.values(collections), ...Object.values(minions)]);
+}
+
+function ruleOf(random: Random): string {
+  const glob = () => `{field: minion_id, op: glob, pattern: "${random.pick(PATTERNS)}"}`;
+  return random.chance(0.5) ? glob() : `{${random.pick(['all', 'any'])}: [${glob()}, ${glob()}]}`;
+}
+
+function mappingOf(random: Random, targets: readonly string[], depth: number): string {
+  const members = random.some(KEYS, 5).map((key) => `${key}: ${memberOf(random, targets, depth - 1)}`);
+  return `{${members.join(', ')}}`;
+}
+
+function memberOf(random: Random, targets: readonly string[], depth: number): string {
+  if (targets.length > 0 && random.chance(0.25)) {
+    const target = random.pick(targets);
+    return random.pick([TEXT, `!ref ${target}`, `!ref ${target}`, `!ref '${target}:a'`]);
+  }
+  if (depth > 0 && random.chance(0.4)) return mappingOf(random, targets, depth);
+  return random.chance(0.4) ? `[${random.some(SCALARS, 3).join(', ')}]` : random.pick(SCALARS);
+}

@@ -1,0 +1,155 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { decodeTree, type Effects, zPlan } from '@colonnade/contracts';
+import { orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { openShell } from '../../packages/cli/test/shell.ts';
+import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/support.ts';
+import { diffValues } from '../../services/pillar-api/src/history/diff.ts';
+import { reasonToSkip } from '../salt/full-stack.ts';
+import { generatedCases } from '../support/generated-cases.ts';
+import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
+import { createRandom } from '../support/random.ts';
+import type { SaltVersion } from '../support/salt.ts';
+import { seed } from '../support/seed.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import {
+  EDITS,
+  filesOf,
+  type GeneratedEstate,
+  generateEstate,
+  MASTER,
+  MINIONS,
+  SPARE,
+} from './generated-estate.ts';
+import { startSaltCompiler } from './salt-compiler.ts';
+
+type Store = 'SQLite' | 'MongoDB';
+/** By minion: what it gets with `auto`, and in the environment `dev`. */
+type Pillars = ReadonlyMap<string, readonly [auto: ValueObject, dev: ValueObject]>;
+type Sides = { path: string; before?: Value | undefined; after?: Value | undefined };
+
+/** Each commit begins with the next kind of edit, so that a sample meets all kinds. */
+const KINDS = Object.entries(EDITS);
+const COMMITS = generatedCases(100, KINDS.length + 1);
+
+/** Adds the test that each plan of generated commits equals the difference of the pillars that Salt compiles. */
+export async function testPlans(version: SaltVersion, store: Store): Promise<void> {
+  const skip = (await reasonToSkip()) || (store === 'MongoDB' && (await skipWithoutMongo()));
+  test(
+    `${COMMITS} plans say what changes in Salt ${version}, on ${store}`,
+    { skip, timeout: 1_200_000 },
+    (t) => comparePlans(t, version, store),
+  );
+}
+
+async function comparePlans(t: TestContext, version: SaltVersion, store: Store): Promise<void> {
+  await using mongo = store === 'MongoDB' ? await mongoForTests() : undefined;
+  await using world = await stackForTests({ env: mongo ? storeEnv(mongo, mongo.freshDatabase()) : {} });
+  await using cli = await bundledCli(environmentOf(world));
+  const { redisUser: username, redisPassword: password, token } = await world.addMaster(MASTER, ['dev']);
+  const bridge = { master: MASTER, port: world.stack.redis.port, username, password, token };
+  await using salt = await startSaltCompiler(cli.dir, version, bridge);
+  for (const id of [...MINIONS, SPARE]) await writeEstate(world.api).minion(MASTER, id, []);
+  const sh = await openShell(cli);
+  await sh('git init --quiet --initial-branch=main');
+  for (const line of ['review enable', 'repository create main --all', 'pull estate --repository main'])
+    await succeed(cli, line);
+  const compileAll = async (): Promise<Pillars> => {
+    const pillars = new Map();
+    for (const id of [...MINIONS, SPARE])
+      pillars.set(id, [await salt.compile(id, undefined), await salt.compile(id, 'dev')]);
+    return pillars;
+  };
+
+  const random = createRandom(seed);
+  let [applied, before] = [undefined as GeneratedEstate | undefined, await compileAll()];
+  const seen = { commits: 0, withEffects: 0, rows: 0, refused: 0 };
+  while (seen.commits < COMMITS) {
+    const estate = structuredClone(applied) ?? generateEstate(random);
+    const next = KINDS[seen.commits % KINDS.length] as (typeof KINDS)[number];
+    const edits = applied ? [next, ...random.some([...KINDS, ...KINDS.slice(0, 1), next], 4)] : [];
+    for (const [, edit] of edits) edit(estate, random);
+    writeFolder(path.join(cli.dir, 'estate'), estate);
+    const subject = `Commit ${seen.commits} of seed ${seed}: ${edits.map(([kind]) => kind).join(', ')}`;
+    const { code, stdout, stderr } = await cli.pipe(['plan', 'estate', '--json']);
+    assert.ok(code === 0 || code === 7, `${subject}\n${stdout}${stderr}`);
+    const { effects, problems, digest } = decodeTree(zPlan.loose(), parseValue(stdout));
+    if (problems.length > 0) {
+      assert.deepEqual([...new Set(problems.map(({ code }) => code))], ['broken'], `${subject}\n${stdout}`);
+      assert.ok(++seen.refused <= 3 * COMMITS, `every plan is refused: ${stdout}`);
+      continue;
+    }
+    const git = (...args: string[]) => execFileSync('git', args, { cwd: cli.dir, env: cli.env });
+    git('add', '--all', 'estate');
+    git('commit', '--quiet', '--allow-empty', '--message', subject);
+    await succeed(cli, `apply estate --confirm ${digest}`);
+    const after = await compileAll();
+    assert.ok(effects, subject);
+    try {
+      checkEffects(effects, before, after);
+    } catch (cause) {
+      throw new Error(`${git('show', '--unified=9')}`, { cause });
+    }
+    [applied, before] = [estate, after];
+    seen.commits += 1;
+    seen.withEffects += Number(effects.affected > 0);
+    seen.rows += effects.changes.length;
+  }
+  await succeed(cli, 'plan estate --check');
+  t.diagnostic(JSON.stringify(seen));
+  assert.ok(seen.withEffects > COMMITS / 2, 'most commits reach a minion');
+}
+
+async function succeed(cli: Cli, line: string): Promise<void> {
+  const { code, stdout, stderr } = await cli.pipe(line.split(' '));
+  assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
+}
+
+function writeFolder(folder: string, estate: GeneratedEstate): void {
+  rmSync(path.join(folder, 'collections'), { recursive: true, force: true });
+  for (const [file, text] of filesOf(estate)) {
+    mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
+    writeFileSync(path.join(folder, file), text);
+  }
+}
+
+/** A row names ten minions, so here it names all of them. */
+function checkEffects({ changes, affected, more }: Effects, before: Pillars, after: Pillars): void {
+  const planned = changes.flatMap((row) =>
+    row.minions.map((minion) => {
+      const id = minion.slice(`${MASTER}/`.length);
+      return `${id} ${row.env ?? 'auto'} ${lineOf(row).replaceAll(`\${colonnade:host}`, id)}`;
+    }),
+  );
+  const found = [...before].map(([id, was]) => {
+    const [auto = [], dev = []] = after.get(id)?.map((now, i) => differences(was[i] ?? {}, now)) ?? [];
+    // An environment adds only what `auto` does not show.
+    const added = dev.filter((line) => !auto.includes(line));
+    return [...auto.map((line) => `${id} auto ${line}`), ...added.map((line) => `${id} dev ${line}`)];
+  });
+  assert.deepEqual(planned.sort(), found.flat().sort());
+  assert.deepEqual([affected, more], [found.filter((lines) => lines.length > 0).length, false]);
+  for (const { count, minions, env, new_minion } of changes) {
+    assert.equal(count, minions.length);
+    assert.equal(new_minion, env === undefined && minions.includes(`${MASTER}/${SPARE}`));
+  }
+}
+
+function differences(was: ValueObject, now: ValueObject): string[] {
+  // That key describes the answer, and is no pillar.
+  const names = new Set([was, now].flatMap(Object.keys)).difference(new Set(['colonnade']));
+  return [...names].flatMap((name) => {
+    const [before, after] = [was[name], now[name]];
+    if (before === undefined || after === undefined) return lineOf({ path: name, before, after });
+    return diffValues(before, after).changes.map((change) =>
+      lineOf({ ...change, path: name + change.path.replaceAll('/', ':') }),
+    );
+  });
+}
+
+function lineOf({ path, before, after }: Sides): string {
+  return `${path} ${[before, after].map((side) => (side === undefined ? 'none' : orderedText(side))).join(' -> ')}`;
+}

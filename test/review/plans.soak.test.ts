@@ -1,0 +1,2 @@
+// All generated commits.
+import './plans.long.test.ts';
