@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { copyStore, openSqliteStore } from '@colonnade/estate-store';
+import { createApiClient } from '@colonnade/embedded';
+import { copyStore, openMongoStore, openSqliteStore } from '@colonnade/estate-store';
+import { assertProblem, plain, sendPlain, startWorld } from '../../services/pillar-api/test/support.ts';
+import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
 import { tempDir } from '../support/temp.ts';
 import { installRelease, LAST_RELEASE } from './release.ts';
 
@@ -25,3 +28,52 @@ test('the last release refuses an estate with reviews, and its copy, until they 
   await switchReviews(false);
   await running.ping();
 });
+
+for (const kind of ['SQLite', 'MongoDB'] as const) {
+  test(`the last release's pillar-api blocks reviews, and writes nothing once they are enabled, on ${kind}`, {
+    skip: kind === 'MongoDB' && (await skipWithoutMongo()),
+    timeout: 300_000,
+  }, async () => {
+    await using mongo = kind === 'MongoDB' ? await mongoForTests() : undefined;
+    const database = mongo?.freshDatabase() ?? '';
+    await using world = await startWorld({ env: mongo ? storeEnv(mongo, database) : {} });
+    await using store = await (mongo
+      ? openMongoStore({ ...mongo, database })
+      : openSqliteStore({ path: world.storePath }));
+    const old = await world.startApi({}, path.join(release, 'services/pillar-api/src/main.ts'));
+    const create = (name: string) =>
+      sendPlain(createApiClient(old.url, world.adminToken), 'POST', '/pillars', {
+        tgt_type: 'root',
+        name,
+        value: 1,
+      });
+    const readBase = () =>
+      store.snapshot({ since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] });
+    assert.equal((await create('before')).status, 201);
+
+    const refused = await world.admin.send('PUT', '/review', { enabled: true });
+    assertProblem(refused, 409, 'conflict');
+    assert.match(String(plain(refused).detail), /1 process of an earlier release .*: pillar-api/u);
+    assert.equal(await store.hasReviews(), false);
+
+    // As for a process that was cut off from NATS, and so was not counted.
+    const switchReviews = (isOn: boolean) =>
+      store.write({
+        mutations: [{ kind: 'reviews.switch', isOn }],
+        events: [],
+        by: 'test',
+        atMs: Date.now(),
+      });
+    await switchReviews(true);
+    const enabled = await readBase();
+    assert.ok((await create('forgotten')).status >= 500);
+    assert.deepEqual(await readBase(), enabled);
+    await old.kill('SIGKILL');
+    await switchReviews(false);
+
+    await world.admin.call('PUT', '/review', { enabled: true });
+    const before = await readBase();
+    await assert.rejects(old.restart(), /run the newer program/u);
+    assert.deepEqual(await readBase(), before);
+  });
+}

@@ -11,6 +11,7 @@ import {
   startService,
 } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
+import { programOf } from '../../../test/support/bundles.ts';
 import {
   type NatsConnection,
   type RealBus,
@@ -28,8 +29,8 @@ export type ApiWorld = AsyncDisposable & {
   api: ServiceProcess;
   adminToken: string;
   admin: ApiClient;
-  /** One more pillar-api on the same store. */
-  startApi(env?: Readonly<Record<string, string>>): Promise<ServiceProcess>;
+  /** One more pillar-api on the same store. @param main its program, if it is of another release */
+  startApi(env?: Readonly<Record<string, string>>, main?: string): Promise<ServiceProcess>;
   /** A token with these roles, made by the admin; `sub` is "<roles>" unless given. */
   tokenOf(roles: readonly string[], sub?: string): Promise<{ id: string; token: string }>;
   as(roles: readonly string[], sub?: string): Promise<ApiClient>;
@@ -69,10 +70,11 @@ export async function startWorld(
   );
   let started = 0;
   const later = stack.use(new AsyncDisposableStack());
-  const startApi = async (env: Readonly<Record<string, string>> = {}) => {
+  const startApi = async (env: Readonly<Record<string, string>> = {}, main = programOf('pillar-api')) => {
     started += 1;
     const process = await startService({
       name: 'pillar-api',
+      main,
       portVariable: 'HTTP_PORT',
       logFile: path.join(dir, `pillar-api-${started}.log`),
       env: {
