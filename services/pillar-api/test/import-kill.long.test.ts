@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
-import { describe, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -62,15 +62,17 @@ async function killed(world: ApiWorld, request: Promise<Response>): Promise<numb
   return answer?.status;
 }
 
+let world: ApiWorld;
+before(async () => {
+  // Room for an audit record of each pillar: nobody reads the stream.
+  world = await startWorld({ bus: { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 }, env: HEAP_CAP });
+});
+after(() => world?.[Symbol.asyncDispose]());
+
 describe(`an import of ${PILLARS} pillars`, () => {
   test('killed in the middle it leaves nothing, else all of it is there; its memory is bounded', {
     timeout: 600_000,
   }, async (t) => {
-    // Room for an audit record of each pillar: nobody reads the stream.
-    await using world = await startWorld({
-      bus: { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 },
-      env: HEAP_CAP,
-    });
     const { tick } = counted(world);
 
     // While it is staged.
@@ -100,14 +102,17 @@ describe(`an import of ${PILLARS} pillars`, () => {
     };
     await waitFor('all of it to be staged', isStaged, { limitMs: 200_000 });
     const status = await killed(world, second);
-    const after = counted(world);
-    if (status !== undefined) assert.deepEqual([status, after.pillars], [200, PILLARS]);
-    assert.ok(after.pillars === 0 || after.pillars === PILLARS, `${after.pillars} pillars`);
-    assert.deepEqual([after.versions, after.tick], [after.pillars, after.pillars === 0 ? tick : tick + 1]);
-    t.diagnostic(`killed at the switch: ${after.pillars} pillars`);
+    const switched = counted(world);
+    if (status !== undefined) assert.deepEqual([status, switched.pillars], [200, PILLARS]);
+    assert.ok(switched.pillars === 0 || switched.pillars === PILLARS, `${switched.pillars} pillars`);
+    assert.deepEqual(
+      [switched.versions, switched.tick],
+      [switched.pillars, switched.pillars === 0 ? tick : tick + 1],
+    );
+    t.diagnostic(`killed at the switch: ${switched.pillars} pillars`);
 
     // In peace. What the kill let through is changed by nothing but the secrets.
-    if (after.pillars > 0) return;
+    if (switched.pillars > 0) return;
     const answer = await post(world, lines());
     assert.equal(answer.status, 200, await answer.text());
     const done = counted(world);
@@ -118,4 +123,72 @@ describe(`an import of ${PILLARS} pillars`, () => {
     const raw = await readFile(world.storePath);
     assert.ok(!raw.includes(`"100 ${TEXT.slice(0, 100)}`), 'no plaintext of a secret is in the file');
   });
+});
+
+const FILED = generatedCases(20_000);
+const commitOf = (round: number) => String(round).repeat(40);
+/** Each round deletes one half of the last round's pillars, changes the other half, and creates as many. */
+const firstOf = (round: number) => (round * FILED) / 2;
+
+/** Applies the commit of a round to the environment `dev`. */
+function apply(round: number, seen: number): Promise<Response> {
+  const commits = { commit: commitOf(round), after: round === 0 ? undefined : commitOf(round - 1) };
+  const head = { kind: 'head', records: FILED, repository: 'main', seen, max_deletions: FILED, ...commits };
+  const scope = { kind: 'env', id: 'dev' };
+  const pillars = Array.from({ length: FILED }, (_, i) => {
+    return { kind: 'pillar', scope, name: `f${firstOf(round) + i}`, form: round, hidden: false };
+  });
+  return fetch(new URL('/estate-files/apply', world.api.url), {
+    method: 'POST',
+    headers: { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/x-ndjson' },
+    body: [head, ...pillars].map((record) => `${JSON.stringify(record)}\n`).join(''),
+  });
+}
+
+/** The applied commit and its pillars at one moment, looked at from outside. */
+function applied() {
+  using db = new DatabaseSync(world.storePath, { readOnly: true, timeout: 5000 });
+  const sql = `SELECT (SELECT applied_commit FROM repositories) AS "commit", count(*) AS pillars,
+    min(substr(name, 2) + 0) AS first, group_concat(DISTINCT value) AS "values" FROM pillars WHERE pillarenv = 'dev'`;
+  return { ...db.prepare(sql).get() };
+}
+
+test(`a killed apply of ${FILED} pillars leaves all or nothing, with its commit`, {
+  timeout: 600_000,
+}, async (t) => {
+  const stateOf = (round: number) => ({
+    commit: commitOf(round),
+    pillars: FILED,
+    first: firstOf(round),
+    values: String(round),
+  });
+  await world.admin.call('PUT', '/review', { enabled: true });
+  const made = { id: 'main', owns: [{ kind: 'env', id: 'dev' }] };
+  const seen = Number(plain(await sendPlain(world.admin, 'POST', '/repositories', made)).clock);
+  const finish = async (round: number) => {
+    const answer = await apply(round, seen);
+    assert.equal(answer.status, 200, await answer.text());
+    assert.deepEqual(applied(), stateOf(round));
+  };
+  await finish(0);
+
+  // When its first changes are staged, and when all of them are: before the switch, in it, or after it.
+  for (const [round, staged] of [
+    [1, 2],
+    [2, 1.5 * FILED],
+  ] as const) {
+    {
+      await using store = await openSqliteStore({ path: world.storePath });
+      await store.sweepImports(-60_000);
+    }
+    const request = apply(round, seen);
+    request.catch(() => undefined);
+    const isDue = () => counted(world).staged >= staged || applied().commit === commitOf(round);
+    await waitFor(`${staged} staged changes`, isDue, { limitMs: 200_000, everyMs: 5 });
+    const status = await killed(world, request);
+    const isApplied = status !== undefined || applied().commit === commitOf(round);
+    assert.deepEqual(applied(), stateOf(isApplied ? round : round - 1));
+    t.diagnostic(`killed with ${staged} staged changes: ${isApplied ? 'all' : 'nothing'}`);
+    if (!isApplied) await finish(round);
+  }
 });
