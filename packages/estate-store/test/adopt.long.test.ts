@@ -189,6 +189,23 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.equal((await planAdoption(options)).fits, 0);
   });
 
+  test('an estate with reviews is refused, because no guard would see the writes', async () => {
+    await insert(FITTING);
+    await adopt({ ...options, ...(await planAdoption(options)) });
+    await using store = await openMongoStore(options);
+    await store.write({
+      mutations: [{ kind: 'reviews.switch', isOn: true }],
+      events: [],
+      by: 'ada',
+      atMs: 1,
+    });
+    await insert([root('later', 'y')]);
+    const { confirm } = await planAdoption(options);
+    const before = await dump();
+    await refuses(adopt({ ...options, confirm }), 'conflict', /has reviews.*adopt with --from/u);
+    assert.deepEqual(await dump(), before);
+  });
+
   test('only what was confirmed is done', async () => {
     await insert(FITTING);
     const { confirm } = await planAdoption(options);
