@@ -33,6 +33,8 @@ const WRONG: readonly (readonly [file: string, text: string, line: number | unde
   ['collections/web.yml', WEB, undefined, /must end in \.yaml/u],
   ['collections/web.yaml.txt', WEB, undefined, /must end in \.yaml/u],
   ['collections/Web.yaml', WEB, undefined, /rename it to collections\/web\.yaml/u],
+  ['collections/web.YAML', WEB, undefined, /must end in \.yaml/u],
+  ['Base.yaml', 'pillars: {}', undefined, /no scope has such a file/u],
   ['Collections/web.yaml', WEB, undefined, /no scope has such a file/u],
   ['minions/web-1.yaml', 'pillars: {}', undefined, /no scope has such a file/u],
   ['collections/db/more.yaml', 'pillars: {}', undefined, /needs the file collections\/db\.yaml/u],
@@ -65,7 +67,16 @@ test('a pull changes only what differs, and keeps a byte order mark and CRLF', (
       'collections/web.yaml': saved(changed),
     },
   );
-  assert.deepEqual(pull(CLEAN, {}), { 'collections/web.yaml': undefined });
+  assert.deepEqual(pull({ ...CLEAN, 'collections/db.yaml': 'name: DB' }, CLEAN), {
+    'collections/db.yaml': undefined,
+  });
+});
+
+test('the pull of an empty estate leaves a file that a plan accepts', () => {
+  const empty = { 'base.yaml': 'pillars: {}\n' };
+  assert.deepEqual(pull(CLEAN, {}), { 'collections/web.yaml': undefined, ...empty });
+  assert.equal((pull({}, {}) as Files)['base.yaml'], empty['base.yaml']);
+  assert.deepEqual(pull({ 'estate.yaml': 'version: 1\nseen: 3\n', ...empty }, {}), {});
 });
 
 test('a pull keeps the order, the defaults and the comments of schemas', () => {

@@ -62,6 +62,10 @@ export function pullInto(
       else if (!valuesIdentical(before, after)) rewrite(pulled, file, texts.get(file) ?? '', after);
     }
   }
+  // A plan refuses a folder that has only its settings, because a failed checkout looks like that.
+  const isLeft = (file: string) => !pulled.texts.has(file) || pulled.texts.get(file) !== undefined;
+  const present = [...folder.scopes.values()].flatMap(({ files }) => files.map(({ file }) => file));
+  if (![...present, ...pulled.texts.keys()].some(isLeft)) pulled.texts.set('base.yaml', 'pillars: {}\n');
   const isBehind = pulled.texts.size > 0 || drifted || folder.settings?.repository !== repository;
   const settings = texts.get(SETTINGS_FILE) ?? FIRST_SETTINGS;
   if (isBehind) rewrite(pulled, SETTINGS_FILE, settings, settingsWith(settings, repository, seen));
