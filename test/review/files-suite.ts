@@ -193,6 +193,30 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     }
   });
 
+  test('committed files as people save them change nothing, or are refused with their place', async () => {
+    const text = textOf(WEB);
+    const was = await received('web-1');
+    for (const [file, saved, said] of [
+      [WEB.replace('.yaml', '.yml'), text, /web\.yml: its name must end in \.yaml/u],
+      [WEB.replace('web', 'WEB'), text, /WEB\.yaml: names of files are lower case/u],
+      [WEB, text.replace('  nginx', '\tnginx'), /web\.yaml:2: .*tab/u],
+      [WEB, text.replace('  nginx', '<<<<<<< HEAD\n  nginx'), /web\.yaml:2: a conflict marker/u],
+    ] as const) {
+      rmSync(path.join(cli.dir, WEB));
+      save(file, saved);
+      commit('Save it wrongly');
+      assert.match(await run('apply estate', 2), said);
+      git('reset', '--quiet', '--hard', 'HEAD~');
+    }
+    for (const file of [WEB, 'estate/estate.yaml'])
+      save(file, `\ufeff${textOf(file).replaceAll('\n', '\r\n')}`);
+    commit('Save it on Windows');
+    assert.match(await run('apply estate'), /No changes/u);
+    assert.deepEqual(await received('web-1'), was);
+    git('revert', '--no-edit', 'HEAD');
+    await run('apply estate');
+  });
+
   test('an emptied folder and an older commit delete nothing, and a meant deletion is whole', async () => {
     for (const folder of ['collections', 'minions', 'base.yaml'])
       rmSync(path.join(cli.dir, 'estate', folder), { recursive: true });

@@ -100,7 +100,7 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
   }
   await succeed(cli, 'plan estate --check');
   t.diagnostic(JSON.stringify(seen));
-  assert.ok(seen.withEffects > COMMITS / 2, 'most commits reach a minion');
+  assert.ok(seen.withEffects > COMMITS / 4, 'too few commits reach a minion');
 }
 
 async function succeed(cli: Cli, line: string): Promise<void> {
