@@ -2,71 +2,112 @@ import { randomUUID } from 'node:crypto';
 import { BULK_MEDIA_TYPES, LIMITS, MERGE_OPTIONS, minionTarget, type Plan } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import type { Figure, Row } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
-import { type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
+import { against, type Figure, type Row } from '../figure.ts';
+import { interleave, type Spread, spreadOf } from '../measure.ts';
+import { askForPillar, type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
 import { filledMinion, openFilled } from '../parts/fill.ts';
+import { processorUs } from '../parts/processor.ts';
 
 const [SMALL, LARGE] = [10_000, 100_000];
 const DEEP = { [MERGE_OPTIONS]: { ntp: 'deep' } };
 const GOAL_MS = 2000;
 const GOAL_GROWTH = 12;
+const LONGEST_MS = 60_000;
 
 /** The plan of a repository that owns `base`. Each minion has its own layer of the pillar, so none shares a merge. */
 export const plan: Figure = {
   name: 'plan',
   about: 'the plan of one changed value in base',
   async measure({ repeats }) {
-    await using bench = await startBenchStack('sqlite');
-    await bench.addMaster('m');
-    for (const [name, value] of Object.entries({ ...DEEP, ntp: { pool: 'a' } }))
-      await bench.api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', name, value }));
-    await bench.api.call('PUT', '/review', { enabled: true });
-    const made = await bench.api.call(
-      'POST',
-      '/repositories',
-      fromPlain({ id: 'main', owns: [{ kind: 'root' }] }),
-    );
-    const { clock } = made.value as { clock: bigint };
-    const headers = { 'content-type': BULK_MEDIA_TYPES.json };
-    const scope = { kind: 'env', id: 'base' };
-    const pillars = Object.entries({ ...DEEP, ntp: { pool: 'b' } });
-    const records = [
-      { kind: 'head', records: pillars.length, repository: 'main', seen: Number(clock) },
-      ...pillars.map(([name, form]) => ({ kind: 'pillar', scope, name, form, hidden: false })),
-    ];
-    const time = async (minions: number) => {
-      const times: number[] = [];
-      for (let round = 0; round <= repeats; round++) {
-        const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
-        const startMs = performance.now();
-        const answer = await bench.api.stream('POST', '/estate-files/plan', { body, headers });
-        const { effects } = (await answer.json()) as Plan;
-        if (effects?.affected !== minions) throw new Error(`the plan reaches ${effects?.affected} minions`);
-        if (round > 0) times.push(performance.now() - startMs);
-      }
-      return spreadOf(times);
-    };
-    await addMinions(bench, 0, SMALL);
-    const small = await time(SMALL);
-    await addMinions(bench, SMALL, LARGE);
-    const large = await time(LARGE);
+    await using few = await startBenchStack('sqlite');
+    await using many = await startBenchStack('sqlite');
+    const [ofFew, ofMany] = [await prepare(few, SMALL), await prepare(many, LARGE)];
+    const { small, large } = await interleave(repeats, { small: ofFew.plan, large: ofMany.plan });
+    const { planMs, mergesMs } = await planWhileMerging(ofMany);
     const row = { unit: 'ms', better: 'lower' } satisfies Partial<Row>;
-    const quick = { text: `≤ ${GOAL_MS} ms`, met: small.median <= GOAL_MS };
-    const linear = {
-      text: `≤ ${GOAL_GROWTH} × the row above`,
-      met: large.median <= GOAL_GROWTH * small.median,
-    };
+    const within = (ms: number, { median }: Spread) => ({ text: `≤ ${ms} ms`, met: median <= ms });
+    const grown = (what: string, of: keyof typeof small) =>
+      against(
+        { ...row, what, ours: large[of], floor: small[of], floorIs: 'for 10,000' },
+        { atMost: GOAL_GROWTH },
+      );
+    const merges = spreadOf(mergesMs);
     return [
-      { ...row, what: 'planning a value of base for 10,000 minions', ours: small, goal: quick },
-      { ...row, what: 'the same for 100,000 minions', ours: large, goal: linear },
+      {
+        ...row,
+        what: 'planning a value of base for 10,000 minions',
+        ours: small.ms,
+        goal: within(GOAL_MS, small.ms),
+      },
+      grown('the same for 100,000 minions', 'ms'),
+      grown("the same, pillar-api's processor time", 'processorMs'),
+      { ...row, what: 'the same, while one master merges', ours: planMs, goal: within(LONGEST_MS, planMs) },
+      {
+        ...row,
+        what: 'a merge during that plan',
+        ours: merges,
+        note: `${merges.runs} merges, and none failed`,
+      },
     ];
   },
 };
 
-async function addMinions({ place }: BenchStack, from: number, to: number): Promise<void> {
+/** Fills an estate. @returns how to time a plan in it, and how to merge a pillar */
+async function prepare(bench: BenchStack, minions: number) {
+  const bridge = bench.connect(await bench.addMaster('m'));
+  for (const [name, value] of Object.entries({ ...DEEP, ntp: { pool: 'a' } }))
+    await bench.api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', name, value }));
+  await bench.api.call('PUT', '/review', { enabled: true });
+  const made = await bench.api.call(
+    'POST',
+    '/repositories',
+    fromPlain({ id: 'main', owns: [{ kind: 'root' }] }),
+  );
+  const { clock } = made.value as { clock: bigint };
+  await addMinions(bench, minions);
+  const headers = { 'content-type': BULK_MEDIA_TYPES.json };
+  const scope = { kind: 'env', id: 'base' };
+  const pillars = Object.entries({ ...DEEP, ntp: { pool: 'b' } });
+  const records = [
+    { kind: 'head', records: pillars.length, repository: 'main', seen: Number(clock) },
+    ...pillars.map(([name, form]) => ({ kind: 'pillar', scope, name, form, hidden: false })),
+  ];
+  const { pid } = bench.stack.api;
+  return {
+    merge: (index: number) => askForPillar(bridge, filledMinion(index % minions)),
+    async plan() {
+      const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
+      const [startMs, startUs] = [performance.now(), processorUs(pid)];
+      const answer = await bench.api.stream('POST', '/estate-files/plan', { body, headers });
+      const { effects } = (await answer.json()) as Plan;
+      if (effects?.affected !== minions) throw new Error(`the plan reaches ${effects?.affected} minions`);
+      return { ms: performance.now() - startMs, processorMs: (processorUs(pid) - startUs) / 1000 };
+    },
+  };
+}
+
+/** One merge follows the other for as long as the plan takes. @throws if a merge fails */
+async function planWhileMerging({ plan, merge }: Awaited<ReturnType<typeof prepare>>) {
+  await merge(0);
+  const mergesMs: number[] = [];
+  let isPlanning = true;
+  const planning = plan().finally(() => {
+    isPlanning = false;
+  });
+  const mergeAll = async () => {
+    while (isPlanning) {
+      const startMs = performance.now();
+      await merge(mergesMs.length + 1);
+      mergesMs.push(performance.now() - startMs);
+    }
+  };
+  const [{ ms }] = await Promise.all([planning, mergeAll()]);
+  return { planMs: spreadOf([ms]), mergesMs };
+}
+
+async function addMinions({ place }: BenchStack, count: number): Promise<void> {
   await using store = await openFilled(place);
-  for (let at = from; at < to; at += LIMITS.pageRows) {
+  for (let at = 0; at < count; at += LIMITS.pageRows) {
     const ids = Array.from({ length: LIMITS.pageRows }, (_, i) => filledMinion(at + i));
     const mutations = ids.flatMap((id): Mutation[] => {
       const own = { name: 'ntp', value: fromPlain({ source: id }), isSecret: false };
