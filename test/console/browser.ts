@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 
@@ -68,6 +69,34 @@ export async function openTab(browser: Browser, url: string) {
       await button('Sign in').click();
     },
   };
+}
+
+const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
+  .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+  .map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
+const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
+  .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
+
+/** What axe finds serious and what scrolls sideways: in light, in dark, and on a phone. */
+export async function findFlaws(page: Page): Promise<string[]> {
+  if (!(await page.evaluate("'axe' in window")))
+    await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
+  const found: string[] = [];
+  for (const [colorScheme, size] of [
+    ['light', DESKTOP],
+    ['dark', DESKTOP],
+    ['dark', PHONE],
+  ] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize(size);
+    const faults = [
+      ...(await page.evaluate<string[]>(SERIOUS)),
+      ...(await page.evaluate<string[]>(TOO_WIDE)),
+    ];
+    found.push(...faults.map((fault) => `${colorScheme}, ${size.width}: ${fault}`));
+  }
+  await page.setViewportSize(DESKTOP);
+  return found;
 }
 
 /** Waits until nothing on the page is loading. */

@@ -11,7 +11,7 @@ import { makeExactTexts } from '../support/exact-texts.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { DESKTOP, launchBrowser, openTab, PHONE, settle, type Tab, withoutBrowser } from './browser.ts';
+import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
 import {
   addUser,
   BIG,
@@ -31,11 +31,6 @@ import { scenesOf } from './scenes.ts';
 const CLI = cliProgram();
 const ROOT = { tgt_type: 'root' };
 const PATIENT = { limitMs: 45_000, everyMs: 100 };
-const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
-  .filter(({ impact }) => impact === 'serious' || impact === 'critical')
-  .map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
-const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
-  .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
 const NUMBERS_FROM_TOP = `[...document.querySelectorAll('.pad > *')]
   .sort((a, b) => a.offsetTop - b.offsetTop).map((row) => Number(/value_(\\d+)/.exec(row.textContent)[1]))`;
 
@@ -435,25 +430,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   });
 
   test('axe finds nothing serious in dark and light, and nothing scrolls sideways at 390 px', async () => {
-    const { page } = tab;
-    await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
     const found: string[] = [];
     for (const [name, show] of Object.entries(scenesOf(tab, pids))) {
       await show();
-      for (const [colorScheme, size] of [
-        ['light', DESKTOP],
-        ['dark', DESKTOP],
-        ['dark', PHONE],
-      ] as const) {
-        await page.emulateMedia({ colorScheme });
-        await page.setViewportSize(size);
-        const faults = [
-          ...(await page.evaluate<string[]>(SERIOUS)),
-          ...(await page.evaluate<string[]>(TOO_WIDE)),
-        ];
-        found.push(...faults.map((fault) => `${name}, ${colorScheme}, ${size.width}: ${fault}`));
-      }
-      await page.setViewportSize(DESKTOP);
+      found.push(...(await findFlaws(tab.page)).map((flaw) => `${name}, ${flaw}`));
       await press('Escape');
     }
     assert.deepEqual(found, []);

@@ -3,8 +3,9 @@ import { after, afterEach, before, describe, test } from 'node:test';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { launchBrowser, openTab, type Tab, withoutBrowser } from './browser.ts';
 import { MASTER, SHOP } from './estate.ts';
+import { testProposals } from './proposals-suite.ts';
 
-describe('the console with nothing to show', { skip: withoutBrowser }, () => {
+describe('the console on an estate that begins empty', { skip: withoutBrowser }, () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let tab: Tab;
@@ -22,6 +23,7 @@ describe('the console with nothing to show', { skip: withoutBrowser }, () => {
       minions: 'Register a Salt master',
       'minions?q=web': 'No minion fits this filter',
       collections: 'No keys here. Add one with',
+      proposals: 'No proposals yet',
       'activity?user=nobody': 'Try fewer filters',
       health: 'Nothing needs you',
     })) {
@@ -41,6 +43,7 @@ describe('the console with nothing to show', { skip: withoutBrowser }, () => {
       ['minions', '/minions', 'the minions', /^Minions.*Collections/su],
       ['collections', '/collections', 'the collections', /^Collections/u],
       [`pillars/${crypto.randomUUID()}`, '/versions', 'this pillar', /^Pillar/u],
+      ['proposals', '/proposals', 'the proposals', /^Proposals/u],
       ['activity', '/audit', 'the activity', /^Activity/u],
     ] as const) {
       const cut = Promise.withResolvers<void>();
@@ -57,4 +60,6 @@ describe('the console with nothing to show', { skip: withoutBrowser }, () => {
       await page.unrouteAll({ behavior: 'wait' });
     }
   });
+
+  testProposals(() => ({ world, tab }));
 });

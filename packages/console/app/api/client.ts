@@ -12,11 +12,13 @@ export type Item<N extends OperationName> = Answer<N> extends { items: (infer T)
 export class ApiError extends Error {
   readonly status: number;
   readonly requestId: string | undefined;
+  readonly field: string | undefined;
 
-  constructor(status: number, message: string, requestId?: string) {
+  constructor(status: number, message: string, requestId?: string, field?: string) {
     super(message);
     this.status = status;
     this.requestId = requestId;
+    this.field = field;
   }
 }
 
@@ -52,6 +54,15 @@ export function seesEstate(): boolean {
   return (user.value?.roles.length ?? 0) > 0;
 }
 
+export function isAdmin(): boolean {
+  return user.value?.roles.includes('admin') ?? false;
+}
+
+/** Adds the reason of a write to its headers, unless it is empty. */
+export function withReason(reason: string, headers: Record<string, string> = {}): Record<string, string> {
+  return reason ? { ...headers, 'colonnade-reason': encodeURIComponent(reason.toWellFormed()) } : headers;
+}
+
 /** Calls an operation of pillar-api. @throws ApiError */
 export async function call<N extends OperationName>(
   name: N,
@@ -78,11 +89,12 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
   );
   if (response.ok) return response;
   if (response.status === 401 && user.peek()) forgetUser('Your token has ended or was revoked.');
-  const { detail, instance }: Partial<Problem> = await response.json().catch(() => ({}));
+  const { detail, instance, field }: Partial<Problem> = await response.json().catch(() => ({}));
   throw new ApiError(
     response.status,
     detail ?? `HTTP status ${response.status}`,
     instance?.replace('urn:uuid:', ''),
+    field,
   );
 }
 

@@ -2,6 +2,7 @@ import type { PillarView } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
 import { ApiError, call, type Item, seesEstate } from './client.ts';
 import { useLoad } from './load.ts';
+import { type Subject, write } from './write.ts';
 
 export type Version = Item<'GET /pillars/:pid/versions'>;
 /** The state of a pillar: the clock of its version, or deleted. */
@@ -29,37 +30,42 @@ export function useImpact(pid: string | undefined) {
   );
 }
 
-/** Saves a value over exactly this version. @throws ApiError, 412 if there is a newer version */
-export function saveValue({ pid, etag, is_secret }: PillarView, value: Value): Promise<PillarView> {
+/** Saves a value over exactly this version. @throws as `write`, 412 if there is a newer version */
+export function saveValue(pillar: PillarView, value: Value): Promise<PillarView> {
+  const { pid, etag, is_secret } = pillar;
   const request = { params: { pid }, body: { value }, headers: { 'if-match': etag } };
-  return is_secret ? call('POST /pillars/:pid/replace', request) : call('PUT /pillars/:pid', request);
+  return is_secret
+    ? write('POST /pillars/:pid/replace', request, pillar)
+    : write('PUT /pillars/:pid', request, pillar);
 }
 
-/** Saves an outline over exactly this version. @throws ApiError, 412 if there is a newer version */
-export function saveOutline(
-  { pid, etag }: PillarView,
-  outline: Value,
-  hidden?: boolean,
-): Promise<PillarView> {
+/** Saves an outline over exactly this version. @throws as `write`, 412 if there is a newer version */
+export function saveOutline(pillar: PillarView, outline: Value, hidden?: boolean): Promise<PillarView> {
+  const { pid, etag } = pillar;
   const body = { outline, ...(hidden !== undefined && { hidden }) };
-  return call('PUT /pillars/:pid/outline', { params: { pid }, body, headers: { 'if-match': etag } });
+  return write('PUT /pillars/:pid/outline', { params: { pid }, body, headers: { 'if-match': etag } }, pillar);
 }
 
 /**
  * Makes a pillar what it was, if it still is what the user saw.
  * @returns what it is afterwards
- * @throws ApiError, 412 if there is a newer version
+ * @throws as `write`, 412 if there is a newer version
  */
-export async function restore(pid: string, seen: Standing, wanted: Standing): Promise<Standing> {
-  const params = { pid };
+export async function restore(
+  pillar: Subject & { pid: string },
+  seen: Standing,
+  wanted: Standing,
+): Promise<Standing> {
+  const params = { pid: pillar.pid };
   const now = seen === 'deleted' ? undefined : await call('GET /pillars/:pid', { params });
   if (now !== undefined && now.clock !== seen)
     throw new ApiError(412, `${now.updated_by} changed ${now.name} meanwhile`);
   const headers: Record<string, string> =
     now === undefined ? { 'if-none-match': '*' } : { 'if-match': now.etag };
-  if (wanted !== 'deleted')
-    return (await call('POST /pillars/:pid/restore', { params, headers, body: { tick: BigInt(wanted) } }))
-      .clock;
-  await call('DELETE /pillars/:pid', { params, headers });
-  return wanted;
+  if (wanted === 'deleted') {
+    await write('DELETE /pillars/:pid', { params, headers }, pillar);
+    return wanted;
+  }
+  const body = { tick: BigInt(wanted) };
+  return (await write('POST /pillars/:pid/restore', { params, headers, body }, pillar)).clock;
 }

@@ -13,9 +13,12 @@ import { Health } from '../screens/health/health.tsx';
 import { Minion } from '../screens/minion/minion.tsx';
 import { Minions } from '../screens/minions.tsx';
 import { Pillar } from '../screens/pillar.tsx';
+import { Proposal } from '../screens/proposals/proposal.tsx';
+import { Proposals } from '../screens/proposals/proposals.tsx';
 import { SCREENS } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
+import { WriteDialog } from './write-dialog.tsx';
 
 const HEALTH_SCREEN_MS = 3000;
 const HEALTH_BADGE_MS = 60_000;
@@ -43,6 +46,7 @@ function Console() {
       <main tabIndex={-1}>
         <Screen key={screen} path={path} health={health} />
       </main>
+      <WriteDialog />
       <Toast />
     </>
   );
@@ -63,6 +67,7 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
     return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;
   if (screen === 'pillars' && first) return <Pillar key={first} pid={first} />;
   if (screen === 'collections') return <Collections id={first} />;
+  if (screen === 'proposals') return first ? <Proposal key={first} id={first} /> : <Proposals />;
   if (screen === 'activity') return <Activity />;
   if (screen === 'health') return <Health report={health} />;
   return (

@@ -2,6 +2,7 @@
 export const SCREENS = [
   { id: 'minions', title: 'Minions' },
   { id: 'collections', title: 'Collections' },
+  { id: 'proposals', title: 'Proposals' },
   { id: 'activity', title: 'Activity' },
   { id: 'health', title: 'Health' },
 ] as const;

@@ -2,10 +2,12 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { useAction } from '../api/load.ts';
 import { useImpact } from '../api/pillars.ts';
+import { ifProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
 import { Button } from './controls.tsx';
 import { ActionError } from './states.tsx';
+import { announceProposed } from './toast.tsx';
 
 type ConfirmProps = {
   title: string;
@@ -13,19 +15,34 @@ type ConfirmProps = {
   action: string;
   /** Undefined: the main button is disabled. */
   onConfirm: (() => Promise<unknown>) | undefined;
+  /** Also closes the box after its write has become a proposal. */
   onCancel: () => void;
+  onProposed?: () => void;
   otherButton?: ComponentChildren;
   children: ComponentChildren;
 };
 
 /** A dashed box: what would be, and the button that makes it so. */
-export function Confirm({ title, action, onConfirm, onCancel, otherButton, children }: ConfirmProps) {
+export function Confirm({
+  title,
+  action,
+  onConfirm,
+  onCancel,
+  onProposed,
+  otherButton,
+  children,
+}: ConfirmProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>('textarea, input, .main')?.focus(), []);
+  const closeProposed = ifProposed((id) => {
+    announceProposed([id]);
+    onProposed?.();
+    onCancel();
+  });
   const onSubmit = (event: Event) => {
     event.preventDefault();
-    if (onConfirm !== undefined) run(onConfirm);
+    if (onConfirm !== undefined) run(() => onConfirm().catch(closeProposed));
   };
   const onKeyDown = (event: KeyboardEvent) => {
     // The Enter that opened the box must not confirm it by being held down.

@@ -38,7 +38,7 @@ function Form({
   opened,
   draft,
   onClose,
-  onSaved,
+  onSent,
   onPreview,
   onWantYaml,
 }: EditorProps & { opened: PillarView; onWantYaml: () => void }) {
@@ -56,8 +56,8 @@ function Form({
     try {
       const { clock } = await saveValue(pillar, wanted);
       const what = isSecret ? `: ${describeValue(wanted)}` : '';
-      announce(`${showName(name)} is saved${what}.`, () => restore(pid, clock, pillar.clock));
-      onSaved?.();
+      announce(`${showName(name)} is saved${what}.`, () => restore(pillar, clock, pillar.clock));
+      onSent?.();
       onClose();
     } catch (thrown) {
       if (!hasStatus(thrown, 412)) throw thrown;
@@ -77,6 +77,7 @@ function Form({
       action={hasConflict ? 'Save mine over it' : label}
       onConfirm={isChanged && type.isSettled ? () => save(value) : undefined}
       onCancel={onClose}
+      onProposed={onSent}
       otherButton={preview}
     >
       <ValueField entry={entry} isSecret={isSecret} onChange={setEntry} />

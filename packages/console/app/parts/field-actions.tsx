@@ -3,6 +3,7 @@ import { findField, markerOf, parsePath, recipeOf, setField } from '@colonnade/v
 import { useState } from 'preact/hooks';
 import { ApiError, call } from '../api/client.ts';
 import { saveOutline } from '../api/pillars.ts';
+import { write } from '../api/write.ts';
 import { readEntry, toEntry } from '../lib/typed.ts';
 import { isSame } from '../lib/values.ts';
 import { Confirm, useSaveLabel } from './confirm.tsx';
@@ -58,7 +59,8 @@ export function RotateField({ pid, field, marker, minion, onClose }: FieldProps 
   const only = per === 'minion' ? minion : undefined;
   const rotate = async () => {
     const body = { field, drop_previous: dropsPrevious, ...(only !== undefined && { minion: only }) };
-    await call('POST /pillars/:pid/rotate', { params: { pid }, body });
+    const params = { pid };
+    await write('POST /pillars/:pid/rotate', { params, body }, await call('GET /pillars/:pid', { params }));
     announce(
       `${nameOf(field)} ${per === 'minion' && only === undefined ? 'is being rotated' : 'is rotated'}.`,
     );

@@ -47,7 +47,7 @@ export function OutlineEditor(props: Props) {
   );
 }
 
-function Form({ yaml, opened, draft, onClose, onSaved, onPreview }: Props & { yaml: Yaml }) {
+function Form({ yaml, opened, draft, onClose, onSent, onPreview }: Props & { yaml: Yaml }) {
   const [first] = useState(draft?.pillar ?? opened);
   const [pillar, setPillar] = useState(opened);
   const { pid, name } = pillar;
@@ -69,9 +69,9 @@ function Form({ yaml, opened, draft, onClose, onSaved, onPreview }: Props & { ya
       // Sealing a field may have purged the version before.
       announce(
         `${showName(name)} is saved.`,
-        hasNewSecret ? undefined : () => restore(pid, clock, pillar.clock),
+        hasNewSecret ? undefined : () => restore(pillar, clock, pillar.clock),
       );
-      onSaved?.();
+      onSent?.();
       onClose();
     } catch (thrown) {
       if (!hasStatus(thrown, 412)) throw thrown;
@@ -106,6 +106,7 @@ function Form({ yaml, opened, draft, onClose, onSaved, onPreview }: Props & { ya
       action={hasConflict ? 'Save mine over it' : label}
       onConfirm={isChanged ? () => save(value) : undefined}
       onCancel={onClose}
+      onProposed={onSent}
       otherButton={preview}
     >
       <textarea

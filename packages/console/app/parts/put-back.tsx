@@ -35,10 +35,11 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
   const scope = describeScope(seen.pillarenv).name;
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);
   const save = async () => {
-    const now = await restore(pid, from, to);
+    const pillar = { pid, name: seen.name, pillarenv: seen.pillarenv };
+    const now = await restore(pillar, from, to);
     announce(
       `${showName(seen.name)} is ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`,
-      () => restore(pid, now, from),
+      () => restore(pillar, now, from),
     );
     onClose(true);
   };

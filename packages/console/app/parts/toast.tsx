@@ -1,15 +1,32 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { refresh } from '../api/load.ts';
+import { writeEach } from '../api/write.ts';
+import { linkTo } from '../lib/address.ts';
+import { formatCount } from '../lib/format.ts';
 import { Button } from './controls.tsx';
 
 const SHOWN_MS = 20_000;
 
-const message = signal<{ text: string; undo?: () => Promise<unknown> } | undefined>(undefined);
+type Write = () => Promise<unknown>;
+type Message = { text: string; undo?: Write | readonly Write[]; link?: { href: string; text: string } };
+
+const message = signal<Message | undefined>(undefined);
 
 /** Says what was done, offers to undo it, and reads the screen again. */
-export function announce(text: string, undo?: () => Promise<unknown>): void {
+export function announce(text: string, undo?: Message['undo']): void {
   message.value = { text, undo };
+  refresh();
+}
+
+/** Says that changes wait as proposals, and links to them. @param saved how many others were saved */
+export function announceProposed(ids: readonly string[], saved = 0): void {
+  const others = saved > 0 ? ` ${formatCount(saved, 'other change')} saved.` : '';
+  const link =
+    ids.length === 1
+      ? { href: linkTo(['proposals', ...ids]), text: 'Open the proposal' }
+      : { href: linkTo(['proposals']), text: 'Open the proposals' };
+  message.value = { text: `${formatCount(ids.length, 'change')} proposed, not saved.${others}`, link };
   refresh();
 }
 
@@ -18,7 +35,8 @@ function dismiss(): void {
 }
 
 export function Toast() {
-  const { text, undo } = message.value ?? {};
+  const { text, undo = [], link } = message.value ?? {};
+  const undos = [undo].flat();
   useEffect(() => {
     const timer = setTimeout(dismiss, SHOWN_MS);
     return () => clearTimeout(timer);
@@ -26,15 +44,20 @@ export function Toast() {
   useEffect(() => dismiss, []);
   const onUndo = () => {
     dismiss();
-    undo?.().then(
-      () => announce('Undone.'),
+    writeEach(undos).then(
+      (ids) => (ids.length === 0 ? announce('Undone.') : announceProposed(ids, undos.length - ids.length)),
       (error: Error) => announce(`Undo failed: ${error.message}.`),
     );
   };
   return (
     <div class="toast" role="status">
       {text}
-      {undo && (
+      {link && (
+        <a class="link" href={link.href}>
+          {link.text}
+        </a>
+      )}
+      {undos.length > 0 && (
         <Button class="link" onClick={onUndo}>
           Undo
         </Button>

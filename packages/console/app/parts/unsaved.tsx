@@ -9,7 +9,8 @@ export type Draft = { pillar: PillarView; value: Value; asOutline?: { hidden: bo
 export type EditorProps = {
   draft?: Draft;
   onClose: () => void;
-  onSaved?: () => void;
+  /** The value is saved or proposed. */
+  onSent?: () => void;
   onPreview?: (draft: Draft) => void;
 };
 

@@ -2,6 +2,7 @@ import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
+import { write } from '../../api/write.ts';
 import { formatCount, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { Confirm } from '../../parts/confirm.tsx';
@@ -29,10 +30,8 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
   const save =
     plan &&
     (async () => {
-      await call('POST /scopes/restore', {
-        body: { pillarenv, at: BigInt(plan.at) },
-        headers: { 'if-match': plan.etag },
-      });
+      const request = { body: { pillarenv, at: BigInt(plan.at) }, headers: { 'if-match': plan.etag } };
+      await write('POST /scopes/restore', request, { pillarenv });
       onClose();
       announce(`${formatCount(count, 'key')} put back.`);
     });

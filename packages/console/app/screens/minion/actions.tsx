@@ -52,7 +52,7 @@ export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Vers
       pid={task.edited}
       draft={draft}
       onClose={close}
-      onSaved={() => drafts.drop(task.edited)}
+      onSent={() => drafts.drop(task.edited)}
       onPreview={preview}
     />
   );

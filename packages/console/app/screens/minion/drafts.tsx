@@ -3,11 +3,12 @@ import { useState } from 'preact/hooks';
 import { ApiError, hasStatus } from '../../api/client.ts';
 import { refresh, useAction } from '../../api/load.ts';
 import { restore, saveOutline, saveValue } from '../../api/pillars.ts';
+import { Proposed, writeEach } from '../../api/write.ts';
 import { formatCount } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { Button } from '../../parts/controls.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
+import { announce, announceProposed } from '../../parts/toast.tsx';
 import { type Draft, useLeaveWarning } from '../../parts/unsaved.tsx';
 
 export type Drafts = ReturnType<typeof useDrafts>;
@@ -29,17 +30,20 @@ export function Tray({ drafts }: { drafts: Drafts }) {
   const { run, error } = useAction();
   const save = async () => {
     const undos: (() => Promise<unknown>)[] = [];
-    for (const { pillar, value, asOutline } of drafts.all) {
+    const saveOne = async ({ pillar, value, asOutline }: Draft) => {
       const saved = asOutline ? saveOutline(pillar, value, asOutline.hidden) : saveValue(pillar, value);
       const { clock } = await saved.catch((thrown) => {
+        if (thrown instanceof Proposed) drafts.drop(pillar.pid);
         refresh();
         const conflict = `somebody changed ${pillar.name} meanwhile. Choose it and press Change to see both values`;
         throw hasStatus(thrown, 412) ? new ApiError(412, conflict) : thrown;
       });
-      undos.push(() => restore(pillar.pid, clock, pillar.clock));
+      undos.push(() => restore(pillar, clock, pillar.clock));
       drafts.drop(pillar.pid);
-    }
-    announce(`${formatCount(undos.length, 'change')} saved.`, () => Promise.all(undos.map((undo) => undo())));
+    };
+    const proposals = await writeEach(drafts.all.map((draft) => () => saveOne(draft)));
+    if (proposals.length > 0) announceProposed(proposals, undos.length);
+    else announce(`${formatCount(undos.length, 'change')} saved.`, undos);
   };
   return (
     <div class="tray">

@@ -1,0 +1,26 @@
+import type { RepositoryScope } from '@colonnade/contracts';
+import { parseEnv } from '@colonnade/contracts/pillarenv';
+import { call, seesEstate } from './client.ts';
+import { PAGE_ROWS, readPages } from './load.ts';
+
+/** The repository whose files hold a scope. Undefined: there is none, or the user may not know. @throws ApiError */
+export async function findOwner(pillarenv: string): Promise<string | undefined> {
+  const env = parseEnv(pillarenv);
+  const isInFiles = env.kind === 'plain' || env.kind === 'collection' || env.kind === 'minion';
+  if (!isInFiles || !seesEstate()) return undefined;
+  const all = await readPages((cursor) => call('GET /repositories', { query: { cursor, limit: PAGE_ROWS } }));
+  const branch = all.length > 0 && env.kind === 'collection' ? await readBranch(env.collectionId) : [];
+  const covers = (scope: RepositoryScope) => {
+    if (scope.kind === 'collection') return branch.includes(scope.id);
+    if (scope.kind === 'master') return env.kind === 'minion' && env.master === scope.id;
+    if (scope.kind === 'env') return pillarenv === scope.id;
+    return scope.kind === 'all' || pillarenv === 'base';
+  };
+  return all.find(({ owns }) => owns.some(covers))?.id;
+}
+
+/** A collection and all above it. */
+async function readBranch(id: string): Promise<string[]> {
+  const { parent_id } = await call('GET /collections/:id', { params: { id } });
+  return [id, ...(parent_id === null ? [] : await readBranch(parent_id))];
+}

@@ -1,0 +1,70 @@
+import { plural } from '@colonnade/contracts/words';
+import { showName } from '@colonnade/value/json';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { type Question, questions, type Reply } from '../api/write.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { Confirm } from '../parts/confirm.tsx';
+import { Button } from '../parts/controls.tsx';
+import { useReason } from '../parts/reason.tsx';
+
+/** Asks what a write has to know. The form that began the write stays behind it, with its draft. */
+export function WriteDialog() {
+  const [question] = questions.value;
+  // The next user of this tab must not get the writes of the last one.
+  useEffect(
+    () => () => {
+      for (const { settle } of questions.value) settle();
+      questions.value = [];
+    },
+    [],
+  );
+  return question ? <Dialog key={question} question={question} /> : null;
+}
+
+function Dialog({ question }: { question: Question }) {
+  const { subject, repository, held } = question;
+  const dialog = useRef<HTMLDialogElement>(null);
+  const { reason, field } = useReason('Reason', question.reason);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const end = (way?: Reply['way']) => {
+    // Closing gives the focus back.
+    dialog.current?.close();
+    questions.value = questions.value.filter((one) => one !== question);
+    question.settle(way && reason ? { way, reason } : undefined);
+  };
+  const title = held
+    ? `Held by the ${plural(held.protections.length, 'protection')} ${held.protections.join(', ')}`
+    : `Owned by the repository ${repository}`;
+  const emergency = held?.mayOverride && (
+    <Button class="urgent" disabled={!reason} onClick={() => end('emergency')}>
+      Emergency
+    </Button>
+  );
+  return (
+    <dialog ref={dialog} class="question" aria-label={title} aria-describedby="asked" onCancel={() => end()}>
+      <Confirm
+        title={title}
+        action={held ? 'Propose' : 'Save'}
+        onConfirm={reason ? async () => end(held ? 'propose' : 'write') : undefined}
+        onCancel={() => end()}
+        otherButton={emergency}
+      >
+        <div id="asked">
+          <p>
+            Your change of <b>{subject.name === undefined ? 'the keys' : showName(subject.name)}</b> for{' '}
+            <b>{describeScope(subject.pillarenv).name}</b> is not saved yet.
+          </p>
+          {repository && (
+            <p>
+              The repository {repository} holds this scope in git. Nothing reverts your change, and{' '}
+              <code>colonnade pull</code> brings it into the files.
+            </p>
+          )}
+          {held && <p>Propose it, and it can be applied once it has its approvals.</p>}
+          {emergency && <p>Emergency saves it at once. An alert lasts until an approver acknowledges it.</p>}
+        </div>
+        {field}
+      </Confirm>
+    </dialog>
+  );
+}

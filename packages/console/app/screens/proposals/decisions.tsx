@@ -1,0 +1,113 @@
+import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
+import { useState } from 'preact/hooks';
+import { call, isAdmin, withReason } from '../../api/client.ts';
+import { refresh, useAction, useLoad } from '../../api/load.ts';
+import { isUser, mayAcknowledge } from '../../api/protections.ts';
+import { formatCount } from '../../lib/format.ts';
+import { focusOn } from '../../lib/keyboard.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { Button } from '../../parts/controls.tsx';
+import { useReason } from '../../parts/reason.tsx';
+import { ActionError } from '../../parts/states.tsx';
+import { announce } from '../../parts/toast.tsx';
+
+/** The steps that cannot be taken back, and so ask first. */
+const STEPS = {
+  Apply: { route: 'apply', done: 'applied' },
+  Reject: { route: 'close', done: 'rejected' },
+  Withdraw: { route: 'close', done: 'withdrawn' },
+  Acknowledge: { route: 'acknowledge', done: 'acknowledged' },
+} as const;
+type Step = keyof typeof STEPS;
+
+type Props = { proposal: ProposalView; plan?: ProposalPlan; isStale?: boolean };
+
+/** The buttons of a waiting proposal, as far as the user may press them. */
+export function Decisions({ proposal, plan, isStale }: Props) {
+  const { id, state, author } = proposal;
+  const [asked, setAsked] = useState<Step>();
+  const { run, error, isBusy } = useAction();
+  const acknowledges = useLoad(() => (state === 'overridden' ? mayAcknowledge(proposal) : undefined), [id]);
+  const decide = (done: string, send: () => Promise<unknown>) =>
+    run(async () => {
+      setAsked(undefined);
+      focusOn('.decisions');
+      await send().catch((thrown) => {
+        // A refusal mostly means that the plan or the proposal is another now.
+        refresh();
+        throw thrown;
+      });
+      announce(`The proposal is ${done}.`);
+    });
+  const params = { id };
+  const approve = (digest: string) =>
+    decide('approved', () => call('POST /proposals/:id/approve', { params, body: { digest } }));
+  const take = (step: Step, reason: string) => {
+    const { route, done } = STEPS[step];
+    decide(done, () => call(`POST /proposals/:id/${route}`, { params, headers: withReason(reason) }));
+  };
+  // A proposal whose plan fails must still be closed.
+  const mayClose = plan?.may.close ?? (state === 'open' && (isUser(author) || isAdmin()));
+  const offered: [Step, boolean | undefined][] = [
+    ['Apply', plan?.may.apply],
+    ['Acknowledge', acknowledges.data],
+    [isUser(author) ? 'Withdraw' : 'Reject', mayClose],
+  ];
+  const disabled = isBusy || isStale;
+  const cancel = () => {
+    setAsked(undefined);
+    focusOn('.decisions');
+  };
+  return (
+    <div class="decisions" tabIndex={-1} aria-busy={acknowledges.isStale}>
+      <ActionError error={error} />
+      {asked ? (
+        <Ask step={asked} plan={plan} onTake={take} onCancel={cancel} />
+      ) : (
+        <div class="row">
+          {plan?.may.approve && (
+            <Button class="main" disabled={disabled} onClick={() => approve(plan.digest)}>
+              Approve
+            </Button>
+          )}
+          {offered.map(
+            ([step, isOffered]) =>
+              isOffered && (
+                <Button
+                  key={step}
+                  class={STEPS[step].route === 'close' ? undefined : 'main'}
+                  disabled={disabled}
+                  onClick={() => setAsked(step)}
+                >
+                  {step}
+                </Button>
+              ),
+          )}
+        </div>
+      )}
+    </div>
+  );
+}
+
+type AskProps = {
+  step: Step;
+  plan: ProposalPlan | undefined;
+  onTake: (step: Step, reason: string) => void;
+  onCancel: () => void;
+};
+
+function Ask({ step, plan, onTake, onCancel }: AskProps) {
+  const { reason, field } = useReason('Reason (optional)');
+  const isApply = step === 'Apply';
+  const affected = plan?.effects?.affected;
+  return (
+    <Confirm
+      title={`${step} this ${step === 'Acknowledge' ? 'emergency' : 'proposal'}`}
+      action={isApply && affected !== undefined ? `Apply for ${formatCount(affected, 'minion')}` : step}
+      onConfirm={reason === undefined ? undefined : async () => onTake(step, reason)}
+      onCancel={onCancel}
+    >
+      {isApply ? <p>This saves its changes.</p> : field}
+    </Confirm>
+  );
+}

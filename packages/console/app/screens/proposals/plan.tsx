@@ -1,0 +1,116 @@
+import type { ChangeRow, Effects, ProposalView } from '@colonnade/contracts';
+import { escapeInvisible, type Value } from '@colonnade/value/json';
+import type { ComponentChildren } from 'preact';
+import { address, linkTo } from '../../lib/address.ts';
+import { formatCount, formatNumber } from '../../lib/format.ts';
+import { isSame } from '../../lib/values.ts';
+import { Filter } from '../../parts/controls.tsx';
+import { Difference } from '../../parts/difference.tsx';
+
+const DEEDS = { create: 'Create', update: 'Change', delete: 'Delete' };
+const SECRETS = { gained: 'A new secret.', lost: 'A secret goes.', changed: 'A secret changes.' };
+
+type Change = ProposalView['changes'][number] & Partial<ChangeRow>;
+type Who = Pick<Effects['changes'][number], 'path' | 'env' | 'count' | 'minions' | 'new_minion'>;
+
+/** The records that a proposal changes. Only an open one keeps its values. */
+export function Changes({ rows, more, hasValues }: { rows: Change[]; more: number; hasValues?: boolean }) {
+  return (
+    <section class="sheet" aria-label="Changes">
+      <h2>Changes</h2>
+      <ul>
+        {rows.map((row) => (
+          <li>
+            <p>
+              {DEEDS[row.op]} {row.path && <b class="mono">{escapeInvisible(row.path)}</b>}
+              {row.path && ' in '}
+              {escapeInvisible(row.scope)}
+            </p>
+            {hasValues && <Sides {...row} as={/^(pillar|schema)$/u.test(row.kind) ? 'outline' : 'value'} />}
+          </li>
+        ))}
+      </ul>
+      {more > 0 && <p class="alarm">Not shown: {formatCount(more, 'more change')}.</p>}
+    </section>
+  );
+}
+
+type SidesProps = { before?: Value; after?: Value; secret?: boolean; as: 'outline' | 'value' };
+
+function Sides({ before, after, secret, as }: SidesProps) {
+  if (before === undefined && after === undefined)
+    return <p class="faint">{secret ? 'A secret is not shown.' : 'The values are not shown.'}</p>;
+  const [old, fresh] = [before, after].map((side) => (side === undefined ? undefined : { [as]: side }));
+  return <Difference before={old} after={fresh} />;
+}
+
+/** What minions would get. The search keeps each row that may hold for a minion, also if the row does not name it. */
+export function EffectList({ effects }: { effects: Effects }) {
+  const { affected, changes, broken, misfits = [], more } = effects;
+  const wanted = address.value.query.q?.trim().toLowerCase() ?? '';
+  const fits = (minion: string) => minion.toLowerCase().includes(wanted);
+  const all: [Who, ComponentChildren][] = [
+    ...broken.map((row) => fault(row, `A reference breaks: ${row.reason}`)),
+    ...misfits.map((row) => fault(row, `It breaks the schema of ${row.name} in ${row.scope}: ${row.reason}`)),
+    ...changes.map(({ secret, ...row }): [Who, ComponentChildren] => [
+      row,
+      <>
+        {secret && <p>{SECRETS[secret]}</p>}
+        {(!secret || !isSame(row.before, row.after)) && <Sides {...row} as="value" />}
+      </>,
+    ]),
+  ];
+  const named = all.filter(([row]) => wanted === '' || row.minions.some(fits));
+  const unknown = all.filter(([row]) => wanted && !row.minions.some(fits) && row.count > row.minions.length);
+  return (
+    <section class="sheet" aria-label="Effects">
+      <header>
+        <h2>Effects on {formatCount(affected, 'minion')}</h2>
+        {all.length > 0 && <Filter label="Find a minion" />}
+      </header>
+      {all.length === 0 && !more && <p class="faint">No minion gets another pillar.</p>}
+      <p role="status">
+        {wanted && `Such a minion is named in ${formatCount(named.length, 'row')}. `}
+        {unknown.length > 0 &&
+          `For ${formatCount(unknown.length, 'other row')} the search cannot know: a row names only its first ten minions.`}
+      </p>
+      <ul>
+        {[...named, ...unknown].map(([row, what], index) => (
+          <li>
+            <p>
+              <b class="mono">{escapeInvisible(row.path)}</b>
+              {row.env && ` in the environment ${row.env}`}{' '}
+              {index >= named.length && <small class="kind">may hold for it</small>}
+            </p>
+            {what}
+            <Minions {...row} />
+          </li>
+        ))}
+      </ul>
+      {more && <p class="alarm">More rows are left out, also of the search. The counts are complete.</p>}
+    </section>
+  );
+}
+
+function fault(row: Who, text: string): [Who, ComponentChildren] {
+  return [row, <p class="alarm">{escapeInvisible(text)}.</p>];
+}
+
+function Minions({ count, minions, new_minion }: Who) {
+  return (
+    <p class="faint">
+      {formatCount(count, 'minion')}
+      {minions.map((minion, index) => {
+        const [master = '', ...id] = minion.split('/');
+        return (
+          <>
+            {index === 0 ? ': ' : ', '}
+            <a href={linkTo(['minions', master, id.join('/')])}>{escapeInvisible(minion)}</a>
+          </>
+        );
+      })}
+      {count > minions.length && ` and ${formatNumber(count - minions.length)} more`}.
+      {new_minion && ' It also holds for a new minion.'}
+    </p>
+  );
+}

@@ -1,0 +1,168 @@
+import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
+import { plural } from '@colonnade/contracts/words';
+import { escapeInvisible } from '@colonnade/value/json';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { call } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
+import { linkTo } from '../../lib/address.ts';
+import { formatCount, formatExact } from '../../lib/format.ts';
+import { Time } from '../../parts/controls.tsx';
+import { Await } from '../../parts/states.tsx';
+import { Decisions } from './decisions.tsx';
+import { Changes, EffectList } from './plan.tsx';
+import { describeState } from './words.ts';
+
+const ENDINGS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
+
+/** One proposal: what it would do now, who has approved that, and what the user may do. */
+export function Proposal({ id }: { id: string }) {
+  const loaded = useLoad((signal) => call('GET /proposals/:id', { params: { id }, signal }), [id]);
+  const proposal = loaded.data;
+  return (
+    <div class="page flowing proposal">
+      <div class="title">
+        <h1>
+          <small>
+            <a href={linkTo(['proposals'])}>Proposals</a> /{' '}
+          </small>
+          {proposal ? escapeInvisible(proposal.reason) : id}
+        </h1>
+        {proposal && <Facts proposal={proposal} />}
+      </div>
+      <Await loaded={loaded} what="this proposal">
+        {(one) => (one.state === 'open' ? <Open proposal={one} /> : <Past proposal={one} />)}
+      </Await>
+    </div>
+  );
+}
+
+function Facts({ proposal }: { proposal: ProposalView }) {
+  const { state, author, created_at, expires_at, protections, repository, commit } = proposal;
+  return (
+    <p class="facts">
+      <b>{describeState(proposal)}</b>
+      <span>
+        by {escapeInvisible(author)}, <Time at={created_at} />
+      </span>
+      {protections.length > 0 && (
+        <span>
+          {plural(protections.length, 'protection')} {protections.join(', ')}
+        </span>
+      )}
+      {repository && (
+        <span>
+          repository {repository}, commit <span class="mono">{commit?.slice(0, 12)}</span>
+        </span>
+      )}
+      {state === 'open' && <span>expires {formatExact(expires_at)}</span>}
+    </p>
+  );
+}
+
+function Open({ proposal }: { proposal: ProposalView }) {
+  const { id } = proposal;
+  const loaded = useLoad((signal) => call('GET /proposals/:id/effects', { params: { id }, signal }), [id]);
+  return (
+    <div class="sheets" aria-busy={loaded.isStale}>
+      <Await loaded={loaded} what="the plan">
+        {(plan) => (
+          <>
+            <Warnings proposal={proposal} plan={plan} />
+            <Changes rows={plan.changes} more={plan.changes_more} hasValues />
+            {plan.effects && <EffectList effects={plan.effects} />}
+            {!plan.effects && plan.problems.length === 0 && (
+              <p class="faint">The effects on minions need a role for the whole estate.</p>
+            )}
+            <Approvals proposal={proposal} plan={plan} />
+          </>
+        )}
+      </Await>
+      {(loaded.data || loaded.error) && (
+        <Decisions proposal={proposal} plan={loaded.data} isStale={loaded.isStale} />
+      )}
+    </div>
+  );
+}
+
+function Past({ proposal }: { proposal: ProposalView }) {
+  const { state, ended, changes, changes_more, approvals } = proposal;
+  return (
+    <div class="sheets">
+      {ended && (
+        <p>
+          {ENDINGS[state]} by {escapeInvisible(ended.by)}, <Time at={ended.at} />
+          {ended.reason ? `: ${escapeInvisible(ended.reason)}` : '.'}
+        </p>
+      )}
+      {!ended && state === 'closed' && <p>Closed, because a pillar of it was sealed or purged.</p>}
+      {proposal.waiting && (
+        <p class="alarm">
+          This was saved in an emergency, without approvals. An approver must acknowledge it.
+        </p>
+      )}
+      <Changes rows={changes} more={changes_more} />
+      {approvals.length > 0 && <Approvals proposal={proposal} />}
+      {proposal.waiting && <Decisions proposal={proposal} />}
+    </div>
+  );
+}
+
+/** Stands above everything else. A plan that changes while it is shown takes the focus. */
+function Warnings({ proposal, plan }: { proposal: ProposalView; plan: ProposalPlan }) {
+  const read = useRef(plan.digest);
+  const box = useRef<HTMLDivElement>(null);
+  const isOther = plan.digest !== read.current;
+  const outdated = proposal.approvals.filter(({ digest }) => digest !== plan.digest);
+  useLayoutEffect(() => {
+    if (isOther) box.current?.focus();
+  }, [plan.digest]);
+  if (!isOther && outdated.length === 0 && plan.problems.length === 0) return null;
+  return (
+    <div ref={box} class="alarm" role="alert" tabIndex={-1}>
+      {plan.problems.map((problem) => (
+        <p>
+          <b>It cannot be applied:</b> {escapeInvisible(problem)}.
+        </p>
+      ))}
+      {isOther && (
+        <p>
+          <b>The plan has changed</b> since you opened it. This is the present one.
+        </p>
+      )}
+      {outdated.length > 0 && (
+        <p>
+          <b>The plan has changed</b> since {escapeInvisible(outdated.map(({ by }) => by).join(', '))}{' '}
+          approved it. An approval counts only for the plan that it was given for.
+        </p>
+      )}
+    </div>
+  );
+}
+
+function Approvals({ proposal, plan }: { proposal: ProposalView; plan?: ProposalPlan }) {
+  return (
+    <section class="sheet" aria-label="Approvals">
+      <h2>Approvals</h2>
+      <ul>
+        {plan?.needs.map(({ protection, approvals, approvers, approved_by }) => (
+          <li key={protection}>
+            <p>
+              The protection <b>{protection}</b> needs {formatCount(approvals, 'approval')}, and has{' '}
+              {approved_by.length}.
+            </p>
+            <p class="faint">Approvers: {escapeInvisible(approvers.join(', '))}</p>
+          </li>
+        ))}
+        {plan?.needs.length === 0 && plan.problems.length === 0 && <li>No protection holds it now.</li>}
+        {proposal.approvals.map(({ by, at, digest }) => (
+          <li key={by}>
+            <p>
+              <b>{escapeInvisible(by)}</b> approved {plan && digest !== plan.digest && 'an earlier plan '}(
+              <Time at={at} />)
+            </p>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

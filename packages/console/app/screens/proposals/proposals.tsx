@@ -1,0 +1,90 @@
+import type { ProposalState, ProposalView } from '@colonnade/contracts';
+import { escapeInvisible } from '@colonnade/value/json';
+import { useMemo } from 'preact/hooks';
+import { call, hasStatus, seesEstate } from '../../api/client.ts';
+import { PAGE_ROWS, readPages, useLoad, usePages } from '../../api/load.ts';
+import { go, linkTo } from '../../lib/address.ts';
+import { formatNumber } from '../../lib/format.ts';
+import { Time } from '../../parts/controls.tsx';
+import { List } from '../../parts/list.tsx';
+import { Await, Instead } from '../../parts/states.tsx';
+import { describeState } from './words.ts';
+
+/** All proposals that the user may see: the waiting ones, then the others, each the newest first. */
+export function Proposals() {
+  const waiting = useLoad(readWaiting, []);
+  const all = usePages((cursor, signal) => call('GET /proposals', { query: { cursor }, signal }), []);
+  const rows = useMemo(() => {
+    if (waiting.data === undefined || all.data === undefined) return undefined;
+    const ids = new Set(waiting.data.map(({ id }) => id));
+    return [...waiting.data, ...all.data.filter(({ id }) => !ids.has(id))];
+  }, [waiting.data, all.data]);
+  const loaded = { ...(waiting.error ? waiting : all), data: rows };
+  const retry = () => {
+    waiting.retry();
+    all.retry();
+  };
+  return (
+    <div class="page">
+      <div class="title">
+        <h1>Proposals</h1>
+        {waiting.data && (
+          <p class="facts">
+            <span>{formatNumber(waiting.data.length)} waiting</span>
+            {!seesEstate() && <span>Your roles show only your own.</span>}
+          </p>
+        )}
+      </div>
+      <div class="table wide">
+        {hasStatus(loaded.error, 404) ? (
+          <Instead title="This pillar-api has no proposals">
+            <p>They come with a later release. Everything else works.</p>
+          </Instead>
+        ) : (
+          <Await loaded={{ ...loaded, retry }} what="the proposals">
+            {(proposals) => <Rows proposals={proposals} more={all.more} />}
+          </Await>
+        )}
+      </div>
+    </div>
+  );
+}
+
+/** A waiting one may be older than many pages of others. */
+async function readWaiting(signal: AbortSignal): Promise<ProposalView[]> {
+  const read = (state: ProposalState) =>
+    readPages((cursor) => call('GET /proposals', { query: { state, cursor, limit: PAGE_ROWS }, signal }));
+  return (await Promise.all([read('overridden'), read('open')])).flat().filter(({ waiting }) => waiting);
+}
+
+function Rows({ proposals, more }: { proposals: ProposalView[]; more?: () => void }) {
+  if (proposals.length === 0 && more === undefined) {
+    return (
+      <Instead title="No proposals yet">
+        <p>When a protection holds a change, its author proposes it, and a second person approves it here.</p>
+        <code>colonnade protection --help</code>
+      </Instead>
+    );
+  }
+  return (
+    <List
+      isPrimary
+      label="Proposals"
+      rows={proposals}
+      more={more}
+      onOpen={({ id }) => go(linkTo(['proposals', id]))}
+    >
+      {(one) => (
+        <div class={one.waiting ? 'offer waiting' : 'offer'}>
+          <b>{escapeInvisible(one.reason)}</b>
+          <span class={one.waiting ? (one.state === 'open' ? 'is' : 'urgent') : undefined}>
+            {describeState(one)}
+          </span>
+          <span>
+            {escapeInvisible(one.author)}, <Time at={one.created_at} />
+          </span>
+        </div>
+      )}
+    </List>
+  );
+}

@@ -1,0 +1,225 @@
+import assert from 'node:assert/strict';
+import { before, describe, test } from 'node:test';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { type TestStack, writeEstate } from '../support/stack.ts';
+import { findFlaws, settle, type Tab } from './browser.ts';
+import { addUser, MASTER } from './estate.ts';
+
+const MARKUP = '<img src=x> **Größer** 100% `now`';
+const WEB = `minions/${MASTER}/web-01`;
+const PROD = { tgt_type: 'collection', collection_id: 'prod' };
+const USERS = {
+  author: { roles: ['editor'] },
+  night: { roles: ['editor'] },
+  lead: { roles: ['viewer'] },
+  scoped: { scoped_roles: [{ role: 'editor', collections: ['lab'] }] },
+};
+
+type Row = Record<string, unknown>;
+
+/** Held writes, proposals and owned scopes. It leaves a protection behind, and each test goes on where the last ended. */
+export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
+  describe('reviewed changes', () => {
+    const tokens = new Map<string, string>();
+    const pids = new Map<string, string>();
+    let world: TestStack;
+    let tab: Tab;
+    let proposal: string;
+
+    before(async () => {
+      ({ world, tab } = get());
+      const write = writeEstate(world.api);
+      for (const [id = '', parent] of [['prod'], ['lab'], ['bench', 'lab']])
+        await write.collection(id, parent);
+      for (let n = 1; n <= 12; n++) await write.minion(MASTER, `web-${String(n).padStart(2, '0')}`, ['prod']);
+      for (const name of ['ntp', 'motd', 'dns']) pids.set(name, (await write.pillar(PROD, name, 'old')).pid);
+      pids.set('size', (await write.pillar({ ...PROD, collection_id: 'bench' }, 'size', 'old')).pid);
+      for (const [sub, roles] of Object.entries(USERS))
+        tokens.set(sub, (await addUser(world, { sub, ...roles })).token);
+      await ask('PUT', '/review', { enabled: true });
+      await ask('POST', '/repositories', { id: 'main', owns: [{ kind: 'collection', id: 'lab' }] });
+      const protection = { collection: 'prod', approvers: ['lead'], on_call: ['night'] };
+      await ask('PUT', '/protections/prod.eu', protection, { 'if-none-match': '*' });
+    });
+
+    async function ask(method: string, url: string, body?: object, headers?: Record<string, string>) {
+      const { value } = await world.api.call(method, url, body && fromPlain(body), headers);
+      return toPlain(value ?? null) as Row;
+    }
+    const stored = async (name: string) => (await ask('GET', `/pillars/${pids.get(name)}`)).value;
+    const signIn = (user: string, screen: string) => tab.signIn(tokens.get(user) ?? '', screen);
+    const field = () => tab.page.getByLabel('Value', { exact: true });
+    const reason = () => tab.page.getByLabel(/^Reason/u);
+    const dialog = (name: string) => tab.page.getByRole('dialog', { name, exact: true });
+    const held = () => dialog('Held by the protection prod.eu').waitFor();
+    const decisions = async () => {
+      await settle(tab.page);
+      return await tab.page.locator('.decisions button').allTextContents();
+    };
+    async function save(user: string, name: string, value: string): Promise<void> {
+      await signIn(user, `pillars/${pids.get(name)}`);
+      await tab.button('Change').click();
+      await field().fill(value);
+      await tab.button(/^Save/u).click();
+    }
+    /** Another plan for every proposal of `ntp`: one more key follows it. */
+    const referToNtp = (name: string) =>
+      ask(
+        'POST',
+        '/pillars?emergency=true',
+        { ...PROD, name, outline: { '!ref': 'ntp' } },
+        { 'colonnade-reason': name },
+      );
+
+    test('a held save keeps its draft, and a proposal of it does not look saved', async () => {
+      const { page } = tab;
+      await save('author', 'ntp', '<b>new</b>');
+      await held();
+      assert.equal(await tab.button('Emergency').count(), 0);
+      assert.ok(await tab.button('Propose').isDisabled());
+      await page.keyboard.press('Escape');
+      await tab.sees('Not done: this change is held by the protection prod.eu.');
+      assert.equal(await field().inputValue(), '<b>new</b>');
+      await page.keyboard.press('Enter');
+      await held();
+      await reason().fill('ä'.repeat(501));
+      await tab.sees('at most 1000 bytes');
+      await reason().fill(MARKUP);
+      await page.keyboard.press('Enter');
+      await tab.sees('1 change proposed, not saved.');
+      assert.equal(await tab.button('Undo').count(), 0);
+      assert.doesNotMatch((await page.textContent('main')) ?? '', /new/u);
+      assert.equal(await stored('ntp'), 'old');
+
+      await page.getByRole('link', { name: 'Open the proposal' }).click();
+      await tab.sees('Effects on 12 minions');
+      await page.reload();
+      await tab.sees('needs 1 approval, and has 0');
+      proposal = page.url().split('#/')[1] ?? '';
+      assert.equal(await page.textContent('h1'), `Proposals / ${MARKUP}`);
+      assert.deepEqual(await page.locator('.diff > *').allTextContents(), [
+        ...['"old"', '"<b>new</b>"'],
+        ...['old', '<b>new</b>'],
+      ]);
+      assert.deepEqual(await decisions(), ['Withdraw']);
+    });
+
+    test('the search for a minion says where it cannot know', async () => {
+      const search = tab.page.getByLabel('Find a minion');
+      await search.fill('WEB-03');
+      await tab.sees(/is named in 1 row\. $/u);
+      await search.fill('web-12');
+      await tab.sees('named in 0 rows. For 1 other row the search cannot know');
+      await tab.sees('may hold for it');
+    });
+
+    test('a second person approves only the plan that is shown, and applies it', async () => {
+      await signIn('lead', 'proposals');
+      await tab.row(MARKUP).waitFor();
+      await tab.page.keyboard.press('j');
+      await tab.page.keyboard.press('Enter');
+      await tab.sees('Effects on 12 minions');
+      assert.deepEqual(await decisions(), ['Approve', 'Reject']);
+      await referToNtp('clock');
+      await tab.button('Approve').click();
+      await tab.page.locator('.sheets > :first-child:focus', { hasText: 'since you opened it' }).waitFor();
+      await tab.sees(/^clock$/u);
+      assert.deepEqual((await ask('GET', `/${proposal}`)).approvals, []);
+      await tab.button('Approve').click();
+      await tab.sees('and has 1');
+
+      await referToNtp('timer');
+      await tab.go(proposal);
+      await tab.sees('since lead approved it');
+      assert.deepEqual(await decisions(), ['Approve', 'Reject']);
+      assert.deepEqual(await findFlaws(tab.page), []);
+      await tab.button('Approve').click();
+      await tab.button('Apply').click();
+      await tab.button('Apply for 12 minions').click();
+      await tab.sees('Applied by lead');
+      assert.equal(await stored('ntp'), '<b>new</b>');
+    });
+
+    test('each draft of a preview becomes a proposal, which its author withdraws or an approver rejects', async () => {
+      await signIn('author', WEB);
+      for (const name of ['motd', 'dns']) {
+        await tab.row(name).click();
+        await tab.button('Change').click();
+        await field().fill('draft');
+        await tab.button('Preview').click();
+      }
+      await tab.button('Save all').click();
+      await reason().fill('Both');
+      await tab.button('Propose').click();
+      await tab.sees('Your change of dns for prod');
+      await tab.button('Propose').click();
+      await tab.sees('2 changes proposed, not saved.');
+      assert.equal(await tab.button('Save all').count(), 0);
+      for (const [user, step] of [
+        ['author', 'Withdraw'],
+        ['lead', 'Reject'],
+      ] as const) {
+        await signIn(user, 'proposals');
+        await tab.row(/Both\s*open/u).click();
+        await tab.button(step).click();
+        await reason().fill(MARKUP);
+        await tab.button(step).click();
+        await tab.sees(new RegExp(`Closed by ${user}, .*<img src=x>`, 'u'));
+      }
+      assert.deepEqual([await stored('motd'), await stored('dns')], ['old', 'old']);
+    });
+
+    test('a user on call writes in an emergency, and an approver acknowledges it', async () => {
+      await save('night', 'motd', 'urgent');
+      await reason().fill('Clocks drift');
+      assert.deepEqual(await findFlaws(tab.page), []);
+      await tab.button('Emergency').click();
+      await tab.sees('motd is saved');
+      assert.equal(await stored('motd'), 'urgent');
+      await tab.button('Undo').click();
+      await reason().fill('Back again');
+      await tab.button('Propose').click();
+      await tab.sees('1 change proposed, not saved.');
+
+      await tab.go('proposals');
+      await tab.row('Clocks drift').waitFor();
+      assert.deepEqual(await tab.page.locator('.offer b').allTextContents(), [
+        ...['Clocks drift', 'timer', 'clock', 'Back again'],
+        ...['Both', 'Both', MARKUP],
+      ]);
+      assert.deepEqual(await findFlaws(tab.page), []);
+      await tab.row('Clocks drift').click();
+      await tab.sees('An approver must acknowledge it');
+      assert.deepEqual(await decisions(), []);
+      await signIn('lead', tab.page.url().split('#/')[1] ?? '');
+      await tab.button('Acknowledge').click();
+      await reason().press('Enter');
+      await tab.sees('Acknowledged by lead');
+    });
+
+    test('a change below a collection that a repository owns sends a reason, unless the user cannot know', async () => {
+      await save('author', 'size', 'large');
+      await dialog('Owned by the repository main').waitFor();
+      await reason().fill(MARKUP);
+      assert.equal(await stored('size'), 'old');
+      await tab.button('Save').last().click();
+      await tab.sees('size is saved');
+      const { items } = await ask('GET', `/pillars/${pids.get('size')}/versions?order=newest`);
+      assert.ok(JSON.stringify((items as Row[])[0]).includes(MARKUP));
+      await save('scoped', 'size', 'small');
+      await tab.sees('size is saved');
+    });
+
+    test('with a pillar-api that lacks these routes, the screen says so and a save works', async () => {
+      await tab.page.route(
+        ({ pathname }) => /^\/(proposals|protections|repositories)/u.test(pathname),
+        (route) => route.fulfill({ status: 404, json: { detail: 'there is no such path' } }),
+      );
+      await save('author', 'size', 'medium');
+      await tab.sees('size is saved');
+      await tab.go('proposals');
+      await tab.sees('This pillar-api has no proposals');
+      await tab.page.unrouteAll({ behavior: 'wait' });
+    });
+  });
+}
