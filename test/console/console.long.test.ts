@@ -11,7 +11,7 @@ import { makeExactTexts } from '../support/exact-texts.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
+import { findFlaws, launchBrowser, openTab, settle, type Tab, TOO_WIDE, withoutBrowser } from './browser.ts';
 import {
   addUser,
   BIG,

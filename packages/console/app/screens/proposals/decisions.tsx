@@ -37,7 +37,7 @@ export function Decisions({ proposal, plan, isStale }: Props) {
         refresh();
         throw thrown;
       });
-      announce(`The proposal is ${done}.`);
+      announce(`You have ${done} it.`);
     });
   const params = { id };
   const approve = (digest: string) =>
