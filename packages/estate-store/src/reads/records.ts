@@ -54,7 +54,8 @@ export function createRecordReads(read: Read) {
     listServices: (ask: PageAsk) => page('services', {}, ask),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),
     listSchemas: (ask: PageAsk) => page('schemas', {}, ask),
-    hasSchemas: () => read((rows) => rows.has('schemas', {})),
+    /** @param names of pillars. Left out: any */
+    hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
     hasReviews: () => read((rows) => rows.hasReviews()),
     getRepository: (id: string) => read((rows) => rows.get('repositories', id)),
     listRepositories: () => read((rows) => rows.find('repositories')),

@@ -33,6 +33,7 @@ export function testReviews(create: h.CreateHarness): void {
       const ofWeb = `scope:${collectionEnv('web', (await store.getCollection('web'))?.owner)}`;
       assert.deepEqual(await keysOf(put(undefined, 'absent')), ['scope:base']);
       assert.deepEqual(await keysOf(put('web', 'absent')), [ofWeb]);
+      assert.deepEqual([await store.hasSchemas(['b', 'a']), await store.hasSchemas(['b'])], [true, false]);
       await store.stageImport('i', [put(undefined, 2, 'false')]);
       await store.applyImport('i', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [] });
       const written = { updatedBy: 'ada', updatedAtMs: h.NOW_MS, tick: 4 };

@@ -4,13 +4,17 @@ import type { Value } from '@colonnade/value';
 import { isForced, isUnchecked } from '../estate/force.ts';
 import { describeBroken, describeMisfits } from './describe.ts';
 import { findEffects } from './effects.ts';
-import { targetsOf } from './graph.ts';
+import { follow, targetsOf } from './graph.ts';
 import type { SchemaRunner } from './misfits.ts';
 import { namesOf, pidOf, reachesMinions } from './mutated.ts';
+import { inPieces } from './pieces.ts';
 import { readPillarChanges } from './read-change.ts';
 import { hasOutlines, type ReferenceCache } from './reference-cache.ts';
 
-type Store = Pick<EstateStore, 'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas'>;
+type Store = Pick<
+  EstateStore,
+  'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas' | 'getCollection' | 'getMaster'
+>;
 
 /**
  * Gives the check of writes. It refuses a change that newly breaks a reference or a schema for any minion.
@@ -28,9 +32,15 @@ export function createWriteCheck(store: Store, references: ReferenceCache, schem
 
   async function touchesSchemas(mutations: readonly Mutation[]): Promise<boolean> {
     if (mutations.some(({ kind }) => kind === 'schema.put')) return true;
-    return (
-      mutations.some((one) => changesWrittenPillar(one) || changesScopes(one)) && (await store.hasSchemas())
-    );
+    const ofScopes = mutations.filter(mayChangeScopes);
+    if (ofScopes.length === 0 && !mutations.some(changesWrittenPillar)) return false;
+    if (!(await store.hasSchemas())) return false;
+    for (const mutation of ofScopes) if (await changesScopes(store, mutation)) return true;
+    const { removed, added } = await readPillarChanges(store, mutations);
+    const graphs = (await hasOutlines(store)) ? [await references()] : [];
+    for await (const names of inPieces(follow(graphs, 'referrers', namesOf([...removed, ...added]))))
+      if (await store.hasSchemas(names)) return true;
+    return false;
   }
 
   return async (mutations: readonly Mutation[]): Promise<void> => {
@@ -55,11 +65,20 @@ export function createWriteCheck(store: Store, references: ReferenceCache, schem
 }
 
 /** Whether a user may give minions other scopes by it. Only a master's registration has a quota. */
-function changesScopes(mutation: Mutation): boolean {
+function mayChangeScopes(mutation: Mutation): boolean {
   if (mutation.kind === 'minion.put') return mutation.maxOfMaster === undefined;
   return (
     (mutation.kind === 'collection.put' || mutation.kind === 'master.put') && mutation.expect !== 'absent'
   );
+}
+
+/** A collection may keep its parent, and a master its environments, as when it gets a token. */
+async function changesScopes(store: Store, mutation: Mutation): Promise<boolean> {
+  if (mutation.kind === 'collection.put')
+    return (await store.getCollection(mutation.record.id))?.parentId !== mutation.record.parentId;
+  if (mutation.kind === 'master.put')
+    return (await store.getMaster(mutation.record.id))?.envs.join() !== mutation.record.envs.join();
+  return true;
 }
 
 /** Minions' own generated values do not count. */

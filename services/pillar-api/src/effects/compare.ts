@@ -162,9 +162,11 @@ function compareName(
     return known.has(path) ? [] : { key: `${path}\0${reason}`, path, reason, isRunaway: isRunaway(fault) };
   });
   const fails = after.faults.length > 0 || mergings[1].hasGivenUp();
+  // No minion got a value with a broken reference, and no schema has judged it. So all its faults are new.
+  const former = before.faults.length > 0 ? [] : schemas[0];
   const trials = (fails ? [] : schemas[1]).map(
     (schema): Trial => ({
-      schemas: [schemas[0].find(({ id }) => id === schema.id), schema],
+      schemas: [former.find(({ id }) => id === schema.id), schema],
       values: [before.value, after.value],
       hasMarkers: mergings.some((one) => one.find(name)?.layers.some(({ isSecret }) => isSecret)),
     }),

@@ -58,6 +58,9 @@ const join = (id: string, collections: readonly string[], expect?: 'absent'): Mu
 const place = (id: string, parentId: string | undefined, expect?: 'absent'): Mutation => {
   return { kind: 'collection.put', expect, record: { id, name: id, parentId, owner: 'ann' } };
 };
+const listEnvs = (envs: readonly string[], expect?: 'absent'): Mutation => {
+  return { kind: 'master.put', expect, record: { id: 'm', envs, tokenIds: [], onUnknownMinion: 'refuse' } };
+};
 const ref = (to: string) => ({ '!ref': to });
 
 const REVIEWS: Mutation = { kind: 'reviews.switch', isOn: true };
@@ -80,11 +83,7 @@ async function openEstate(...pillars: Mutation[]) {
   const store = stack.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
   const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 'ann', atMs: 0 });
   await write(
-    {
-      kind: 'master.put',
-      expect: 'absent',
-      record: { id: 'm', envs: ['dev'], tokenIds: [], onUnknownMinion: 'refuse' },
-    },
+    listEnvs(['dev'], 'absent'),
     ...['eu', 'db', 'idle'].map((id) => place(id, undefined, 'absent')),
     place('web', 'eu', 'absent'),
     ...Object.entries(MINIONS).map(([id, collections]) => join(id, collections, 'absent')),
@@ -217,7 +216,7 @@ test('a cycle, a doubling chain and a long chain are refused, also where no mini
   }
 });
 
-test('a write that no reference depends on reads no minion', async () => {
+test('a write that no reference and no schema depends on reads no minion', async () => {
   await using estate = await openEstate(create('base', 'db', 1), create('base', 'ntp', 1));
   const asked: string[] = [];
   const store = new Proxy(estate.store, {
@@ -228,6 +227,8 @@ test('a write that no reference depends on reads no minion', async () => {
   assert.deepEqual(asked, ['listOutlines', 'hasSchemas']);
   await estate.write(create('base', 'motd', ref('db')));
   await check([remove('base/ntp')]);
+  await estate.write(REVIEWS, demand('base', 'motd', true));
+  for (const one of [remove('base/ntp'), listEnvs(['dev']), place('web', 'eu')]) await check([one]);
   assert.ok(!asked.includes('openView'));
 });
 
@@ -417,4 +418,39 @@ test('a schema refuses a forced write, but no automatic one', async () => {
   });
   await estate.check({ ...join('e', ['web'], 'absent'), maxOfMaster: 10 } as Mutation);
   await estate.check({ kind: 'minion.ruled', master: 'm', id: 'd', expect: undefined, collections: ['web'] });
+});
+
+test('a wrong value does not get through behind a broken reference', async () => {
+  await using estate = await openEstate(
+    REVIEWS,
+    demand('base', 'app', PORT),
+    create('a', 'app', { port: 'many', x: ref('later') }),
+    create('c', 'app', { port: ref('later') }),
+  );
+  const message = /app:port must be integer/u;
+  await assert.rejects(estate.check(create('a', 'later', 1)), { message });
+  await assert.rejects(estate.check(update('a', 'app', { port: 'many' })), { message });
+  await assert.rejects(estate.check(create('c', 'later', 'many')), { message });
+  await estate.check(create('c', 'later', 1));
+});
+
+test('a stricter schema, a moved collection and a new environment are checked', async () => {
+  await using estate = await openEstate(
+    REVIEWS,
+    demand('eu', 'app', PORT),
+    create('a', 'app', { port: 80 }),
+    create('c', 'app', { port: 'http' }),
+    create('dev', 'app', { port: 'http' }),
+  );
+  await estate.write(listEnvs([]));
+  const stricter = demand('eu', 'app', { properties: { port: { minimum: 1024 } } });
+  await assert.rejects(estate.check(stricter), { message: /app:port must be >= 1024.*\(m\/a\)/u });
+  await assert.rejects(estate.check(place('db', 'eu')), { message: /must be integer.*\(m\/c\)/u });
+  await assert.rejects(estate.check(listEnvs(['dev'])), { message: /must be integer.*m\/b/u });
+});
+
+test('values beyond the size of one question are all judged', async () => {
+  const large = (id: string) => create(id, 'app', { port: 'http', text: id.repeat(100 * 1024) });
+  await using estate = await openEstate(REVIEWS, ...Object.keys(MINIONS).map(large));
+  assert.deepEqual(await estate.misfits(demand('base', 'app', PORT)), ['app:port | base | a,b,c,d']);
 });

@@ -213,6 +213,8 @@ function createPause(signal: AbortSignal | undefined): () => Promise<void> {
     turnEndMs = performance.now() + TURN_MS;
     if (turnEndMs < endMs) return;
     const why = 'comparing the pillars of all minions took more than a minute';
-    throw new ColonnadeError('unavailable', `${why}; change fewer pillars at once, or write with --force`);
+    const advice =
+      'change fewer pillars at once. --force skips the check of references, but not that of schemas';
+    throw new ColonnadeError('unavailable', `${why}; ${advice}`);
   };
 }

@@ -20,7 +20,7 @@ export type SchemaRunner = Pick<Schemas, 'newFaultsOf'>;
 
 /** A merged value that must fit a schema. Minions with the same layers share the object. */
 export type Trial = {
-  /** `before` is undefined if the schema did not hold for these minions. */
+  /** `before` is undefined if the schema did not hold for these minions, or their value had a broken reference. */
   schemas: readonly [before: SchemaDraft | undefined, after: SchemaDraft];
   /** Undefined: the minions do not get the name. */
   values: Both<Resolution | undefined>;

@@ -3,7 +3,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { findField, generatedNameOf, mapMarkers, showPath } from '@colonnade/value/outline';
 import { type Estate, whileRaced } from '../estate/estate.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
-import { runForced } from '../estate/force.ts';
+import { runUnchecked } from '../estate/force.ts';
 import { findSlotsOf } from '../generated/find.ts';
 import { makeValues } from '../generated/make.ts';
 import { type Slot, type Source, sharedSlot, sourcesIn, timeIn } from '../generated/slots.ts';
@@ -80,8 +80,8 @@ async function rotateAll(estate: Estate, { pillar, marker }: Source, by: string,
   const outline = readOutline(pillar.value) as Outline;
   const changed = mapMarkers(outline.value, (found) => (found.marker === marker ? rotated : found.marker));
   const value = joinOutline(pillar.value, { ...outline, value: changed });
-  // Only the recipe's state changes, which breaks no reference.
-  await runForced(() =>
+  // Only the recipe's state changes, which breaks no reference and no schema.
+  await runUnchecked(() =>
     estate.write({
       by,
       mutations: [{ kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true }],
