@@ -26,6 +26,12 @@ export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
 
 const UNWRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
+/** Whether `findEffects` reads a mutation. It ignores all others. */
+export function mayHaveEffects(mutation: Mutation): boolean {
+  if (mutation.kind === 'pillar.create') return reachesMinions(mutation.record);
+  return /^(?:pillar|collection|master|minion|schema)\./u.test(mutation.kind);
+}
+
 /** The stored pillar that a mutation changes, if any. */
 export function pidOf(mutation: Mutation): string | undefined {
   if (mutation.kind === 'pillar.restore') return mutation.record.pid;

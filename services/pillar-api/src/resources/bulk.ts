@@ -5,6 +5,7 @@ import { requirePermission } from '../auth/rights.ts';
 import { exportEstate } from '../bulk/export.ts';
 import { importEstate } from '../bulk/import.ts';
 import { findEffects } from '../effects/effects.ts';
+import { mayHaveEffects } from '../effects/mutated.ts';
 import { isUnchecked } from '../estate/force.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
@@ -44,6 +45,9 @@ export function bulkRoutes({
       // Only an estate with reviews has schemas, or takes them.
       const changes: ImportChange[] | undefined =
         showsEffects || (!isUnchecked() && (await estate.store.hasReviews())) ? [] : undefined;
+      const keep = (change: ImportChange) => {
+        if (mayHaveEffects(change)) changes?.push(change);
+      };
       let effects: Effects | undefined;
       const findMisfits = async () => {
         if (changes === undefined) return undefined;
@@ -78,7 +82,7 @@ export function bulkRoutes({
             principal,
             confirm: query.confirm,
             signal: body.left,
-            onChange: changes && ((change) => changes.push(change)),
+            onChange: changes && keep,
             findMisfits,
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
