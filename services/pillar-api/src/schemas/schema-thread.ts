@@ -36,6 +36,8 @@ export class SchemaTooMuch extends ColonnadeError {}
 /** A thread that has to be started first loads the validator. */
 const START_LIMIT_MS = 10_000;
 const MEMORY_MB = 128;
+/** On a busy machine, a question may last this many times its limit. Other questions wait for five. */
+const MOST_STRETCH = 4;
 
 /** @param limitMs of one question */
 export function startSchemaThread(limitMs: number): SchemaThread {
@@ -76,12 +78,29 @@ function askOnce(worker: Worker, job: SchemaJob, limitMs: number, note: PatternN
     const what = pattern === undefined ? 'it' : `the pattern ${JSON.stringify(pattern)}`;
     fail(`${what} takes longer to check than the limit of ${limitMs} ms`);
   };
-  // Reads a waiting answer first, because the main thread may be the one that was late.
-  const timer = setTimeout(() => setImmediate(onLate), limitMs);
+  const stopWatch = watchTime(limitMs, onLate);
   worker.once('message', onMessage).once('exit', onEnd);
   worker.postMessage(job);
   return done.promise.finally(() => {
-    clearTimeout(timer);
+    stopWatch();
     worker.off('message', onMessage).off('exit', onEnd);
   });
+}
+
+/**
+ * Calls `onLate` after `limitMs`, without the time in which the machine did not run this process.
+ * @returns a function that ends the watch
+ */
+function watchTime(limitMs: number, onLate: () => void): () => void {
+  const start = process.cpuUsage();
+  const endMs = performance.now() + MOST_STRETCH * limitMs;
+  const look = () => {
+    const { user, system } = process.cpuUsage(start);
+    const leftMs = Math.min(limitMs - (user + system) / 1000, endMs - performance.now());
+    if (leftMs > 0) timer = setTimeout(look, leftMs);
+    // Reads a waiting answer first, because the main thread may be the one that was late.
+    else setImmediate(onLate);
+  };
+  let timer = setTimeout(look, limitMs);
+  return () => clearTimeout(timer);
 }

@@ -43,15 +43,23 @@ function runCases({ schema, former, cases }: Cases): SchemaAnswer {
 
 /** The same few schemas come again for each page of minions. */
 const kept = new Map<string, Validator>();
-const MOST_KEPT = 16;
+const MOST_KEPT = 256;
+/** Sixteen of the largest schemas. The thread's memory must hold their code. */
+const MOST_KEPT_CHARS = 2 * 1024 * 1024;
+let keptChars = 0;
 
 function openKept(text: string): Validator {
   const known = kept.get(text);
   if (known !== undefined) return known;
   const validator = openSchema(read(text), workerData as PatternNote);
   refuseUnreliable(validator.index);
-  if (kept.size === MOST_KEPT) kept.clear();
   kept.set(text, validator);
+  keptChars += text.length;
+  for (const oldest of kept.keys()) {
+    if (kept.size <= MOST_KEPT && keptChars <= MOST_KEPT_CHARS) break;
+    kept.delete(oldest);
+    keptChars -= oldest.length;
+  }
   return validator;
 }
 
