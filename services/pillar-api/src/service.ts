@@ -215,7 +215,13 @@ export async function createPillarApi(
     room,
   });
   const app = createApp({
-    authenticator: { store, oidc, workloads: createWorkloads(store, keys), noteUse: createTokenUse(store) },
+    authenticator: {
+      store,
+      oidc,
+      workloads: createWorkloads(store, keys),
+      noteUse: createTokenUse(store),
+      isBootstrapRetired: isRetired,
+    },
     publicUrl,
     rates,
     routes,

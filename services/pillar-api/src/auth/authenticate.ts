@@ -1,6 +1,7 @@
 import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
 import {
   apiTokenId,
+  BOOTSTRAP_SUB,
   ColonnadeError,
   deriveGrantKey,
   GRANT_AUDIENCE,
@@ -33,6 +34,8 @@ export type Authenticator = {
   oidc: Oidc | undefined;
   workloads: Workloads;
   noteUse: ReturnType<typeof createTokenUse>;
+  /** `retire_bootstrap_token`. A pillar-api with earlier settings may still register such a token. */
+  isBootstrapRetired: boolean;
 };
 
 /** The caller of a request. Its token stays in the closure of `granted` for as long as the request lives. */
@@ -113,7 +116,7 @@ export async function authenticateCookie(
 }
 
 async function ofApiToken(
-  { store, noteUse }: Authenticator,
+  { store, noteUse, isBootstrapRetired }: Authenticator,
   token: string,
   nowMs: number,
 ): Promise<Omit<Principal, 'renew'>> {
@@ -124,6 +127,7 @@ async function ofApiToken(
   // A traded sign-in acts as its API token, and dies with it.
   const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
   if (holder === undefined || !isLive(holder, nowMs)) throw refuse();
+  if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw refuse();
   noteUse(holder, nowMs);
   const { sub, identity, madeBy } = holder;
   const rights = rightsOf(holder, store);

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
+import { type Authenticator, authenticate } from '../auth/authenticate.ts';
 import { registerFirstAdmin } from './bootstrap-token.ts';
 import { retireBootstrapTokens } from './retired-token.ts';
 
@@ -16,4 +17,21 @@ test('a token that an admin deleted before the retirement stays deleted, also wi
   assert.deepEqual(await Promise.all(twoProcesses), [[], []]);
   await registerFirstAdmin({ store, file, events: { bootstrapped() {} } });
   assert.equal(await store.getToken('deleted0'), undefined);
+});
+
+test('a bootstrap token that another process has registered is refused after the retirement', async () => {
+  await using dir = await tempDir('retired');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.db') });
+  const [file, token] = [path.join(dir.path, 'token'), `col_revived0_${'a'.repeat(43)}`];
+  await writeFile(file, token, { mode: 0o600 });
+  await registerFirstAdmin({ store, file, events: { bootstrapped() {} } });
+  const workloads = { authenticate: async () => undefined } as unknown as Authenticator['workloads'];
+  const ask = (isBootstrapRetired: boolean) =>
+    authenticate(
+      { store, oidc: undefined, workloads, noteUse() {}, isBootstrapRetired },
+      { authorization: `Bearer ${token}` },
+      Date.now(),
+    );
+  assert.equal((await ask(false)).tokenId, 'revived0');
+  await assert.rejects(ask(true), { code: 'unauthorized' });
 });
