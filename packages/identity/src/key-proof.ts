@@ -4,7 +4,7 @@ import type { CiRule, Role } from '@colonnade/contracts';
 import { SignJWT } from 'jose';
 
 const ISSUER = 'colonnade:key';
-const PROOF_LIFE = '2m';
+const PROOF_LIFE_S = 120;
 /** PKCS #8 of an Ed25519 key, up to its seed (RFC 8410). */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
 
@@ -24,6 +24,14 @@ export function ruleOfKey(name: string, publicKey: string, role: Role, lifeS: nu
   return { name, issuer: ISSUER, jwks, claims: { sub: name }, roles: [{ role }], life_s: lifeS };
 }
 
+/**
+ * What a verifier demands of the age of an issuer's tokens. A clock that is ahead would else make a proof that outlives
+ * the record of its use.
+ */
+export function ageLimitOf(issuer: string): { maxTokenAge?: number } {
+  return issuer === ISSUER ? { maxTokenAge: PROOF_LIFE_S } : {};
+}
+
 /** The token for `POST /sign-in` under that rule. @param url `url` of SIGN_IN_FILE */
 export function proveKey(secret: Uint8Array, rule: string, url: string): Promise<string> {
   return new SignJWT()
@@ -32,6 +40,7 @@ export function proveKey(secret: Uint8Array, rule: string, url: string): Promise
     .setSubject(rule)
     .setAudience(url)
     .setJti(randomUUID())
-    .setExpirationTime(PROOF_LIFE)
+    .setIssuedAt()
+    .setExpirationTime(`${PROOF_LIFE_S}s`)
     .sign(signingKeyOf(secret));
 }

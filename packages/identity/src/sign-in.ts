@@ -14,7 +14,7 @@ import {
 } from '@colonnade/contracts';
 import { createLocalJWKSet, type JWTPayload } from 'jose';
 import { type IssuerWords, refuseToken, verifyIssuerToken } from './issuer-token.ts';
-import { ruleOfKey } from './key-proof.ts';
+import { ageLimitOf, ruleOfKey } from './key-proof.ts';
 import { createIssuerKeys, type IssuerKeys } from './oidc-discovery.ts';
 import { type Held, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
 import { userNameIn } from './oidc-user.ts';
@@ -48,7 +48,7 @@ const OF_PERSON: IssuerWords = {
     'Use app roles (groups_claim: roles), or let the issuer send only groups assigned to the application',
 };
 const OF_JOB: IssuerWords = { ...OF_PERSON, subject: "the platform's token" };
-const OF_ROOT_KEY: IssuerWords = { ...OF_PERSON, subject: 'the proof of the root key' };
+const OF_ROOT_KEY: IssuerWords = { ...OF_PERSON, subject: 'the proof of the root key', maxAge: '2 minutes' };
 
 /** Reads SIGN_IN_FILE, if it is set. @throws ColonnadeError `misconfigured` that names every fault */
 export function readSignInSettings(file: string | undefined): SignInSettings | undefined {
@@ -176,7 +176,13 @@ async function checkJob(
   words = OF_JOB,
 ): Promise<SignedIn> {
   const { issuer, audience } = rule;
-  const options = { issuer, audience, requiredClaims: [], currentDate: new Date(nowMs) };
+  const options = {
+    issuer,
+    audience,
+    requiredClaims: [],
+    currentDate: new Date(nowMs),
+    ...ageLimitOf(issuer),
+  };
   const claims = await verifyIssuerToken(token, keys, options, words);
   for (const [name, wanted] of Object.entries(rule.claims)) {
     const isScalar = ['string', 'number', 'boolean'].includes(typeof claims[name]);

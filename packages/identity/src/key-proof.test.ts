@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { ROOT_KEY_RULE, zSignInSettings } from '@colonnade/contracts';
+import { proveKey, publicKeyOf } from './key-proof.ts';
+import { createSignInCheck, ROOT_KEY_SUB } from './sign-in.ts';
+
+test('a proof works only near the time at which it was made', async () => {
+  const [key, url] = [randomBytes(32), 'https://pillars.example'];
+  const check = createSignInCheck(zSignInSettings.parse({ url, root_public_key: publicKeyOf(key) }));
+  const proof = await proveKey(key, ROOT_KEY_RULE, url);
+  const checkAfter = (minutes: number) => check(proof, ROOT_KEY_RULE, Date.now() + minutes * 60_000);
+  assert.equal((await checkAfter(0)).sub, ROOT_KEY_SUB);
+  await assert.rejects(checkAfter(5), /has expired/u);
+  await assert.rejects(checkAfter(-120), /wrong or missing "iat"/u);
+});
