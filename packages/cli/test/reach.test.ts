@@ -7,6 +7,8 @@ import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { cliProgram } from '../../../test/support/bundles.ts';
 import { freePort } from '../../../test/support/free-port.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { apiSettings, saveProfile } from '../src/host/profiles.ts';
 
 const tunnels: string[] = [];
 /** Answers as pillar-api, and refuses as a proxy. */
@@ -40,4 +42,14 @@ test('HTTPS_PROXY is obeyed and named in the error, and this host is reached dir
 test('another address is tried only if it belongs to the same installation', async () => {
   assert.equal(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: `${down},${url}` }), '');
   assert.match(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: url }), /ECONNREFUSED/u);
+});
+
+test('the sign-in of a profile goes to the other addresses of its installation, unless --url names one', async () => {
+  await using dir = await tempDir('reach');
+  const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_TOKEN: '', COLONNADE_URLS: `${down},${url}` };
+  await saveProfile(env, 'default', { url: down, token: 'x' });
+  assert.equal(await errorsOf(env), '');
+  assert.equal(apiSettings(env, { profile: undefined, url: down }).otherUrls, undefined);
+  const ofAnother = { ...env, COLONNADE_URLS: url };
+  assert.equal(apiSettings(ofAnother, { profile: undefined, url: undefined }).otherUrls, undefined);
 });

@@ -136,7 +136,8 @@ export function variable(env: NodeJS.ProcessEnv, name: string): string | undefin
 }
 
 /**
- * Where the API is and with which token. A profile's token goes to the profile's address only.
+ * Where the API is and with which token. A profile's token goes only to the profile's address, and to the others
+ * of a COLONNADE_URLS that has this address.
  * @throws ColonnadeError `misconfigured`
  */
 export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings {
@@ -151,16 +152,15 @@ export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings
   if (url === undefined) throw usageError(`there is no profile "${name}": ${HOW}`);
   checkUrl(url);
   const caFile = variable(env, 'COLONNADE_CA_FILE') ?? profile?.ca_file;
-  if (ownToken !== undefined) {
-    const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
-    return { url, token: ownToken, caFile, ...(otherUrls.length > 0 && { otherUrls }) };
-  }
+  const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
+  const reach = { url, caFile, ...(otherUrls.length > 0 && { otherUrls }) };
+  if (ownToken !== undefined) return { ...reach, token: ownToken };
   if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${HOW}`);
   if (new URL(profile.url).origin !== new URL(url).origin) {
     const why = `the token of profile "${name}" is for ${profile.url} and is not sent to ${url}`;
     throw usageError(`${why}: set COLONNADE_TOKEN_FILE, or log in there under another profile`);
   }
-  return { url, token: profile.token, caFile };
+  return { ...reach, token: profile.token };
 }
 
 /** The variable may be left over from another installation, which must not get this token. */
