@@ -124,10 +124,13 @@ export async function startServers(
 export async function startServices(site: Installation, release: Release): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
   await rollOut(site, SERVICES, release);
+  // One sign-in for all tries, because doctor-key may have only a hundred at a time.
+  let doctor: Installation | undefined;
   await retry(site, 'the API', async () => {
     const api = await findApi(site);
     // Not with the operator's sign-in, which may have ended by now.
-    await callApi(await asDoctor(site, api), `${api}/masters`);
+    doctor ??= await asDoctor(site, api);
+    await callApi(doctor, `${api}/masters`);
   });
   writeOperatorFiles(site);
 }

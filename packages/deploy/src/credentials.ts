@@ -1,9 +1,9 @@
 // Which files of the folder `secrets` the files of a process were made from.
 import { readUserNkey } from '@colonnade/bus';
-import { DOCTOR_RULE, zSignInSettings } from '@colonnade/contracts';
+import { DOCTOR_RULE } from '@colonnade/contracts';
 import { publicKeyOf } from '@colonnade/identity';
 import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
-import { DOCTOR_KEY } from './config/sign-in.ts';
+import { DOCTOR_KEY, readRetiringSettings } from './config/sign-in.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
 import { ENDINGS, ROOT_KEYS } from './root-key/keys.ts';
@@ -87,10 +87,10 @@ function whole(name: string, text: string | undefined): Credential[] {
   return text === undefined ? [] : [{ name, text: text.trim(), fits: (other) => other === text.trim() }];
 }
 
-function doctorKeyIn(signInFile = '{}'): Credential[] {
-  const { data } = zSignInSettings.safeParse(JSON.parse(signInFile));
-  if (!data?.retire_bootstrap_token) return [];
-  const held = data.ci.find(({ name }) => name === DOCTOR_RULE)?.jwks?.keys[0]?.x;
+function doctorKeyIn(signInFile: string | undefined): Credential[] {
+  const settings = readRetiringSettings(signInFile);
+  if (settings === undefined) return [];
+  const held = settings.ci?.find(({ name }) => name === DOCTOR_RULE)?.jwks?.keys[0]?.x;
   return [{ name: DOCTOR_KEY, text: undefined, fits: (key) => publicKeyOf(Buffer.from(key)) === held }];
 }
 

@@ -1,6 +1,7 @@
 // The steps from a bootstrap token to none, with `sign_in.retire_bootstrap_token`. The services retire it at their start.
 import { ColonnadeError, type zWhoami } from '@colonnade/contracts';
 import type { z } from 'zod';
+import { readRetiringSettings } from './config/sign-in.ts';
 import type { Installed } from './hosts/installed.ts';
 import { type Installation, isRetiring } from './installation.ts';
 import { callApi, findApi } from './servers/http.ts';
@@ -19,9 +20,7 @@ export async function checkRetirement(
   installed?: readonly Installed[],
 ): Promise<void> {
   const { secrets } = site;
-  const hasBegun =
-    installed?.some(({ files }) => files['sign-in']?.includes('"retire_bootstrap_token": true')) ??
-    (secrets.has('root-key.pub') && !secrets.has(TOKEN));
+  const hasBegun = hasRetired(site, installed);
   if (!isRetiring(site)) {
     if (!hasBegun || renewed.includes(TOKEN)) return;
     throw refuse(
@@ -34,6 +33,23 @@ export async function checkRetirement(
   if (hasBegun) return;
   if (installed?.some(({ files }) => 'bootstrap-token' in files) ?? secrets.has(TOKEN))
     await requireAdminPerson(site);
+}
+
+/**
+ * Checks that a restore brings no bootstrap token back. It needs no sign-in, and changes nothing.
+ * @param installed as for `checkRetirement`
+ * @throws ColonnadeError `misconfigured`
+ */
+export function checkStaysRetired(site: Installation, installed?: readonly Installed[]): void {
+  if (isRetiring(site) || !hasRetired(site, installed)) return;
+  throw refuse(
+    'the bootstrap token is retired. Put "retire_bootstrap_token: true" back into sign_in. After the restore, --renew admin-token can make a new one',
+  );
+}
+
+function hasRetired({ secrets }: Installation, installed: readonly Installed[] | undefined): boolean {
+  if (installed === undefined) return secrets.has('root-key.pub') && !secrets.has(TOKEN);
+  return installed.some(({ files }) => readRetiringSettings(files['sign-in']) !== undefined);
 }
 
 const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);

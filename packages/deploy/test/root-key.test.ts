@@ -1,6 +1,9 @@
 // A protected root key in the folder `secrets` and in the files of each runtime. test/deploy has real hosts.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { parse, parseAllDocuments, stringify } from 'yaml';
@@ -13,9 +16,10 @@ import { serviceFiles } from '../src/config/services.ts';
 import { examinePlainKeys } from '../src/doctor.ts';
 import { runtimeOf } from '../src/hosts/install.ts';
 import { deletePlainKeys, type Installation, openInstallation, writeFiles } from '../src/index.ts';
-import { checkRetirement } from '../src/retirement.ts';
+import { checkRetirement, checkStaysRetired } from '../src/retirement.ts';
 import { openRootKey, rootKeyIdOf } from '../src/root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
+import { callApi } from '../src/servers/http.ts';
 import { digest } from '../src/text.ts';
 
 const SYSTEMD = { hosts: ['a'] };
@@ -131,11 +135,48 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     await assert.rejects(checkRetirement(after, ['admin-token'], [kms]), /colonnade deploy login/u);
     await assert.rejects(checkRetirement(before, [], [kms, api]), /the bootstrap token is retired/u);
     await checkRetirement(before, ['admin-token'], [kms]);
+    assert.throws(() => checkStaysRetired(before, [kms, api]), /After the restore/u);
+    checkStaysRetired(before, [api]);
+    checkStaysRetired(before);
+    for (const text of ['', '{"url":', 'null']) {
+      const damaged = { ...kms, files: { ...kms.files, 'sign-in': text } };
+      await checkRetirement(after, [], [damaged, kms]);
+      assert.ok(heldCredentials(after, [damaged]).every(({ name }) => name !== 'doctor-key'));
+    }
     const held = heldCredentials(after, [kms, api]);
     after.secrets.remove('admin-token');
+    assert.throws(() => checkStaysRetired(before), /After the restore/u);
+    checkStaysRetired(after);
     after.secrets.put('doctor-key', 'another');
     const { lost, changed } = compareSecrets(after, held);
     assert.deepEqual([lost, changed], [[], ['doctor-key']]);
+  });
+
+  test('deploy uses a sign-in only if it is for an address of this installation', async (t) => {
+    const { commands, open } = await prepare(t);
+    const people = { issuer: 'https://id.example', client_id: 'a', roles: [{ group: 'a', role: 'admin' }] };
+    const sign_in = { people, retire_bootstrap_token: true };
+    const site = open({ ...COMPOSE, url: 'https://pillars.example', root_key: commands, sign_in });
+    const received: unknown[] = [];
+    const api = createServer(({ headers }, response) => {
+      received.push(headers.authorization);
+      response.end('{}');
+    });
+    await once(api.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => api.close());
+    const callWithSignInAt = (url: string) =>
+      callApi(
+        { ...site, operatorToken: () => ({ url, token: url }) },
+        `http://127.0.0.1:${(api.address() as AddressInfo).port}/whoami`,
+      );
+    const own = [site.url, `https://a:${site.ports.proxy}`];
+    for (const url of own) await callWithSignInAt(url);
+    for (const url of ['https://other.example', 'https://pillars.example:1', 'http://pillars.example'])
+      await assert.rejects(callWithSignInAt(url), /you are not signed in at https:\/\/pillars/u);
+    assert.deepEqual(
+      received,
+      own.map((url) => `Bearer ${url}`),
+    );
   });
 
   test('a wrong description is refused', async (t) => {

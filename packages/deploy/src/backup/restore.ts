@@ -9,7 +9,7 @@ import { runOn } from '../hosts/shell.ts';
 import { type Installation, isRetiring } from '../installation.ts';
 import { listMastersToRenew } from '../masters.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
-import { forgetAdminToken } from '../retirement.ts';
+import { checkStaysRetired, forgetAdminToken } from '../retirement.ts';
 import { finishRootKeys, proveRootKeys } from '../root-key/hosts.ts';
 import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate, mastersIn } from './estate.ts';
@@ -36,6 +36,7 @@ export async function restoreBackup(
   options: Options,
 ): Promise<{ restored: string } & Partial<Proof>> {
   const manifest = await readManifest(dir);
+  checkStaysRetired(site);
   await requireRootKey(site, dir, manifest);
   if (manifest.streams.some(isInbox) && !site.description.exchange)
     throw new ColonnadeError(
@@ -63,11 +64,13 @@ async function restoreOnHosts(
 ) {
   const release = await checkHosts(site, true);
   if (!replace) await Promise.all(site.hosts.map((host) => requireEmpty(site, host)));
+  const installed = replace ? await readInstalled(site) : [];
+  checkStaysRetired(site, installed);
   await prepareImages(site);
   prepareSecrets(site);
   await proveRootKeys(site, release);
   if (replace) {
-    for (const host of droppedHosts(site, await readInstalled(site)))
+    for (const host of droppedHosts(site, installed))
       site.say(
         `warning: ${host} belonged to this installation, and the restore leaves it as it is. Stop its units, and delete ${CONFIG_ROOT} there`,
       );

@@ -1,4 +1,4 @@
-import { DOCTOR_RULE } from '@colonnade/contracts';
+import { DOCTOR_RULE, type SignInSettings } from '@colonnade/contracts';
 import { publicKeyOf, ruleOfKey } from '@colonnade/identity';
 import { type Installation, isRetiring } from '../installation.ts';
 import type { Service } from '../parts.ts';
@@ -28,4 +28,14 @@ export function signInSettings(site: Installation, service: Service): Record<str
   return secret === undefined
     ? { SIGN_IN_FILE }
     : { SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE: { text: secret } };
+}
+
+/** The settings in the file `sign-in` of a host, if they retire the bootstrap token. A damaged file counts as none. */
+export function readRetiringSettings(text = ''): Partial<SignInSettings> | undefined {
+  try {
+    const settings: Partial<SignInSettings> = JSON.parse(text);
+    return settings.retire_bootstrap_token === true ? settings : undefined;
+  } catch {
+    return undefined;
+  }
 }
