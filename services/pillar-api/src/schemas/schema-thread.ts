@@ -36,7 +36,7 @@ export class SchemaTooMuch extends ColonnadeError {}
 /** A thread that has to be started first loads the validator. */
 const START_LIMIT_MS = 10_000;
 const MEMORY_MB = 128;
-/** On a busy machine, a question may last this many times its limit. Other questions wait for five. */
+/** On a busy machine, a question may last this many times its limit. That is less than the next one may wait. */
 const MOST_STRETCH = 4;
 
 /** @param limitMs of one question */
