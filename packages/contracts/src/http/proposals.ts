@@ -40,7 +40,6 @@ export const zProposalPlan = z.strictObject({
   digest: z.string(),
   /** All of them. A proposal whose records have changed since has none. */
   changes: z.array(zChangeRow),
-  changes_more: int(),
   /** What the changes and the effects do not show. */
   notes: z.array(z.string()),
   /** Left out for a caller who may not read the whole estate. */

@@ -15,6 +15,7 @@ import { draftProposal, propose } from './draft.ts';
 import { nameOf, nameUnder, type Person, personOf } from './people.ts';
 import { putProposal, viewProposal } from './proposal.ts';
 
+/** Decides what becomes of a user's write: it is made, held, proposed, or made in an emergency. */
 export function createGate(store: EstateStore, keep: Keep): Gate {
   /** @throws Waiting */
   async function wait(

@@ -10,6 +10,9 @@ import { holderOf, nameUnder } from './people.ts';
 
 type Parts = { estate: Estate; signInSettings: SignInSettings | undefined };
 
+const GENERATED = 'Minions may get new generated values. The effects do not show all of these.';
+const OF_TASKS = 'The effects do not show the pillars of tasks and templates.';
+
 export async function notesOnProposal(parts: Parts, mutations: readonly Mutation[]): Promise<string[]> {
   const { store } = parts.estate;
   const notes = new Set<string>();
@@ -30,9 +33,6 @@ export async function notesOnProposal(parts: Parts, mutations: readonly Mutation
   }
   return [...notes];
 }
-
-const GENERATED = 'Minions may get new generated values. The effects do not show all of these.';
-const OF_TASKS = 'The effects do not show the pillars of tasks and templates.';
 
 /** Says which tokens can act under the names of a protection, since an admin may have made them beforehand. */
 export async function notesOnProtection(

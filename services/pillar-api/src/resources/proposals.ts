@@ -55,7 +55,10 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     };
   }
 
-  /** Changes a proposal, again if somebody else was faster. @param to returns a refusal, so that it is not tried again */
+  /**
+   * Changes a proposal, and tries again if somebody else was faster.
+   * @param to returns its refusal, because a thrown 412 would be tried again
+   */
   async function change(
     input: Input,
     to: (proposal: Proposal, reviewer: Reviewer) => Promise<Proposal | ColonnadeError>,
@@ -104,7 +107,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
       const mutations = planned.effects === undefined ? [] : planned.content.mutations;
       const changes = await describeChanges(estate.store, mutations);
       const notes = readsAll(input.principal) ? await notesOnProposal(parts, mutations) : [];
-      return { body: { changes, changes_more: 0, notes, ...viewPlan(planned, proposal, reviewer) } };
+      return { body: { changes, notes, ...viewPlan(planned, proposal, reviewer) } };
     }),
     implement('POST /proposals/:id/approve', (input) =>
       change(input, async (proposal, reviewer) => {
@@ -163,7 +166,7 @@ function viewPlan(
   { digest, effects, needs, problem }: Planned,
   proposal: Proposal,
   reviewer: Reviewer,
-): Omit<ProposalPlan, 'changes' | 'changes_more' | 'notes'> {
+): Omit<ProposalPlan, 'changes' | 'notes'> {
   const protections = needs.map(({ protection }) => protection);
   const hasApproved = needs.some(({ protection, approvedBy }) =>
     approvedBy.includes(nameUnder(protection, reviewer.person)),

@@ -68,7 +68,10 @@ function Open({ proposal }: { proposal: ProposalView }) {
         {(plan) => (
           <>
             <Warnings proposal={proposal} plan={plan} />
-            <Changes rows={plan.changes} more={plan.changes_more} hasValues />
+            <Changes rows={plan.changes} more={0} hasValues />
+            {plan.notes.map((note) => (
+              <p>{escapeInvisible(note)}</p>
+            ))}
             {plan.effects && <EffectList effects={plan.effects} />}
             {!plan.effects && plan.problems.length === 0 && (
               <p class="faint">The effects on minions need a role for the whole estate.</p>
