@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
@@ -417,6 +417,44 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await received('web-1')).workers, 16);
     await run('admin', 'repository delete main --yes --emergency --reason Gone');
     await run('admin', 'repository create main --all', 5);
+  });
+
+  test('how protected minions are served is held, and so is a task that names one', async () => {
+    const master = { envs: ['live'], on_unknown_minion: 'register', serve: 'generation' };
+    const served = await change('admin', 'PUT /masters/m1?propose=true', master);
+    const minions = [{ master: 'm1', minion_id: 'web-1' }];
+    const task = { tpl_id: 'deploy', minions, pillars: [{ name: 'release', value: 3 }] };
+    assert.deepEqual(
+      [served.protections, isHeld(await ask('author', 'POST /tasks', task))],
+      [['prod'], true],
+    );
+  });
+
+  test('an editor neither applies the proposal of another, nor calls an emergency that nothing holds', async () => {
+    const { id } = await addPillar('author', { tgt_type: 'root', env: 'dev' }, 'foreign', '?propose=true');
+    const applied = await apply('night', id);
+    const unheld = await addPillar('night', { tgt_type: 'root', env: 'dev' }, 'urgent', '?emergency=true');
+    assert.deepEqual([applied.status, unheld.status], [403, 403]);
+  });
+
+  test('memberships are proposed for one minion at a time', async () => {
+    const line = 'minion add m1 test-1 test-2 --collection prod --propose --reason Join';
+    assert.match(await run('author', line, 2), /--propose takes one minion/u);
+  });
+
+  test('a plan refuses a rule on facts in a protected tree', async () => {
+    await run('admin', 'repository create whole --all');
+    await run('admin', 'pull whole --repository whole');
+    appendFileSync(
+      path.join(cli.dir, 'whole/collections/prod.yaml'),
+      'rule: {field: hostname, op: exists}\n',
+    );
+    assert.match(await run('admin', 'plan whole', 2), /prod uses hostname, which a minion chooses itself/u);
+  });
+
+  test('a collection with a rule on facts cannot be protected', async () => {
+    const line = 'protection set bsd --collection bsd --approver lead';
+    assert.match(await run('admin', line, 5), /bsd uses os\.name, which a minion chooses itself/u);
   });
 
   test('the audit log says who approved and what was held, and no file holds the secret', async () => {

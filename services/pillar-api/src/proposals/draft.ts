@@ -71,7 +71,7 @@ export async function propose(store: EstateStore, keep: Keep, draft: Draft): Pro
 }
 
 /** An approver must see all that is written. @throws ColonnadeError `too_large` | `unprocessable` */
-function checkReadable({ content, more }: Draft, text: string, rows: readonly ChangeRow[]): void {
+export function checkReadable({ content, more }: Offered, text: string, rows: readonly ChangeRow[]): void {
   if (content.mutations.some(({ kind }) => /^(?:task|template|service)\./u.test(kind))) {
     const why =
       'a proposal holds no tasks, templates or services. Nothing was written: import these separately';

@@ -1,11 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { permissionsOf, type SignInSettings } from '@colonnade/contracts';
-import type { ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
+import { type ChangeRow, LIMITS, permissionsOf, type SignInSettings } from '@colonnade/contracts';
+import {
+  findHits,
+  HeldError,
+  type Mutation,
+  openSqliteStore,
+  type ProposalRecord,
+  type ProtectionRecord,
+} from '@colonnade/estate-store';
+import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import { closeExpired } from './draft.ts';
+import { applyProposal } from './apply.ts';
+import { checkReadable, closeExpired } from './draft.ts';
 import type { Person } from './people.ts';
-import { needOf } from './plan.ts';
+import { needOf, type Planned } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 import { refuseAcknowledgement, refuseApproval } from './rights.ts';
 
@@ -75,4 +84,105 @@ test('only the proposals that have expired are closed', async () => {
     },
   });
   assert.deepEqual(written, [['old', 'closed', 7]]);
+});
+
+test('an approver reads the whole estate, and only an admin acknowledges what no protection held', () => {
+  const lead = reviewerOf(oldToken('lead'));
+  const scoped = {
+    ...lead,
+    principal: { ...lead.principal, access: { whole: permissionsOf([]) } } as Principal,
+  };
+  const unheld = proposalOf(oldToken('author'), { protections: [] });
+  assert.deepEqual(
+    [refuseApproval(scoped, unheld, [PROD])?.message, refuseAcknowledgement(lead, unheld, [])?.message],
+    ['an approver must be able to read the whole estate', 'only an admin can do this'],
+  );
+});
+
+test('a proposal holds only what an approver can read', () => {
+  const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'a' } as ChangeRow;
+  const outcome = ({ kind = 'pillar.create', more = 0, bytes = 0, rows = [row] }) => {
+    const content = { mutations: [{ kind } as Mutation], events: [], isForced: false };
+    try {
+      checkReadable({ content, more }, 'x'.repeat(bytes), rows);
+      return 'ok';
+    } catch (thrown) {
+      return (thrown as { code?: string }).code;
+    }
+  };
+  const { proposalBytes, proposalRows } = LIMITS;
+  assert.equal(outcome({ bytes: proposalBytes, rows: Array(proposalRows).fill(row) }), 'ok');
+  const refused = [
+    { more: 1 },
+    { bytes: proposalBytes + 1 },
+    { rows: Array(proposalRows + 1).fill(row) },
+    { rows: [{ ...row, before: 'x'.repeat(proposalBytes) }] },
+    { kind: 'task.create' },
+  ];
+  assert.deepEqual(refused.map(outcome), [...Array(4).fill('too_large'), 'unprocessable']);
+});
+
+test('an apply stands only if no shared scope has changed since its plan', async () => {
+  const written: Mutation[] = [];
+  const estate = {
+    store: { listMasters: async () => [{ envs: ['live'] }], listCollections: async () => [{ id: 'web' }] },
+    async write({ mutations }: { mutations: Mutation[] }) {
+      written.push(...mutations);
+      return { clock: { tick: 8 } };
+    },
+  };
+  const content = { mutations: [], events: [] };
+  const plan = { clock: { tick: 7 }, content, needs: [] } as unknown as Planned;
+  const author = oldToken('author');
+  const proposal = proposalOf(author, { id: 'one', reason: 'Why' });
+  await applyProposal({ estate } as never, proposal, plan, reviewerOf(author) as never);
+  assert.deepEqual(
+    written.filter(({ kind }) => kind !== 'proposal.put'),
+    ['base', 'live', 'collection:web'].map((pillarenv) => ({
+      kind: 'scope.requireUnchanged',
+      pillarenv,
+      since: 7,
+    })),
+  );
+});
+
+test('a pass ends when its protection changes', async () => {
+  await using dir = await tempDir('passes');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const write = async (mutation: Mutation, tick = 0) => {
+    const clearance = { passes: [{ id: PROD.id, tick }] };
+    return (await store.write({ by: 'admin', atMs: 1, mutations: [mutation], events: [], clearance })).clock
+      .tick;
+  };
+  await write({ kind: 'reviews.switch', isOn: true });
+  const first = await write({ kind: 'protection.put', expect: 'absent', record: PROD });
+  const second = await write({ kind: 'protection.put', expect: first, record: PROD }, first);
+  await assert.rejects(write({ kind: 'protection.delete', id: PROD.id, expect: second }, first), HeldError);
+});
+
+test('a protection of all minions holds whatever reaches one, and any holds a task for a future minion', async () => {
+  const fleet = {
+    listMasters: () => [],
+    pickMinions: (keys: readonly string[]) => new Map(keys.map((key) => [key, undefined])),
+    hasMinion: () => true,
+  };
+  const hit = async (change: Partial<Parameters<typeof findHits>[1]>) => {
+    const protections = [
+      { ...PROD, id: 'all' },
+      { ...PROD, collection: 'prod' },
+    ];
+    const hits = await findHits(
+      protections,
+      { scopes: [], collections: [[], []], minions: new Map(), ...change },
+      fleet,
+    );
+    return hits.map(({ protection }) => protection.id).join();
+  };
+  const hits = [
+    hit({}),
+    hit({ minions: new Map([['m1/new', [undefined, { collections: [] }]]]) }),
+    hit({ masters: ['m1'] }),
+    hit({ tasks: [{ minions: [{ master: 'm1', id: 'later' }], collections: [] }] }),
+  ];
+  assert.deepEqual(await Promise.all(hits), ['', 'all', 'all,prod', 'all,prod']);
 });
