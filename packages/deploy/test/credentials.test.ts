@@ -9,6 +9,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { seedBridgeKey } from '../src/bridge-keys.ts';
 import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
 import { filesOf } from '../src/config/files.ts';
+import { credentialsIn } from '../src/credentials.ts';
 import { droppedHosts, type Installed } from '../src/hosts/installed.ts';
 import { instancesOf, openInstallation } from '../src/installation.ts';
 import { renewSecrets, requireRenewable } from '../src/renew.ts';
@@ -64,6 +65,16 @@ test('each missing file is named: a credential as lost, the others in a note', (
       canGoOn ? [name] : [],
     );
   }
+});
+
+test('an old bridge key and a client secret that the hosts still hold may be removed', () => {
+  const host = 'a.example';
+  const removed = [
+    ...credentialsIn({ part: 'pillar-merger', host }, { 'old-bridge-key': 'former' }),
+    ...credentialsIn({ part: 'pillar-api', host }, { 'oidc-client-secret': 'former' }),
+  ];
+  assert.equal(removed.length, 2);
+  assert.deepEqual(compareSecrets(site, [...held, ...removed]), NOTHING);
 });
 
 test('each credential with another text is named, unless no host can tell', () => {

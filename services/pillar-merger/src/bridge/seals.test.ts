@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BRIDGE_EVENT, createBridgeKey, LIMITS, publicBridgeKey } from '@colonnade/contracts';
-import { openReply, type SenderSeal, sealRequest, setUpSender } from '@colonnade/contracts/bridge-seal';
+import {
+  BRIDGE_SUITE,
+  openReply,
+  type SenderSeal,
+  sealRequest,
+  setUpSender,
+} from '@colonnade/contracts/bridge-seal';
 import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { handleEntry, MAX_DELIVERIES } from './handle-entry.ts';
@@ -83,6 +89,15 @@ test("a request does not open on another master's stream, also once its keys are
     await ask(sealRequest(seal, requestText({ master: 'm2' })), { master: 'm2' }),
     'plain bad_request',
   );
+});
+
+test('a merger agrees on keys once for each sender, and keeps none of a damaged request', async (t) => {
+  const { mock: agreements } = t.mock.method(BRIDGE_SUITE, 'createRecipientContext');
+  const { ask, askWith } = createMerger();
+  assert.equal(await ask(sealRequest(seal, requestText()).subarray(0, -1)), 'plain bad_request');
+  assert.equal(agreements.callCount(), 1);
+  for (let asked = 0; asked < 3; asked += 1) assert.equal(await askWith(seal), 'sealed ok');
+  assert.equal(agreements.callCount(), 2);
 });
 
 test('the refusals of a request that has opened are sealed', async () => {
