@@ -94,7 +94,7 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^(?:protection (?!set)|proposal)/u, PROTECT],
   [/^proposal (?:get|approve|apply|close)/u, `${writeHeld('propose')} || :; ${NEWEST_PROPOSAL}`],
   [/^proposal acknowledge/u, `${writeHeld('emergency')}; ${NEWEST_PROPOSAL}`],
-  [/^proposal apply/u, `${AS_LEAD} c proposal approve $ID`],
+  [/^proposal apply/u, `${AS_LEAD} c proposal approve $ID -y`],
   [/^proposal (?:approve|acknowledge)/u, `export ${AS_LEAD}`],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
   [/schema (?:set|get|list|delete)/u, 'c review enable'],

@@ -69,6 +69,10 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     ({ pid: ntp } = await write.pillar({ tgt_type: 'root' }, 'ntp', 'old.example'));
     await run('admin', PROD, 5);
     await run('admin', 'review enable');
+    assert.match(
+      await run('admin', 'protection set prod --root --approver laed', 7),
+      /no token is named laed/u,
+    );
     assert.match(await run('admin', PROD), /The token \w+ of lead, created by \S+ is believed/u);
   });
   after(() => owned.disposeAsync());
@@ -213,7 +217,8 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.match(await run('author', `proposal apply ${id}`, 5), /needs 1 approval, and has 0/u);
     assert.match(await run('author', `proposal approve ${id}`, 4), /you are its author/u);
     assert.equal((await received('web-1')).ntp, 'old.example');
-    const shown = await run('deputy', `proposal approve ${id} --apply`);
+    await run('deputy', `proposal approve ${id} --apply`, 2);
+    const shown = await run('deputy', `proposal approve ${id} --apply --yes`);
     assert.match(shown, /Effects on 4 minions\n.*ntp +"old.example" -> "new.example"/u);
     assert.equal((await received('web-1')).ntp, 'new.example');
     const history = await run('author', 'history ntp --root');
@@ -259,6 +264,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await received('web-1')).motd, 1);
     await pass((await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'fourth.example' })).id);
     assert.equal((await apply('author', rival.id)).status, 412);
+    assert.match(await run('lead', `proposal get ${rival.id}`), /update +base ntp.*propose again/su);
   });
 
   test('a proposed rule shows its new members, and a proposed secret shows no value', async () => {
@@ -345,6 +351,13 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     );
     assert.equal((await received('web-1')).second, undefined);
 
+    const typo = await run(
+      'author',
+      'schema set second --root --schema -',
+      7,
+      'properties: {a: {maximun: 1}}',
+    );
+    assert.match(typo, /maximun in #\/properties\/a is no keyword/u);
     const waiting = await addPillar('author', inCollection('web'), 'second', '?propose=true');
     const schema = await ask(
       'author',
@@ -403,7 +416,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.match(await run('author', 'plan estate'), /Protection prod needs 1 approval\./u);
     const id = idIn(await run('job', 'apply estate', 9));
     assert.equal(idIn(await run('job', 'apply estate', 9)), id);
-    await run('lead', `proposal approve ${id} --apply`, 9);
+    await run('lead', `proposal approve ${id} --apply --yes`, 9);
     await pass(id, 'deputy');
     assert.equal((await received('web-1')).workers, 8);
     assert.match(await run('author', 'plan estate --check'), /No changes/u);

@@ -199,6 +199,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.throws(() => protect(openProtected('other')), /other does not open .*root_key\.recovery/u);
     const wraps = {
       cat: /printed the root key itself/u,
+      base64: /printed the root key itself/u,
       'cat >/dev/null': /printed nothing/u,
       'cat >&2; exit 4': /root_key\.wrap failed with exit code 4: \[key\]$/u,
     };
@@ -231,6 +232,26 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.throws(() => protect(openProtected('recovery')), /two different keys/u);
     await sh('rm secrets/root-key.id');
     assert.throws(() => protect(openProtected('recovery')), /two different keys/u);
+  });
+
+  test('the plain key stays while a protected file is damaged, or wrap is another', async (t) => {
+    const { open, openProtected, sh } = await prepare(t);
+    open(SYSTEMD).secrets.rootKey();
+    for (const damage of [
+      ': >secrets/root-key.age',
+      'echo junk >secrets/root-key.age',
+      'echo >>secrets/root-key.wrapped',
+    ]) {
+      protect(openProtected('recovery'));
+      await sh(damage);
+      assert.throws(() => deletePlainKeys(openProtected()), /add --recovery-key FILE/u);
+    }
+    protect(openProtected('recovery'));
+    assert.throws(
+      () => protect(openProtected(undefined, { wrap: `${CIPHER}2` })),
+      /root_key\.wrap, .* has changed/u,
+    );
+    deletePlainKeys(openProtected());
   });
 
   test('a plain file that was not renamed does not pass for a new key', async (t) => {

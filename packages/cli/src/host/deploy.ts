@@ -94,7 +94,10 @@ export const DEPLOY = [
       await deploy.checkRetirement(site, options.renew);
       await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir, options.renew) });
       for (const news of deploy.forgetAdminToken(site)) session.out.note(news);
-      if (deletes) deploy.deletePlainKeys(site);
+      if (deletes && deploy.plainKeysOf(site).length > 0) {
+        deploy.deletePlainKeys(site);
+        session.out.note('The plain root key is deleted.');
+      }
       if (deploy.plainKeysOf(site).length > 0)
         session.out.note(
           'The plain root key is still in "secrets". Once crypto-kms runs with these files, run this again with --delete-plain-key.',

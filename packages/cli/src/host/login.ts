@@ -91,6 +91,9 @@ export const PROFILES = [
         nats_ca_file: absolute(options['nats-ca-file']) ?? before?.nats_ca_file,
       };
       const file = await saveProfile(env, name, profile);
+      const winner = ['COLONNADE_TOKEN_FILE', 'COLONNADE_TOKEN'].find((one) => variable(env, one));
+      if (signedIn !== undefined && winner !== undefined)
+        out.note(`warning: commands use ${winner}, and not this sign-in, until you unset it`);
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
       if (signedIn !== undefined) return await out.line(escapeLine(describeSignIn(signedIn)));
       await out.fields([

@@ -13,7 +13,7 @@ import { planText, viewChanges } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { type Field, show, textOf } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { canAsk, confirm } from '../terminal/prompt.ts';
+import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 
 type Proposal = Answer<'GET /proposals/:id'>;
 
@@ -56,12 +56,12 @@ export const PROPOSALS = [
     path: 'proposal approve',
     summary: 'approve a proposal of somebody else',
     details:
-      'It shows the plan, and asks on a terminal. The approval counts only while the changes, their effects and the protections stay the same. With --apply, the exit code is 9 if further approvals are needed.',
+      'It shows the plan, and asks. The approval counts only while the changes, their effects and the protections stay the same. With --apply, the exit code is 9 if further approvals are needed.',
     args,
     options: {
       apply: { help: 'also write it, if it has enough approvals then' },
       confirm: { value: 'DIGEST', help: 'approve only the plan with this digest' },
-      yes: { short: 'y', help: 'do not ask on a terminal' },
+      ...YES_OPTION,
     },
     examples: [['proposal approve 0my5sy05jf91 --apply', 'read it, approve it and write it']],
     async run(session, { args: params, options }) {
@@ -71,8 +71,7 @@ export const PROPOSALS = [
       const proposal = await api.call('GET /proposals/:id', { params });
       const plan = await api.call('GET /proposals/:id/effects', { params });
       if (!session.json) await showProposal(session, proposal, plan);
-      if (plan.may.approve && options.confirm === undefined && canAsk())
-        await confirm('approve this', options.yes);
+      if (plan.may.approve && options.confirm === undefined) await confirm('approve this', options.yes);
       const body = { digest: options.confirm ?? plan.digest };
       const approved = await api.call('POST /proposals/:id/approve', { params, body });
       const now = options.apply ? await api.call('GET /proposals/:id/effects', { params }) : undefined;
@@ -124,7 +123,8 @@ async function showProposal(
   answer?: Answer<'GET /proposals/:id/effects'>,
 ) {
   if (answer === undefined) return await show(session, proposal, proposalFields);
-  await show(session, proposal, headFields);
+  // A stale plan has no changes, so the proposal's own list names them.
+  await show(session, proposal, answer.changes.length === 0 ? proposalFields : headFields);
   const plan = decodeTree(zProposalPlan.loose(), answer);
   const sections = [
     { title: 'Refused', lines: plan.problems.map((problem) => `! ${escapeLine(problem)}`), more: 0 },
@@ -174,6 +174,9 @@ function proposalFields(proposal: Proposal): Field[] {
     ['protections', textOf(proposal.protections)],
     ...changes.map(({ op, scope, path }): Field => [op, `${scope} ${path}`.trim()]),
     ...(more > 0 ? [['more changes', String(more)] as const] : []),
+    ...(state === 'overridden'
+      ? [['values', '"colonnade history NAME" shows those of a pillar'] as const]
+      : []),
     ...approvals.map(({ by, at }): Field => ['approved', `by ${by}, at ${at}`]),
     [state === 'overridden' ? 'acknowledged' : 'ended', textOf(end ?? closedBySeal)],
   ];

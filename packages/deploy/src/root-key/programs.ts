@@ -1,5 +1,7 @@
 // The programs on this machine that a root key passes through. It goes by pipes, never by arguments or files.
+
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { explainKeyCommand, KEY_COMMAND_LIMIT_S } from '@colonnade/keyring';
@@ -21,6 +23,8 @@ export function encryptForRecovery(key: string, recipients: readonly string[]): 
  * @throws ColonnadeError `misconfigured`
  */
 export function decryptWithRecovery(recoveryKey: string, encrypted: string, what: string): string {
+  if (!existsSync(recoveryKey))
+    throw new ColonnadeError('misconfigured', `--recovery-key: there is no file ${recoveryKey}`);
   const args = ['--decrypt', '--identity', path.resolve(recoveryKey)];
   return String(run(`${recoveryKey} does not open ${what}: age`, 'age', args, { input: encrypted })).trim();
 }

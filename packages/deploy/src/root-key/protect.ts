@@ -51,16 +51,29 @@ function requireProtected(site: Installation, name: RootKeyName): void {
   const { secrets } = site;
   const missing = endingsOf(site, name)
     .map((ending) => `${name}.${ending}`)
-    .find((file) => !secrets.has(file));
+    .find((file) => !secrets.find(file));
   if (missing?.endsWith('.pub'))
     throw refuse('the root key takes the place of the bootstrap token: add --recovery-key FILE once');
   if (missing !== undefined)
     throw refuse(
-      `${secrets.path(missing)} is missing. To protect the root key, add --recovery-key FILE. If the file is lost, run "colonnade deploy recover"`,
+      secrets.has(name)
+        ? `${secrets.path(name)} is not protected yet: add --recovery-key FILE`
+        : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, run "colonnade deploy recover"`,
     );
   // An age file does not say for whom it is. Unnoticed, a recovery key that was removed would still open it.
   if ((secrets.find(`${name}.recipients`) ?? recipientsOf(site)) !== recipientsOf(site))
     throw refuse('root_key.recovery has changed: add --recovery-key FILE');
+  // Only the recovery key can prove the files, so a run without it accepts them only as they were proved.
+  const proved = secrets.find(`${name}.proved`);
+  if (proved !== undefined && proved !== provedOf(site, name, secrets.find))
+    throw refuse(`root_key.wrap, ${name}.age or ${name}.wrapped has changed: add --recovery-key FILE`);
+}
+
+/** A digest of the protected files of a key, and of the command that wrapped it. */
+function provedOf(site: Installation, name: RootKeyName, read: (file: string) => string | undefined): string {
+  const { wrap } = site.description.root_key ?? {};
+  const wrapped = wrap === undefined ? undefined : read(`${name}.wrapped`);
+  return digest(JSON.stringify([wrap, read(`${name}.age`)?.trim(), wrapped]));
 }
 
 const recipientsOf = ({ description }: Installation) =>
@@ -96,12 +109,19 @@ function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: stri
   const endings = endingsOf(site, name);
   if (endings.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key)]);
   if (endings.includes('pub')) files.push([`${name}.pub`, publicKeyOf(Buffer.from(key, 'base64'))]);
-  return [...files, [`${name}.recipients`, recipientsOf(site)], [`${name}.id`, digest(key)]];
+  const proved = provedOf(site, name, (file) => new Map(files).get(file));
+  return [
+    ...files,
+    [`${name}.recipients`, recipientsOf(site)],
+    [`${name}.proved`, proved],
+    [`${name}.id`, digest(key)],
+  ];
 }
 
 function wrap(site: Installation, key: string): string {
   const wrapped = runProtector(site, 'wrap', Buffer.from(key));
-  if (!wrapped.includes(key)) return wrapped.toString('base64');
+  const text = wrapped.toString('latin1').replaceAll('\n', '');
+  if (!text.includes(key) && !text.includes(btoa(key))) return wrapped.toString('base64');
   throw refuse('root_key.wrap printed the root key itself: it must encrypt its input');
 }
 

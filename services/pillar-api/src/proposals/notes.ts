@@ -1,5 +1,6 @@
-import type { SignInSettings } from '@colonnade/contracts';
-import type { Mutation, PillarRecord, ProtectionRecord } from '@colonnade/estate-store';
+import { BOOTSTRAP_SUB, type SignInSettings } from '@colonnade/contracts';
+import type { Mutation, PillarDraft, PillarRecord, ProtectionRecord } from '@colonnade/estate-store';
+import { canonicalText } from '@colonnade/value';
 import { isLive, isSignIn } from '../auth/api-token.ts';
 import { pidOf, pillarAfter, reachesMinions } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -26,12 +27,16 @@ export async function notesOnProposal(parts: Parts, mutations: readonly Mutation
     const pid = pidOf(one);
     const before = pid === undefined ? undefined : await store.getPillar(pid);
     const pillar = pillarAfter(one, before) ?? before;
-    if (pillar?.isSecret && sourcesIn({ ...before, ...pillar } as PillarRecord).length > 0)
-      notes.add(GENERATED);
+    if (!recipesOf(pillar).isSubsetOf(recipesOf(before))) notes.add(GENERATED);
     if (pillar !== undefined && !reachesMinions(pillar))
       notes.add(pillar.tgtType === 'minion' ? GENERATED : OF_TASKS);
   }
   return [...notes];
+}
+
+/** With their state, which a rotation changes. */
+function recipesOf(pillar: PillarDraft | undefined): Set<string> {
+  return new Set(pillar && sourcesIn(pillar as PillarRecord).map(({ marker }) => canonicalText(marker)));
 }
 
 /** Says which tokens can act under the names of a protection, since an admin may have made them beforehand. */
@@ -53,6 +58,10 @@ export async function notesOnProtection(
   });
   for (const name of hasSignIn ? [] : names.difference(new Set(tokens.map(({ sub }) => sub))))
     notes.push(`No token is named ${name}. A later one counts as its maker, until the protection lists it.`);
+  if (hasSignIn && tokens.some(({ sub }) => sub === BOOTSTRAP_SUB))
+    notes.push(
+      'An admin who holds the bootstrap token can propose with it, and approve in person. Retire it.',
+    );
   if (approvals === approvers.length)
     notes.push('It needs every approver, so a proposal of an approver or of CI can never be applied.');
   return notes;

@@ -46,7 +46,9 @@ export async function planProposal(
   if (held instanceof ColonnadeError) {
     // Another caller may have applied this very proposal.
     if ((await store.getProposed(proposal.id)) === undefined) throw notOpen(proposal);
-    const why = `the estate has changed since the proposal was made (${held.message}); close it, and propose again`;
+    // The store's words for staged changes speak of an import.
+    const what = content.staged === undefined ? held.message : 'one of its records is another now';
+    const why = `the estate has changed since the proposal was made (${what}); close it, and propose again`;
     const problem = new ColonnadeError('precondition_failed', why);
     return {
       clock,
@@ -80,6 +82,11 @@ async function withAuthorityScopes(store: Estate['store'], content: Content): Pr
 }
 
 export function notOpen({ state }: Proposal): ColonnadeError {
+  if (state === 'overridden')
+    return new ColonnadeError(
+      'conflict',
+      'this was written in an emergency; "proposal acknowledge" ends its alert',
+    );
   return new ColonnadeError(
     'conflict',
     state === 'open' ? 'the proposal has just ended, or expired' : `the proposal is ${state}`,

@@ -1,6 +1,7 @@
 import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
 import type { ProtectionDraft, ProtectionRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { isLive } from '../auth/api-token.ts';
 import { estateEvent } from '../estate/estate-events.ts';
 import { checkPut, etagOf } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
@@ -22,6 +23,7 @@ export function protectionRoutes(parts: Parts): readonly Route[] {
       const before = await estate.store.getProtection(id);
       checkPut('protection', conditions, before && viewProtection(before, await estate.incarnation()).etag);
       const record = draftOf(id, body);
+      await requireApprovers(parts, record);
       const { clock } = await estate.write({
         by: principal.sub,
         mutations: [{ kind: 'protection.put', expect: before?.tick ?? 'absent', record }],
@@ -72,6 +74,28 @@ function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): Pro
     onCall: distinct(body.on_call),
     tokens: distinct(body.tokens),
   };
+}
+
+/** After a typing error, nobody could approve its correction. @throws ColonnadeError `unprocessable` */
+async function requireApprovers(
+  { estate, signInSettings, oidc }: Parts,
+  { approvers, approvals }: ProtectionDraft,
+) {
+  const refuse = (why: string) =>
+    new ColonnadeError('unprocessable', `approvers: ${why}`, { field: 'approvers' });
+  const people = signInSettings?.people;
+  const noAddress =
+    people?.name_claim === 'email' ? approvers.find((name) => !name.includes('@')) : undefined;
+  if (noAddress !== undefined)
+    throw refuse(`people sign in under their email addresses, and ${noAddress} is none`);
+  // Only an issuer knows its people.
+  if (people !== undefined || oidc !== undefined) return;
+  const live = (await estate.store.listTokens()).filter((token) => isLive(token, Date.now()));
+  const unknown = approvers.filter((name) => !live.some(({ sub }) => sub === name));
+  if (approvers.length - unknown.length < approvals)
+    throw refuse(
+      `too few could approve, because no token is named ${unknown.join(' or ')}; create their tokens first`,
+    );
 }
 
 function viewProtection(protection: ProtectionRecord, incarnation: string): z.output<typeof zProtectionView> {

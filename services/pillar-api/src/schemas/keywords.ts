@@ -27,6 +27,25 @@ const SINGLES = new Set<string>([...SAME_SINGLES, ...PART_SINGLES]);
 const LISTS = new Set<string>([...SAME_LISTS, ...PART_LISTS]);
 const MAPS = new Set<string>([...SAME_MAPS, ...PART_MAPS]);
 
+/** The keywords of both dialects that hold no schema. */
+const OTHERS = `$schema $id $ref $anchor $dynamicRef $dynamicAnchor $vocabulary $comment type enum const
+  multipleOf maximum exclusiveMaximum minimum exclusiveMinimum maxLength minLength pattern maxItems minItems uniqueItems
+  maxContains minContains maxProperties minProperties required dependentRequired format contentEncoding contentMediaType
+  title description default deprecated readOnly writeOnly examples`.split(/\s+/u);
+const KEYWORDS = new Set([...SINGLES, ...LISTS, ...MAPS, ...OTHERS]);
+
+/** The first key of a schema that a validator would ignore. A name that begins with `x-` is meant that way. */
+export function findUnknownKeyword(schema: Value, at = ''): { keyword: string; at: string } | undefined {
+  if (!isObject(schema)) return undefined;
+  const keyword = Object.keys(schema).find((key) => !KEYWORDS.has(key) && !key.startsWith('x-'));
+  if (keyword !== undefined) return { keyword, at };
+  for (const child of childrenOf(schema)) {
+    const found = findUnknownKeyword(child.schema, pointer(at, ...child.steps));
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
 export function isObject(value: Value | undefined): value is ValueObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -68,7 +68,11 @@ function Open({ proposal }: { proposal: ProposalView }) {
         {(plan) => (
           <>
             <Warnings proposal={proposal} plan={plan} />
-            <Changes rows={plan.changes} more={0} hasValues />
+            {plan.changes.length > 0 ? (
+              <Changes rows={plan.changes} more={0} hasValues />
+            ) : (
+              <Changes rows={proposal.changes} more={proposal.changes_more} />
+            )}
             {plan.notes.map((note) => (
               <p>{escapeInvisible(note)}</p>
             ))}
