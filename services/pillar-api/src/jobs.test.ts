@@ -15,6 +15,7 @@ test('the leases keep the names that earlier versions use', () => {
       'key-rewrap',
       'deliver-events',
       'generate-values',
+      'close-proposals',
       'sweep-sign-ins',
     ],
   );
