@@ -21,12 +21,12 @@ type Way = {
 };
 
 /** All services, and what sends them the examples of the operations. Some examples ask a merger or hook-runner. */
-export async function startExampleRunner() {
+export async function startExampleRunner(storeEnv: Record<string, string> = {}) {
   await using owned = new AsyncDisposableStack();
   const roles = path.join(owned.use(await tempDir('examples')).path, 'roles.json');
   await writeFile(roles, '[{"group":"g","role":"viewer"}]');
   const issuer = owned.use(await startOidcIssuer('colonnade'));
-  const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
+  const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles, ...storeEnv };
   const stack = owned.use(await stackForTests({ env, exchangePort: 0 }));
   /** What earlier examples kept. */
   const kept = new Map<string, unknown>();

@@ -1,8 +1,11 @@
 // Runs the example of every operation under a protection of all minions, so a new operation is tested by itself.
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import type { ApiAnswer } from '@colonnade/embedded';
+import { isSoakTest } from '../../../test/support/generated-cases.ts';
+import { mongoForTests, storeEnv } from '../../../test/support/mongo.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { exampleSteps, type Step } from './examples.ts';
 import { plain, sendPlain } from './support.ts';
@@ -40,7 +43,8 @@ describe('under a protection, no operation changes what a minion gets without a 
     (await call(method, url, body)).items as Row[];
 
   before(async () => {
-    examples = owned.use(await startExampleRunner());
+    const mongo = isSoakTest ? owned.use(await mongoForTests()) : undefined;
+    examples = owned.use(await startExampleRunner(mongo && storeEnv(mongo, mongo.freshDatabase())));
     admin = String((await call('GET', '/whoami')).sub);
     const tokenOf = async (sub: string, role: string) =>
       String((await call('POST', '/tokens', { sub, roles: [role] })).token);

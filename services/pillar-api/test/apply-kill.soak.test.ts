@@ -1,0 +1,49 @@
+// import-kill.long.test.ts has the same on SQLite, where it can see the staged rows.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
+import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support/mongo.ts';
+import { plain, sendPlain, startWorld } from './support.ts';
+
+const PILLARS = 2000;
+const COMMIT = '1'.repeat(40);
+
+test('on MongoDB, a killed apply leaves all or nothing, with its commit', {
+  skip: await skipWithoutMongo(),
+}, async (t) => {
+  await using mongo = await mongoForTests();
+  await using world = await startWorld({
+    env: { STORE_PATH: '', ...storeEnv(mongo, mongo.freshDatabase()) },
+  });
+  const { admin } = world;
+  await admin.call('PUT', '/review', { enabled: true });
+  const repository = { id: 'main', owns: [{ kind: 'root' }] };
+  const seen = Number(plain(await sendPlain(admin, 'POST', '/repositories', repository)).clock);
+  const scope = { kind: 'env', id: 'base' };
+  const records = [
+    { kind: 'head', records: PILLARS, repository: 'main', seen, commit: COMMIT },
+    ...Array.from({ length: PILLARS }, (_, i) => ({
+      kind: 'pillar',
+      scope,
+      name: `p${i}`,
+      form: i,
+      hidden: false,
+    })),
+  ];
+  const headers = { 'content-type': BULK_MEDIA_TYPES.json };
+
+  // Each kill comes later than the last, until one comes after the switch.
+  for (let delayMs = 200, isApplied = false; !isApplied; delayMs *= 1.25) {
+    const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
+    const applying = admin.stream('POST', '/estate-files/apply', { body, headers }).catch(() => undefined);
+    await setTimeout(delayMs);
+    await world.api.kill('SIGKILL');
+    await applying;
+    await world.api.restart();
+    isApplied = plain(await admin.call('GET', '/repositories/main')).applied !== null;
+    const [head = ''] = (await (await admin.stream('GET', '/estate-files')).text()).split('\n');
+    assert.equal(JSON.parse(head).records, isApplied ? PILLARS : 0);
+    t.diagnostic(`killed after ${Math.round(delayMs)} ms: ${isApplied ? 'all' : 'nothing'}`);
+  }
+});

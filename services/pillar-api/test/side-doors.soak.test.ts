@@ -1,0 +1,2 @@
+// The same on MongoDB.
+import './side-doors.long.test.ts';
