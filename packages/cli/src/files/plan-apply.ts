@@ -3,9 +3,10 @@ import { clipText, LIMITS, type Plan, quantity } from '@colonnade/contracts';
 import { placeOfFile, SETTINGS_FILE } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT, refusal, usageError } from '../errors.ts';
+import { EXIT, refusal } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm } from '../terminal/prompt.ts';
+import { checkDigest } from './digest.ts';
 import { readCommit, readWorkingTree } from './folder.ts';
 import { findChanged, isAncestor, readHead } from './git.ts';
 import { planMarkdown } from './plan-markdown.ts';
@@ -80,8 +81,7 @@ const applyCommand = defineCommand({
   },
   examples: [['apply estate', 'the files as they are committed']],
   async run(given, { args: { folder }, options }) {
-    if (options.confirm !== undefined && !/^[0-9a-f]{64}$/u.test(options.confirm))
-      throw usageError('--confirm takes the 64 digits that "colonnade plan" prints after "Digest"');
+    checkDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);
     const session = given.withReason(reasonOf(subject));
     const files = checkFiles(

@@ -8,7 +8,8 @@ import {
 } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { EXIT, usageError } from '../errors.ts';
+import { EXIT } from '../errors.ts';
+import { checkDigest } from '../files/digest.ts';
 import { planText, viewChanges } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { type Field, show, textOf } from '../terminal/answers.ts';
@@ -65,8 +66,7 @@ export const PROPOSALS = [
     },
     examples: [['proposal approve 0my5sy05jf91 --apply', 'read it, approve it and write it']],
     async run(session, { args: params, options }) {
-      if (options.confirm !== undefined && !/^[0-9a-f]{64}$/u.test(options.confirm))
-        throw usageError('--confirm takes the 64 digits that "colonnade proposal get" prints after "Digest"');
+      checkDigest(options.confirm, 'proposal get');
       const api = session.api();
       const proposal = await api.call('GET /proposals/:id', { params });
       const plan = await api.call('GET /proposals/:id/effects', { params });

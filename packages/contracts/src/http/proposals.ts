@@ -28,7 +28,7 @@ export const zProposalView = z.strictObject({
   approvals: z.array(z.strictObject({ by: z.string(), at: zTime, digest: z.string() })),
   repository: z.string().optional(),
   commit: z.string().optional(),
-  /** Who applied, closed or acknowledged it. Left out for a closed one: a pillar of it was sealed or purged. */
+  /** The user who applied, closed or acknowledged it. A proposal that a seal or a purge has closed has none. */
   ended: z.strictObject({ by: z.string(), at: zTime, reason: z.string().optional() }).optional(),
   clock: int(),
 });

@@ -1,18 +1,12 @@
 import { type ChangeRow, nameScope, parseEnv, readOutline } from '@colonnade/contracts';
-import {
-  type CollectionRecord,
-  type EstateStore,
-  type Mutation,
-  namedCollections,
-  type PillarDraft,
-} from '@colonnade/estate-store';
-import { canonicalText, fromPlain, objectOf, parseValue, type Value } from '@colonnade/value';
+import { type EstateStore, type Mutation, namedCollections, type PillarDraft } from '@colonnade/estate-store';
+import { canonicalText, fromPlain, type Value } from '@colonnade/value';
 import { outlineOf, writeReference } from '@colonnade/value/outline';
 import { collectionAfter, pidOf, pillarAfter } from '../effects/mutated.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import { keyOf, type MinionKey } from '../minions/reach.ts';
 import { type Compared, changeRows } from '../review/change-rows.ts';
-import { pillarForm } from '../review/file-form.ts';
+import { collectionForm, pillarForm } from '../review/file-form.ts';
 
 type Store = Pick<
   EstateStore,
@@ -157,14 +151,6 @@ async function readSides(
       // Only an import in an emergency brings templates, tasks and services. Its record names them.
       return [null, null];
   }
-}
-
-function collectionForm({ name, parentId, rule }: CollectionRecord): Value {
-  return objectOf([
-    ['name', name],
-    ['parent', parentId ?? null],
-    ['rule', rule === undefined ? null : parseValue(rule)],
-  ]);
 }
 
 const PROTECTION_FIELDS = ['collection', 'approvers', 'approvals', 'via', 'trusted', 'onCall', 'tokens'];

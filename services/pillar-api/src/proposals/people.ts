@@ -2,7 +2,7 @@ import type { SignInIdentity } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, ProtectionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 
-// Who a caller is for a protection. An admin can create a token under any name, and must not invent a second person.
+// Finds the person behind a caller. An admin can create a token under any name, and must not invent a second person.
 
 /** An API token with the tick of its creation. An issuer vouches for a sign-in, so that has the tick 0. */
 type Link = { id: string; sub: string; tick: number };

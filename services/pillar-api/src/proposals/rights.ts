@@ -5,7 +5,7 @@ import { isApprover, isSamePerson, nameOf, nameUnder, type Person } from './peop
 import { mayApprove } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 
-// Who may do what with a proposal. Each function gives the refusal, or undefined.
+// The rights to a proposal. Each function gives the refusal, or undefined.
 
 export type Reviewer = { principal: Principal; person: Person; signInSettings: SignInSettings | undefined };
 type Refusal = ColonnadeError | undefined;

@@ -1,6 +1,5 @@
 import { LIMITS } from '@colonnade/contracts';
 import type { CollectionRecord, EstateStore } from '@colonnade/estate-store';
-import { objectOf, parseValue, type Value } from '@colonnade/value';
 import { planCollection } from '../bulk/plan-fleet.ts';
 import { may, PLANNED } from '../bulk/planned.ts';
 import { everyRow } from '../estate/estate.ts';
@@ -8,7 +7,7 @@ import { collectionEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { keyOf } from '../minions/reach.ts';
 import { attempt, type Comparison, invalid, notOwned } from './comparison.ts';
-import type { FileOf } from './file-form.ts';
+import { collectionForm, type FileOf } from './file-form.ts';
 import { branchOf, namedIn, ownsAll, type Parents, parentsOf } from './ownership.ts';
 import type { Lined } from './read-files.ts';
 
@@ -51,8 +50,8 @@ export async function compareCollections(
           scope,
           line,
           planned,
-          before: found && formOf(found),
-          after: formOf(next),
+          before: found && collectionForm(found),
+          after: collectionForm(next),
         });
     });
     comparison.planning.lookup.note({ kind: 'collection.put', expect: undefined, record: next });
@@ -63,11 +62,6 @@ export async function compareCollections(
 function recordOf({ id, name, parent, rule }: File, owner: string): CollectionRecord {
   const ruled = rule === undefined ? {} : { rule: ruleText(rule) };
   return { id, name, parentId: parent, owner, tick: PLANNED, ...ruled };
-}
-
-function formOf({ name, parentId, rule }: CollectionRecord): Value {
-  const fields = { name, parent: parentId, rule: rule === undefined ? undefined : parseValue(rule) };
-  return objectOf(Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined));
 }
 
 function checkPlace(parents: Parents, { id, parentId }: CollectionRecord): void {
@@ -123,7 +117,7 @@ export async function deleteCollections(
         scope,
         line: undefined,
         planned,
-        before: formOf(found),
+        before: collectionForm(found),
         after: undefined,
       });
     });

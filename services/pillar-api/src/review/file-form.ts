@@ -1,6 +1,6 @@
 import { type FileRecord, type FileScope, readOutline } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
+import { objectOf, parseValue, type Value } from '@colonnade/value';
 import { mapMarkers, markerOf, outlineOf, withoutState } from '@colonnade/value/outline';
 import { readRule } from '../minions/membership/rule.ts';
 
@@ -23,6 +23,11 @@ export function pillarForm({ value, isSecret }: Pick<PillarRecord, 'value' | 'is
 
 export function isInList(path: readonly (string | number)[]): boolean {
   return path.some((step) => typeof step === 'number');
+}
+
+export function collectionForm({ name, parentId, rule }: CollectionRecord): Value {
+  const fields = { name, parent: parentId, rule: rule === undefined ? undefined : parseValue(rule) };
+  return objectOf(Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined));
 }
 
 export function collectionFile({ id, name, parentId, rule }: CollectionRecord): FileOf<'collection'> {
