@@ -25,6 +25,7 @@ const API: Actions = {
   outbox: QUEUE,
   changes: QUEUE,
   notes: KEEP,
+  proposals: KEEP,
   answers: KEEP,
   leases: KEEP,
   meta: KEEP,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { collectionEnv, schemaIdOf } from '@colonnade/contracts';
-import type { Mutation, RepositoryDraft } from '@colonnade/estate-store';
+import type { Clearance, Mutation, RepositoryDraft } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root' }], trusts: [] };
@@ -51,6 +51,63 @@ export function testReviews(create: h.CreateHarness): void {
       await h.assertRefused(store.write(h.batch([reviews(false)])), 'conflict', 'with a schema');
       assert.deepEqual(await keysOf({ kind: 'schema.delete', id: 'root:a', expect: 4 }), ['scope:base']);
       assert.equal(await store.hasSchemas(), false);
+      await h.writeTick(store, reviews(false));
+    });
+  });
+
+  test('a protection holds a write until it is passed, and a proposal loses its content when it ends', async () => {
+    await h.withStore(create, async (store) => {
+      await h.writeTick(
+        store,
+        reviews(true),
+        h.putCollection('prod'),
+        h.putCollection('linux'),
+        h.createPillar('p1'),
+      );
+      await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'web', ['prod', 'linux']));
+      const record = {
+        id: 'prod',
+        collection: 'prod',
+        approvers: ['lead'],
+        approvals: 1,
+        trusted: [],
+        onCall: [],
+        tokens: [],
+      };
+      const tick = await h.writeTick(store, { kind: 'protection.put', expect: 'absent', record });
+      assert.deepEqual(await store.listProtections(), [{ ...record, createdTick: tick, tick }]);
+      const passes = [{ id: 'prod', tick }];
+      const write = (mutation: Mutation, clearance: Clearance = {}) =>
+        store.write({ ...h.batch([mutation]), clearance });
+      const moved = { ...h.putCollection('linux', { parentId: 'prod' }), expect: undefined };
+      const listed = { ...h.putMaster('m1', { envs: ['dev'] }), expect: undefined };
+      for (const mutation of [h.deletePillar('p1'), moved, listed])
+        await assert.rejects(write(mutation), { code: 'conflict', protections: ['prod'] });
+      assert.equal(await store.hasMinion({ inEach: [['prod'], ['linux']] }), true);
+      assert.equal(await store.hasMinion({ masters: ['m2'], inEach: [] }), false);
+      await assert.rejects(write(h.deletePillar('p1'), { passes, isTrial: true }), { protections: [] });
+
+      for (const id of ['a', 'b']) {
+        const proposal = { id, state: 'open', pids: id === 'a' ? ['p1'] : [], about: '{}' } as const;
+        await write({ kind: 'proposal.put', expect: 'absent', record: proposal, content: 'values' });
+      }
+      const idsOf = async (state?: 'open', after?: string) =>
+        (await store.listProposals(state, { after, limit: 10 })).rows.map(({ id }) => id);
+      assert.deepEqual([await idsOf(), await idsOf('open', 'b')], [['b', 'a'], ['a']]);
+      await write({ kind: 'pillar.purge', pid: 'p1', expectTick: undefined }, { passes });
+      assert.deepEqual(
+        [await idsOf('open'), await store.getProposed('a'), await store.getProposed('b')],
+        [['b'], undefined, 'values'],
+      );
+
+      await write({ kind: 'protection.delete', id: 'prod', expect: tick }, { passes });
+      await h.assertRefused(write(reviews(false)), 'conflict', 'with an open proposal');
+      const { tick: expect, ...open } = (await store.getProposal('b')) ?? assert.fail();
+      await h.writeTick(
+        store,
+        { kind: 'proposal.put', expect, record: { ...open, state: 'closed' } },
+        reviews(false),
+      );
     });
   });
 
