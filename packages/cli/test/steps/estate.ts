@@ -32,7 +32,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'master create',
     args: (m) => [m.own('salt'), '--env', 'prod', '--save', path.join(m.dir, 'credentials')],
-    shows: /envs +prod[\s\S]*bridge_key +[A-Za-z0-9+/]{43}=/,
+    shows: /bridge_key +[A-Za-z0-9+/]{43}=[\s\S]*envs +prod/,
     async after(m) {
       for (const name of ['token', 'redis-password', 'users.acl']) {
         const file = path.join(m.dir, 'credentials', name);
