@@ -331,6 +331,21 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.match(await run('lead', `proposal get ${id}`), /xend"/u);
   });
 
+  test('a proposed minion needs an approval once a rule would make it a protected one', async () => {
+    const absent = { 'if-none-match': '*' };
+    const { id } = await ask(
+      'author',
+      'PUT /masters/m1/minions/db-9?propose=true',
+      { collections: [] },
+      absent,
+    );
+    const rule = { any: ['web-*', 'db-*'].map((pattern) => ({ field: 'minion_id', op: 'glob', pattern })) };
+    await pass((await setRule('web', rule, '?propose=true')).id);
+    assert.match(String((await apply('author', id)).detail), /the protection prod needs 1 approval/u);
+    await pass(id);
+    assert.deepEqual((await ask('author', 'GET /masters/m1/minions/db-9')).rule_collections, ['web']);
+  });
+
   test('a write that two protections hold needs both', async () => {
     await run('admin', 'protection set linux --collection linux --approver deputy');
     assert.equal((await addPillar('night', inCollection('linux'), 'both', '?emergency=true')).status, 403);

@@ -11,7 +11,7 @@ type Store = Estate['store'];
 
 /**
  * Adds the memberships that the rules would give now. A changed rule is staged with them, in one transaction. A plain
- * batch cannot change a minion twice, so there they stand only in `mutations`, and are settled afterwards.
+ * batch cannot change a minion twice, so there they become part of the minion's own write, where the guard sees them.
  */
 export async function withMemberships(
   store: Store,
@@ -31,8 +31,14 @@ export async function withMemberships(
   // A collection can go only after its members by rule have left.
   const isLast = ({ kind }: Mutation) => Number(kind === 'collection.delete');
   const mutations = [...content.mutations, ...ruled].sort((a, b) => isLast(a) - isLast(b));
-  if (content.staged === undefined && !changesRules) return { content, mutations };
   const events = [...content.events, ...changes.map(ruledEvent)];
+  if (content.staged === undefined && !changesRules) {
+    const byRule = new Map(changes.map(({ minion, collections }) => [keyOf(minion), collections]));
+    const joined = content.mutations.map((one) =>
+      one.kind === 'minion.put' ? { ...one, byRule: byRule.get(keyOf(one.record)) ?? one.byRule } : one,
+    );
+    return { content: { ...content, mutations: joined, events }, mutations };
+  }
   return { content: { ...content, mutations, events, staged: content.staged ?? [] }, mutations };
 }
 
