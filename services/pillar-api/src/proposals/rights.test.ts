@@ -60,6 +60,13 @@ test('an approver with two tokens counts once', () => {
   assert.deepEqual(needOf(PROD, proposalOf(oldToken('author'), { approvals }), 'd').approvedBy, ['lead']);
 });
 
+test('a token whose makers are all younger than the protection acknowledges nothing', () => {
+  const maker = { id: 'maker', sub: 'lead', tick: 20 };
+  const reviewer = reviewerOf({ tokens: [{ id: 'made', sub: 'lead', tick: 21 }, maker] });
+  const refusal = refuseAcknowledgement(reviewer, proposalOf(oldToken('night')), []);
+  assert.match(refusal?.message ?? '', /not among its approvers.*counts as nobody/u);
+});
+
 test('a later approver acknowledges an emergency, but no token that its author has made since', () => {
   const author = oldToken('night');
   const now = [{ ...PROD, approvers: ['successor'], tokens: ['new'] }];

@@ -33,7 +33,9 @@ export function refuseApproval(
   if (protections.some((one) => mayApprove(one, [author], person))) return undefined;
   const name = nameUnder(first, person);
   const younger =
-    name === principal.sub ? '' : ` Your token is younger than the protection, so it counts as ${name}.`;
+    name === principal.sub
+      ? ''
+      : ` Your token is younger than the protection, so it counts as ${name || 'nobody'}.`;
   if (protections.some((one) => isSamePerson(one, author, person)))
     return forbid(`you are its author, and a second person must do this.${younger}`);
   const approvers = new Set(protections.flatMap((one) => one.approvers));
