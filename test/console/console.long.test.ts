@@ -179,6 +179,23 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await becomes('motd', '"1.10"');
   });
 
+  test('Undo puts the other values back when somebody has changed the first one since', async () => {
+    const motd = await stored('motd');
+    await tab.go(SHOP);
+    for (const name of ['release', 'motd']) {
+      await tab.row(name).click();
+      await tab.button('Change').click();
+      await field().fill('draft');
+      await tab.button('Preview').click();
+    }
+    await tab.button('Save all').click();
+    await tab.sees('2 changes saved');
+    await write.update(pids.get('shops/release') ?? '', 'hotfix');
+    await tab.button('Undo').click();
+    await tab.sees('Undo failed');
+    assert.deepEqual([await stored('release'), await stored('motd')], ['"hotfix"', motd]);
+  });
+
   test('a save against a newer version shows both values and overwrites neither', async () => {
     const pid = pids.get('europe/currency') ?? '';
     await edit(`pillars/${pid}`, 'CHF');

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { refresh } from '../api/load.ts';
-import { writeEach } from '../api/write.ts';
+import { Proposed, writeEach } from '../api/write.ts';
 import { linkTo } from '../lib/address.ts';
 import { formatCount } from '../lib/format.ts';
 import { Button } from './controls.tsx';
@@ -34,6 +34,20 @@ function dismiss(): void {
   message.value = undefined;
 }
 
+/** One that fails does not stop the others. */
+async function undoAll(undos: readonly Write[]): Promise<void> {
+  dismiss();
+  let failure: Error | undefined;
+  const keep = (thrown: Error) => {
+    if (thrown instanceof Proposed) throw thrown;
+    failure ??= thrown;
+  };
+  const ids = await writeEach(undos.map((undo) => () => undo().catch(keep)));
+  if (failure !== undefined) announce(`Undo failed: ${failure.message}.`);
+  else if (ids.length > 0) announceProposed(ids, undos.length - ids.length);
+  else announce('Undone.');
+}
+
 export function Toast() {
   const { text, undo = [], link } = message.value ?? {};
   const undos = [undo].flat();
@@ -42,13 +56,6 @@ export function Toast() {
     return () => clearTimeout(timer);
   }, [message.value]);
   useEffect(() => dismiss, []);
-  const onUndo = () => {
-    dismiss();
-    writeEach(undos).then(
-      (ids) => (ids.length === 0 ? announce('Undone.') : announceProposed(ids, undos.length - ids.length)),
-      (error: Error) => announce(`Undo failed: ${error.message}.`),
-    );
-  };
   return (
     <div class="toast" role="status">
       {text}
@@ -58,7 +65,7 @@ export function Toast() {
         </a>
       )}
       {undos.length > 0 && (
-        <Button class="link" onClick={onUndo}>
+        <Button class="link" onClick={() => undoAll(undos)}>
           Undo
         </Button>
       )}
