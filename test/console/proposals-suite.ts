@@ -197,6 +197,15 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('Acknowledged by lead');
     });
 
+    test('a proposal whose effects are not shown does not claim that it reaches no minion', async () => {
+      const outline = { '!generate': { type: 'password' } };
+      const pillar = { ...PROD, collection_id: 'bench', name: 'key', outline };
+      const { id } = await ask('POST', '/pillars?propose=true', pillar, { 'colonnade-reason': 'A key' });
+      await signIn('lead', `proposals/${id}`);
+      await tab.sees('The effects do not show all of these');
+      assert.equal(await tab.page.getByLabel('Effects', { exact: true }).count(), 0);
+    });
+
     test('a change below a collection that a repository owns sends a reason, unless the user cannot know', async () => {
       await save('author', 'size', 'large');
       await dialog('Owned by the repository main').waitFor();

@@ -10,6 +10,7 @@ import { Button } from '../../parts/controls.tsx';
 import { useReason } from '../../parts/reason.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
+import { hidesEffects } from './plan.tsx';
 
 /** The steps that cannot be taken back, and so ask first. */
 const STEPS = {
@@ -99,7 +100,7 @@ type AskProps = {
 function Ask({ step, plan, onTake, onCancel }: AskProps) {
   const { reason, field } = useReason('Reason (optional)');
   const isApply = step === 'Apply';
-  const affected = plan?.effects?.affected;
+  const affected = plan && !hidesEffects(plan) ? plan.effects?.affected : undefined;
   return (
     <Confirm
       title={`${step} this ${step === 'Acknowledge' ? 'emergency' : 'proposal'}`}

@@ -1,4 +1,4 @@
-import type { ChangeRow, Effects, ProposalView } from '@colonnade/contracts';
+import type { ChangeRow, Effects, ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { escapeInvisible, type Value } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { address, linkTo } from '../../lib/address.ts';
@@ -42,6 +42,13 @@ function Sides({ before, after, secret, as }: SidesProps) {
     return <p class="faint">{secret ? 'A secret is not shown.' : 'The values are not shown.'}</p>;
   const [old, fresh] = [before, after].map((side) => (side === undefined ? undefined : { [as]: side }));
   return <Difference before={old} after={fresh} />;
+}
+
+/** Whether "no minion" may be untrue, because a note tells of what the effects do not show. */
+export function hidesEffects({ effects, notes }: ProposalPlan): boolean {
+  if (effects === undefined || notes.length === 0) return false;
+  const { affected, changes, broken, misfits = [] } = effects;
+  return affected + changes.length + broken.length + misfits.length === 0;
 }
 
 /** What minions would get. The search keeps each row that may hold for a minion, also if the row does not name it. */

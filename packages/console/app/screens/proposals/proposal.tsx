@@ -9,7 +9,7 @@ import { formatCount, formatExact } from '../../lib/format.ts';
 import { Time } from '../../parts/controls.tsx';
 import { Await } from '../../parts/states.tsx';
 import { Decisions } from './decisions.tsx';
-import { Changes, EffectList } from './plan.tsx';
+import { Changes, EffectList, hidesEffects } from './plan.tsx';
 import { describeState } from './words.ts';
 
 const ENDINGS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
@@ -76,7 +76,7 @@ function Open({ proposal }: { proposal: ProposalView }) {
             {plan.notes.map((note) => (
               <p>{escapeInvisible(note)}</p>
             ))}
-            {plan.effects && <EffectList effects={plan.effects} />}
+            {plan.effects && !hidesEffects(plan) && <EffectList effects={plan.effects} />}
             {!plan.effects && plan.problems.length === 0 && (
               <p class="faint">The effects on minions need a role for the whole estate.</p>
             )}
