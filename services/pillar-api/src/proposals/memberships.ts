@@ -53,8 +53,10 @@ async function readCandidates(store: Store, mutations: readonly Mutation[], all:
     for await (const one of everyRow((page) => store.listInventories({}, page)))
       inventories.set(keyOf(one), one);
   }
+  const written = mutations.flatMap((one) => (one.kind === 'minion.put' ? one.record : []));
+  const records = new Map(written.map((record) => [keyOf(record), record]));
   for (const [key, changed] of mutateMinions(mutations, stored)) {
-    const { registeredBy = '' } = stored.get(key) ?? {};
+    const { registeredBy = '' } = records.get(key) ?? stored.get(key) ?? {};
     stored.set(key, changed && { ...changed, registeredBy, tick: 0 });
   }
   const minions = [...stored.values()].filter((minion) => minion !== undefined);
