@@ -53,10 +53,7 @@ export async function notesOnProtection(
     const holder = holderOf(token);
     const counted = nameUnder(protection, holder);
     const made = holder.tokens[1] === undefined ? '' : `, created by ${holder.tokens[1].sub},`;
-    const how =
-      counted === token.sub
-        ? 'is believed'
-        : `counts as ${counted || 'nobody'}, until the protection lists it`;
+    const how = counted === token.sub ? 'is believed' : `counts as ${counted}, until the protection lists it`;
     return `The token ${token.id} of ${token.sub}${made} ${how}.`;
   });
   for (const name of hasSignIn ? [] : names.difference(new Set(tokens.map(({ sub }) => sub))))

@@ -10,9 +10,6 @@ type Link = { id: string; sub: string; tick: number };
 /** A caller: its own token first, then those that led to it. `identity` has signed in, or has made the first of them. */
 export type Person = { tokens: readonly [Link, ...Link[]]; identity?: SignInIdentity | undefined };
 
-/** No user has the empty name, so no protection can list it. */
-const NOBODY = '';
-
 type Store = Pick<EstateStore, 'getToken' | 'listProtections'>;
 type Believer = Pick<ProtectionRecord, 'createdTick' | 'tokens'>;
 
@@ -34,13 +31,18 @@ export async function makersOf(store: Store, principal: Principal): Promise<stri
   return JSON.stringify(last < 0 ? tokens : tokens.slice(0, last + 1));
 }
 
-/**
- * A token that is younger than the protection counts as its maker, until the protection lists it. One that was created
- * while the protection was gone may not record its makers that far back, and counts as nobody.
- */
-export function nameUnder({ createdTick, tokens: listed }: Believer, { tokens }: Person): string {
-  const believed = tokens.find(({ id, tick }) => tick < createdTick || listed.includes(id));
-  return believed?.sub ?? NOBODY;
+/** A token that is younger than the protection counts as its maker, until the protection lists it. */
+export function nameUnder(protection: Believer, { tokens }: Person): string {
+  return (findBelieved(protection, tokens) ?? tokens.at(-1) ?? tokens[0]).sub;
+}
+
+/** A token that was created while the protection was gone may not record its makers that far back. */
+export function isTraceable(protection: Believer, { tokens }: Person): boolean {
+  return tokens.length === 1 || findBelieved(protection, tokens) !== undefined;
+}
+
+function findBelieved({ createdTick, tokens: listed }: Believer, tokens: readonly Link[]): Link | undefined {
+  return tokens.find(({ id, tick }) => tick < createdTick || listed.includes(id));
 }
 
 export function isSamePerson(protection: Believer, one: Person, other: Person): boolean {

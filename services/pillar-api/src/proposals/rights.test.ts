@@ -64,7 +64,9 @@ test('a token whose makers are all younger than the protection acknowledges noth
   const maker = { id: 'maker', sub: 'lead', tick: 20 };
   const reviewer = reviewerOf({ tokens: [{ id: 'made', sub: 'lead', tick: 21 }, maker] });
   const refusal = refuseAcknowledgement(reviewer, proposalOf(oldToken('night')), []);
-  assert.match(refusal?.message ?? '', /not among its approvers.*counts as nobody/u);
+  assert.match(refusal?.message ?? '', /its makers are younger than the protection/u);
+  const withoutMaker = reviewerOf({ tokens: [maker] });
+  assert.equal(refuseAcknowledgement(withoutMaker, proposalOf(oldToken('night')), []), undefined);
 });
 
 test('a later approver acknowledges an emergency, but no token that its author has made since', () => {

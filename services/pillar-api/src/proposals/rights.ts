@@ -1,7 +1,7 @@
 import { ColonnadeError, type SignInSettings } from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { isApprover, isSamePerson, nameOf, nameUnder, type Person } from './people.ts';
+import { isApprover, isSamePerson, isTraceable, nameOf, nameUnder, type Person } from './people.ts';
 import { mayApprove } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 
@@ -33,9 +33,7 @@ export function refuseApproval(
   if (protections.some((one) => mayApprove(one, [author], person))) return undefined;
   const name = nameUnder(first, person);
   const younger =
-    name === principal.sub
-      ? ''
-      : ` Your token is younger than the protection, so it counts as ${name || 'nobody'}.`;
+    name === principal.sub ? '' : ` Your token is younger than the protection, so it counts as ${name}.`;
   if (protections.some((one) => isSamePerson(one, author, person)))
     return forbid(`you are its author, and a second person must do this.${younger}`);
   const approvers = new Set(protections.flatMap((one) => one.approvers));
@@ -72,6 +70,8 @@ export function refuseAcknowledgement(
     const later = present.find(({ id }) => id === former.id)?.approvers ?? [];
     return { ...former, approvers: [...former.approvers, ...later] };
   });
+  if (!protections.every((one) => isTraceable(one, reviewer.person)))
+    return forbid('your token and its makers are younger than the protection; use an older one, or sign in');
   if (protections.length > 0) return refuseApproval(reviewer, proposal, protections);
   return isAdmin(reviewer) ? undefined : forbid('only an admin can do this');
 }
