@@ -1,7 +1,8 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import { ApiError } from '../api/client.ts';
 import { refresh } from '../api/load.ts';
-import { Proposed, writeEach } from '../api/write.ts';
+import { writeEach } from '../api/write.ts';
 import { linkTo } from '../lib/address.ts';
 import { formatCount } from '../lib/format.ts';
 import { Button } from './controls.tsx';
@@ -34,17 +35,17 @@ function dismiss(): void {
   message.value = undefined;
 }
 
-/** One that fails does not stop the others. */
+/** A refused one does not stop the others. @throws the first refusal, after them; Error if the user cancels */
 async function undoAll(undos: readonly Write[]): Promise<void> {
   dismiss();
-  let failure: Error | undefined;
-  const keep = (thrown: Error) => {
-    if (thrown instanceof Proposed) throw thrown;
-    failure ??= thrown;
+  let refusal: ApiError | undefined;
+  const keep = (thrown: unknown) => {
+    if (!(thrown instanceof ApiError)) throw thrown;
+    refusal ??= thrown;
   };
   const ids = await writeEach(undos.map((undo) => () => undo().catch(keep)));
-  if (failure !== undefined) announce(`Undo failed: ${failure.message}.`);
-  else if (ids.length > 0) announceProposed(ids, undos.length - ids.length);
+  if (refusal !== undefined) throw refusal;
+  if (ids.length > 0) announceProposed(ids, undos.length - ids.length);
   else announce('Undone.');
 }
 
@@ -56,6 +57,7 @@ export function Toast() {
     return () => clearTimeout(timer);
   }, [message.value]);
   useEffect(() => dismiss, []);
+  const onUndo = () => undoAll(undos).catch((error: Error) => announce(`Undo failed: ${error.message}.`));
   return (
     <div class="toast" role="status">
       {text}
@@ -65,7 +67,7 @@ export function Toast() {
         </a>
       )}
       {undos.length > 0 && (
-        <Button class="link" onClick={() => undoAll(undos)}>
+        <Button class="link" onClick={onUndo}>
           Undo
         </Button>
       )}

@@ -46,7 +46,7 @@ function Sides({ before, after, secret, as }: SidesProps) {
 
 /** Whether "no minion" may be untrue, because a note tells of what the effects do not show. */
 export function hidesEffects({ effects, notes }: ProposalPlan): boolean {
-  if (effects === undefined || notes.length === 0) return false;
+  if (effects === undefined || effects.more || notes.length === 0) return false;
   const { affected, changes, broken, misfits = [] } = effects;
   return affected + changes.length + broken.length + misfits.length === 0;
 }
