@@ -2,6 +2,7 @@ import type { HealthReport } from '@colonnade/contracts';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { call, seesEstate, user } from '../api/client.ts';
 import { type Loaded, useLoad } from '../api/load.ts';
+import { useRoleTree } from '../api/rights.ts';
 import { address, go, linkTo } from '../lib/address.ts';
 import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
@@ -36,6 +37,7 @@ function Console() {
     [isHealth],
     isHealth ? HEALTH_SCREEN_MS : HEALTH_BADGE_MS,
   );
+  useRoleTree();
   useScreenKeys();
   useEffect(() => {
     document.title = `${screen === 'pillars' ? 'pillar' : (path.at(-1) ?? screen)} · Colonnade`;

@@ -1,3 +1,6 @@
+import type { TgtType } from '../names.ts';
+import type { ScopedRole } from './tokens.ts';
+
 export const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
@@ -47,4 +50,26 @@ export const ROLE_PERMISSIONS: Readonly<Record<Role, readonly Permission[]>> = {
 /** What all of these roles together allow. */
 export function permissionsOf(roles: readonly Role[]): ReadonlySet<Permission> {
   return new Set(roles.flatMap((role) => ROLE_PERMISSIONS[role]));
+}
+
+/** What may be in a scope. A pillar has a name; a collection, a minion or a template itself has none. */
+export type ScopeTarget = { tgtType: TgtType; tgtId: string; name?: string };
+
+/**
+ * Whether a scoped role covers a target. For a collection's target, `branch` has the ids of the collection and of its ancestors. A scope with
+ * prefixes of names may read a target without a name, which holds no value, but may not write it.
+ */
+export function isInScope(
+  scope: ScopedRole,
+  permission: Permission,
+  target: ScopeTarget,
+  branch: readonly string[],
+): boolean {
+  const { tgt_types, collections, name_prefixes } = scope;
+  if (tgt_types !== undefined && !tgt_types.includes(target.tgtType)) return false;
+  if (collections !== undefined && !branch.some((id) => collections.includes(id))) return false;
+  if (name_prefixes === undefined) return true;
+  const { name } = target;
+  if (name === undefined) return permission === 'estate:read';
+  return name_prefixes.some((prefix) => name.startsWith(prefix));
 }

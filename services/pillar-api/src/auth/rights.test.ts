@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ColonnadeError, type ScopedRole, TGT_TYPES } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  isInScope,
+  type ScopedRole,
+  type ScopeTarget,
+  TGT_TYPES,
+} from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
 import { fc } from '../../../../test/support/property.ts';
 import { rightsOf } from './authenticate.ts';
-import { isInScope, requireOn, selectOn, type Target } from './rights.ts';
+import { requireOn, selectOn } from './rights.ts';
 
 /** a ← b ← c, and z beside them. */
 const TREE: readonly CollectionRecord[] = [
@@ -29,7 +35,7 @@ function caller(...scopedRoles: readonly ScopedRole[]) {
   return rightsOf({ roles: [], scopedRoles }, tree);
 }
 
-const pillar = (tgtType: Target['tgtType'], tgtId: string, name: string): Target => ({
+const pillar = (tgtType: ScopeTarget['tgtType'], tgtId: string, name: string): ScopeTarget => ({
   tgtType,
   tgtId,
   name,
@@ -53,7 +59,7 @@ test('a collection in a scope stands for all below it, and for nothing above or 
 
 test('what has no name is read, and not written, by who has prefixes of names', () => {
   const scope: ScopedRole = { role: 'editor', name_prefixes: ['app_', 'web'] };
-  const ask = (permission: 'estate:read' | 'minion:write', target: Target) =>
+  const ask = (permission: 'estate:read' | 'minion:write', target: ScopeTarget) =>
     isInScope(scope, permission, target, []);
   assert.equal(ask('estate:read', pillar('root', 'root', 'app_x')), true);
   assert.equal(ask('estate:read', pillar('root', 'root', 'App_x')), false);

@@ -1,10 +1,11 @@
 import {
   ColonnadeError,
+  isInScope,
   type Permission,
   permissionsOf,
   ROLE_PERMISSIONS,
   type ScopedRole,
-  type TgtType,
+  type ScopeTarget,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
@@ -27,9 +28,6 @@ export function requirePermission(held: ReadonlySet<Permission>, wanted: Permiss
  * Things without a target (masters, tokens, a minion's whole pillar) are in no scope.
  */
 
-/** What may be in a scope. A pillar has a name; a collection, a minion or a template itself has none. */
-export type Target = { tgtType: TgtType; tgtId: string; name?: string };
-
 /** A request's rights, and how often its handler has checked them. See `requireChecked` in http/route.ts. */
 export type Access = {
   /** For the whole estate. */
@@ -50,7 +48,7 @@ type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
 export async function requireOn(
   { access }: { access: Access },
   permission: Permission,
-  target: Target,
+  target: ScopeTarget,
 ): Promise<void> {
   access.checks.count += 1;
   if (access.whole.has(permission)) return;
@@ -84,7 +82,7 @@ export function holdsEverywhere(
 export async function selectOn(
   { access }: { access: Access },
   permission: Permission,
-): Promise<(target: Target) => boolean> {
+): Promise<(target: ScopeTarget) => boolean> {
   access.checks.count += 1;
   if (access.whole.has(permission)) return () => true;
   const roles = scopedRolesWith(access, permission);
@@ -98,35 +96,16 @@ export async function selectOn(
   };
 }
 
-/**
- * The pure rule. For a collection's target, `branch` has the ids of the collection and of its ancestors. A scope with
- * prefixes of names may read a target without a name, which holds no value, but may not write it.
- */
-export function isInScope(
-  scope: ScopedRole,
-  permission: Permission,
-  target: Target,
-  branch: readonly string[],
-): boolean {
-  const { tgt_types, collections, name_prefixes } = scope;
-  if (tgt_types !== undefined && !tgt_types.includes(target.tgtType)) return false;
-  if (collections !== undefined && !branch.some((id) => collections.includes(id))) return false;
-  if (name_prefixes === undefined) return true;
-  const { name } = target;
-  if (name === undefined) return permission === 'estate:read';
-  return name_prefixes.some((prefix) => name.startsWith(prefix));
-}
-
 function scopedRolesWith({ scoped }: Access, permission: Permission): readonly ScopedRole[] {
   return scoped.filter(({ role }) => permissionsOf([role]).has(permission));
 }
 
-function needsBranch(roles: readonly ScopedRole[], { tgtType }: Target): boolean {
+function needsBranch(roles: readonly ScopedRole[], { tgtType }: ScopeTarget): boolean {
   return tgtType === 'collection' && roles.some(({ collections }) => collections !== undefined);
 }
 
 /** A collection that is not there yet is in the scope that names it. */
-function idsOf({ tgtType, tgtId }: Target, branch: readonly { id: string }[]): readonly string[] {
+function idsOf({ tgtType, tgtId }: ScopeTarget, branch: readonly { id: string }[]): readonly string[] {
   if (tgtType !== 'collection') return [];
   return branch.length === 0 ? [tgtId] : branch.map(({ id }) => id);
 }

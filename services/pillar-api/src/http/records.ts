@@ -1,7 +1,7 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, selectOn, type Target } from '../auth/rights.ts';
+import { requireOn, selectOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Write } from '../estate/gate.ts';
 import { checkIfMatch, requireIfMatch } from './etag.ts';
@@ -15,7 +15,7 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
   find: (params: P) => Promise<R | undefined>;
   view: (record: R, incarnation: string) => V;
   /** The target that scoped roles are checked against. Without it, the permission must hold for the whole estate. */
-  target?: (record: R) => Target;
+  target?: (record: R) => ScopeTarget;
   /** Further rights that a change needs. @throws ColonnadeError `forbidden` */
   checkChange?: (principal: Principal, record: R) => void;
   /**

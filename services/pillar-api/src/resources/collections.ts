@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { type CollectionCreate, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { type CollectionCreate, ColonnadeError, LIMITS, type ScopeTarget } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, requirePermission, selectOn, type Target } from '../auth/rights.ts';
+import { requireOn, requirePermission, selectOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { collectionEvent } from '../estate/estate-events.ts';
 import { asFailedCreate } from '../http/etag.ts';
@@ -195,7 +195,7 @@ export async function nameCollectionPillars(
   return { pillars, pillars_more: after !== undefined };
 }
 
-function itself(id: string): Target {
+function itself(id: string): ScopeTarget {
   return { tgtType: 'collection', tgtId: id };
 }
 

@@ -4,13 +4,14 @@ import {
   decodeTree,
   encodeTree,
   LIMITS,
+  type ScopeTarget,
   zInventoryFacts,
   type zInventoryView,
 } from '@colonnade/contracts';
 import type { InventoryRecord } from '@colonnade/estate-store';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { z } from 'zod';
-import { requireOn, type Target } from '../auth/rights.ts';
+import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { estateEvent, inventoryEvent } from '../estate/estate-events.ts';
 import { viewTime } from '../estate/view-fields.ts';
@@ -121,7 +122,7 @@ function reasonOf({ message }: ColonnadeError): string {
   return clipText(message.toWellFormed().replaceAll(/\p{Cc}+/gu, ' '), REASON_CHARACTERS);
 }
 
-function itself(id: string): Target {
+function itself(id: string): ScopeTarget {
   return { tgtType: 'minion', tgtId: id };
 }
 

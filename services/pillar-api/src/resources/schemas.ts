@@ -1,6 +1,5 @@
-import { ROOT_TGT_ID, readSchemaId } from '@colonnade/contracts';
+import { ROOT_TGT_ID, readSchemaId, type ScopeTarget } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
-import type { Target } from '../auth/rights.ts';
 import { demandsOf, draftSchema } from '../estate/schema-form.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { asFailedCreate, checkPut, etagOf } from '../http/etag.ts';
@@ -52,7 +51,7 @@ export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
   ];
 }
 
-function targetOf({ collectionId, name }: SchemaRecord): Target {
+function targetOf({ collectionId, name }: SchemaRecord): ScopeTarget {
   return {
     tgtType: collectionId === undefined ? 'root' : 'collection',
     tgtId: collectionId ?? ROOT_TGT_ID,

@@ -1,7 +1,7 @@
-import { ColonnadeError, taskTarget } from '@colonnade/contracts';
+import { ColonnadeError, type ScopeTarget, taskTarget } from '@colonnade/contracts';
 import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { requireOn, selectOn, type Target } from '../auth/rights.ts';
+import { requireOn, selectOn } from '../auth/rights.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
 import { pillarEvent, taskEvent } from '../estate/estate-events.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
@@ -127,6 +127,6 @@ async function readPillars(estate: Estate, id: string) {
   return await Array.fromAsync(everyRow((page) => estate.store.listPillars(own, page)));
 }
 
-function itself(id: string): Target {
+function itself(id: string): ScopeTarget {
   return { tgtType: 'task', tgtId: id };
 }

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
 import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, selectOn, type Target } from '../auth/rights.ts';
+import { requireOn, selectOn } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
 import { pillarEvent, templateEvent } from '../estate/estate-events.ts';
 import { asFailedCreate } from '../http/etag.ts';
@@ -141,6 +141,6 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
   ];
 }
 
-function itself(id: string): Target {
+function itself(id: string): ScopeTarget {
   return { tgtType: 'task_tpl', tgtId: id };
 }

@@ -3,16 +3,17 @@ import {
   EVENT_DATA,
   type EventType,
   eventNameOf,
+  isInScope,
   matchesEvent,
   readStoredEvent,
   rootTarget,
+  type ScopeTarget,
   type Subscription,
   type TgtType,
   zPillarEventPlace,
 } from '@colonnade/contracts';
 import { targetOfEnv } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
-import { isInScope, type Target } from '../auth/rights.ts';
 
 /** The ids of a collection and of all above it, for an event with this clock. */
 export type BranchOf = (id: string, clock: number) => readonly string[];
@@ -37,7 +38,7 @@ const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
 };
 
 /** Whether a target is in the scope after an event, or else just before it. */
-type MaySee = (target: Target, when?: 'before') => boolean;
+type MaySee = (target: ScopeTarget, when?: 'before') => boolean;
 
 /** Whether patterns name a message, or an event that it stands for. A scope may still leave it out. */
 export function mayWant(patterns: readonly string[], { subject }: Pick<StoredMessage, 'subject'>): boolean {
@@ -98,7 +99,7 @@ function withinScope(type: string, whole: ValueObject, maySee: MaySee): ValueObj
 }
 
 /** What an event is about, and where that was before a move. Data that cannot be read has no target. */
-function targetsOf(kind: string, data: ValueObject): { now?: Target; before?: Target } {
+function targetsOf(kind: string, data: ValueObject): { now?: ScopeTarget; before?: ScopeTarget } {
   if (kind === 'pillar') return { now: pillarTarget(data), before: pillarTarget(data.from) };
   const tgtType = TARGET_TYPES[kind];
   const named = zId.safeParse(data).data;
@@ -107,7 +108,7 @@ function targetsOf(kind: string, data: ValueObject): { now?: Target; before?: Ta
   return { now, before: data.from === undefined ? undefined : now };
 }
 
-function pillarTarget(data: Value | undefined): Target | undefined {
+function pillarTarget(data: Value | undefined): ScopeTarget | undefined {
   const place = data === undefined ? undefined : zPlace.safeParse(data).data;
   return place && { tgtType: place.tgt_type, tgtId: place.tgt_id, name: place.name };
 }

@@ -1,6 +1,6 @@
+import type { ScopeTarget } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
 import { targetOfEnv } from '@colonnade/merge';
-import type { Target } from '../../auth/rights.ts';
 
 /**
  * What changed up to a clock. `all`: everything must be read again, because too much changed or the estate was
@@ -61,7 +61,7 @@ export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
  * What a change key is about, which decides who may see it. `tree`: collections were made, moved or renamed; it names
  * none, so every reader gets it. `estate`: only for readers of the whole estate.
  */
-export function subjectOfKey(key: ChangeKey): Target | 'tree' | 'estate' {
+export function subjectOfKey(key: ChangeKey): ScopeTarget | 'tree' | 'estate' {
   if (key === 'collections') return 'tree';
   const [kind, rest] = splitOnce(key, ':');
   if (kind === 'minion') return { tgtType: 'minion', tgtId: splitOnce(rest, '/')[1] };
