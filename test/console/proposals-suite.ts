@@ -49,7 +49,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     const stored = async (name: string) => (await ask('GET', `/pillars/${pids.get(name)}`)).value;
     const signIn = (user: string, screen: string) => tab.signIn(tokens.get(user) ?? '', screen);
     const field = () => tab.page.getByLabel('Value', { exact: true });
-    const reason = () => tab.page.getByLabel(/^Reason/u);
+    const reason = () => tab.page.getByLabel(/^Reason/u).last();
     const dialog = (name: string) => tab.page.getByRole('dialog', { name, exact: true });
     const held = () => dialog('Held by the protection prod.eu').waitFor();
     const decisions = async () => {

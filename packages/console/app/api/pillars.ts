@@ -31,19 +31,29 @@ export function useImpact(pid: string | undefined) {
 }
 
 /** Saves a value over exactly this version. @throws as `write`, 412 if there is a newer version */
-export function saveValue(pillar: PillarView, value: Value): Promise<PillarView> {
+export function saveValue(pillar: PillarView, value: Value, reason: string): Promise<PillarView> {
   const { pid, etag, is_secret } = pillar;
   const request = { params: { pid }, body: { value }, headers: { 'if-match': etag } };
   return is_secret
-    ? write('POST /pillars/:pid/replace', request, pillar)
-    : write('PUT /pillars/:pid', request, pillar);
+    ? write('POST /pillars/:pid/replace', request, pillar, reason)
+    : write('PUT /pillars/:pid', request, pillar, reason);
 }
 
 /** Saves an outline over exactly this version. @throws as `write`, 412 if there is a newer version */
-export function saveOutline(pillar: PillarView, outline: Value, hidden?: boolean): Promise<PillarView> {
+export function saveOutline(
+  pillar: PillarView,
+  outline: Value,
+  reason: string,
+  hidden?: boolean,
+): Promise<PillarView> {
   const { pid, etag } = pillar;
   const body = { outline, ...(hidden !== undefined && { hidden }) };
-  return write('PUT /pillars/:pid/outline', { params: { pid }, body, headers: { 'if-match': etag } }, pillar);
+  return write(
+    'PUT /pillars/:pid/outline',
+    { params: { pid }, body, headers: { 'if-match': etag } },
+    pillar,
+    reason,
+  );
 }
 
 /**
@@ -55,6 +65,7 @@ export async function restore(
   pillar: Subject & { pid: string },
   seen: Standing,
   wanted: Standing,
+  reason = '',
 ): Promise<Standing> {
   const params = { pid: pillar.pid };
   const now = seen === 'deleted' ? undefined : await call('GET /pillars/:pid', { params });
@@ -63,9 +74,9 @@ export async function restore(
   const headers: Record<string, string> =
     now === undefined ? { 'if-none-match': '*' } : { 'if-match': now.etag };
   if (wanted === 'deleted') {
-    await write('DELETE /pillars/:pid', { params, headers }, pillar);
+    await write('DELETE /pillars/:pid', { params, headers }, pillar, reason);
     return wanted;
   }
   const body = { tick: BigInt(wanted) };
-  return (await write('POST /pillars/:pid/restore', { params, headers, body }, pillar)).clock;
+  return (await write('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason)).clock;
 }

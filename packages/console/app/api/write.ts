@@ -44,6 +44,7 @@ export async function write<N extends OperationName>(
   name: N,
   request: Request<N>,
   subject: Subject,
+  reason = '',
 ): Promise<Answer<N>> {
   const send = ({ way, reason }: Reply) => {
     const query = { ...(request.query as object), ...(way !== 'write' && { [way]: 'true' }) };
@@ -53,11 +54,8 @@ export async function write<N extends OperationName>(
   const repository = await findOwner(subject.pillarenv).catch(() => undefined);
   const first: Reply =
     repository === undefined
-      ? { way: 'write', reason: '' }
-      : await ask(
-          { subject, repository, reason: '' },
-          `a change of the repository ${repository} needs a reason`,
-        );
+      ? { way: 'write', reason }
+      : await ask({ subject, repository, reason }, `a change of the repository ${repository} needs a reason`);
   try {
     return await send(first);
   } catch (thrown) {

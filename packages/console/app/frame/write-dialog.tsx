@@ -46,6 +46,7 @@ function Dialog({ question }: { question: Question }) {
         title={title}
         action={held ? 'Propose' : 'Save'}
         onConfirm={reason ? async () => end(held ? 'propose' : 'write') : undefined}
+        asksReason={false}
         onCancel={() => end()}
         otherButton={emergency}
       >

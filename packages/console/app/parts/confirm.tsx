@@ -6,6 +6,7 @@ import { ifProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
 import { Button } from './controls.tsx';
+import { useReason } from './reason.tsx';
 import { ActionError } from './states.tsx';
 import { announceProposed } from './toast.tsx';
 
@@ -13,8 +14,10 @@ type ConfirmProps = {
   title: string;
   /** The text of the main button. */
   action: string;
-  /** Undefined: the main button is disabled. */
-  onConfirm: (() => Promise<unknown>) | undefined;
+  /** Undefined: the main button is disabled. The reason is empty if the user gives none. */
+  onConfirm: ((reason: string) => Promise<unknown>) | undefined;
+  /** False for a box that changes nothing, or that has a field of its own. */
+  asksReason?: boolean;
   /** Also closes the box after its write has become a proposal. */
   onCancel: () => void;
   onProposed?: () => void;
@@ -27,6 +30,7 @@ export function Confirm({
   title,
   action,
   onConfirm,
+  asksReason = true,
   onCancel,
   onProposed,
   otherButton,
@@ -34,7 +38,12 @@ export function Confirm({
 }: ConfirmProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
-  useLayoutEffect(() => form.current?.querySelector<HTMLElement>('textarea, input, .main')?.focus(), []);
+  const { reason, field } = useReason('Reason (optional)');
+  const isReady = onConfirm !== undefined && reason !== undefined;
+  useLayoutEffect(
+    () => form.current?.querySelector<HTMLElement>('textarea, input, select, .main')?.focus(),
+    [],
+  );
   const closeProposed = ifProposed((id) => {
     announceProposed([id]);
     onProposed?.();
@@ -42,7 +51,7 @@ export function Confirm({
   });
   const onSubmit = (event: Event) => {
     event.preventDefault();
-    if (onConfirm !== undefined) run(() => onConfirm().catch(closeProposed));
+    if (isReady) run(() => onConfirm(reason).catch(closeProposed));
   };
   const onKeyDown = (event: KeyboardEvent) => {
     // The Enter that opened the box must not confirm it by being held down.
@@ -60,9 +69,10 @@ export function Confirm({
     >
       <h3>{title}</h3>
       {children}
+      {asksReason && field}
       <ActionError error={error} />
       <div class="row">
-        <button type="submit" class="main" disabled={onConfirm === undefined}>
+        <button type="submit" class="main" disabled={!isReady}>
           {action}
         </button>
         {otherButton}

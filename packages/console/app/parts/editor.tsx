@@ -52,9 +52,9 @@ function Form({
   const hasConflict = pillar.clock !== first.clock;
   const label = useSaveLabel(pid);
   useLeaveWarning(isChanged);
-  const save = async (wanted: Value) => {
+  const save = async (wanted: Value, reason: string) => {
     try {
-      const { clock } = await saveValue(pillar, wanted);
+      const { clock } = await saveValue(pillar, wanted, reason);
       const what = isSecret ? `: ${describeValue(wanted)}` : '';
       announce(`${showName(name)} is saved${what}.`, () => restore(pillar, clock, pillar.clock));
       onSent?.();
@@ -75,7 +75,7 @@ function Form({
     <Confirm
       title={`New value for ${describeScope(pillar.pillarenv).name}`}
       action={hasConflict ? 'Save mine over it' : label}
-      onConfirm={isChanged && type.isSettled ? () => save(value) : undefined}
+      onConfirm={isChanged && type.isSettled ? (reason) => save(value, reason) : undefined}
       onCancel={onClose}
       onProposed={onSent}
       otherButton={preview}

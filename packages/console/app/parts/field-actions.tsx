@@ -29,12 +29,12 @@ export function ReplaceField({ pid, field, marker, onClose }: FieldProps) {
     field || undefined,
   );
   useLeaveWarning(isGiven);
-  const save = async () => {
+  const save = async (reason: string) => {
     const pillar = await call('GET /pillars/:pid', { params: { pid } });
     const [outline, keys] = [pillar.outline ?? null, parsePath(field)];
     if (!isSame(findField(outline, keys)?.value, marker))
       throw new ApiError(412, `${pillar.updated_by} changed this field meanwhile`);
-    await saveOutline(pillar, setField(outline, keys, markerOf('!secret', value ?? null)));
+    await saveOutline(pillar, setField(outline, keys, markerOf('!secret', value ?? null)), reason);
     announce(`${nameOf(field)} is saved: ${describeValue(value ?? null)}.`);
     onClose();
   };
@@ -57,10 +57,15 @@ export function RotateField({ pid, field, marker, minion, onClose }: FieldProps 
   const { per, previous } = recipeOf(marker);
   const [dropsPrevious, setDropsPrevious] = useState(false);
   const only = per === 'minion' ? minion : undefined;
-  const rotate = async () => {
+  const rotate = async (reason: string) => {
     const body = { field, drop_previous: dropsPrevious, ...(only !== undefined && { minion: only }) };
     const params = { pid };
-    await write('POST /pillars/:pid/rotate', { params, body }, await call('GET /pillars/:pid', { params }));
+    await write(
+      'POST /pillars/:pid/rotate',
+      { params, body },
+      await call('GET /pillars/:pid', { params }),
+      reason,
+    );
     announce(
       `${nameOf(field)} ${per === 'minion' && only === undefined ? 'is being rotated' : 'is rotated'}.`,
     );

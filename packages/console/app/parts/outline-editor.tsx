@@ -63,9 +63,9 @@ function Form({ yaml, opened, draft, onClose, onSent, onPreview }: Props & { yam
   const hasConflict = pillar.clock !== first.clock;
   const label = useSaveLabel(pid);
   useLeaveWarning(isChanged);
-  const save = async (wanted: Value) => {
+  const save = async (wanted: Value, reason: string) => {
     try {
-      const { clock } = await saveOutline(pillar, wanted, hidden);
+      const { clock } = await saveOutline(pillar, wanted, reason, hidden);
       // Sealing a field may have purged the version before.
       announce(
         `${showName(name)} is saved.`,
@@ -104,7 +104,7 @@ function Form({ yaml, opened, draft, onClose, onSent, onPreview }: Props & { yam
     <Confirm
       title={`New value for ${describeScope(pillar.pillarenv).name}`}
       action={hasConflict ? 'Save mine over it' : label}
-      onConfirm={isChanged ? () => save(value) : undefined}
+      onConfirm={isChanged ? (reason) => save(value, reason) : undefined}
       onCancel={onClose}
       onProposed={onSent}
       otherButton={preview}

@@ -34,9 +34,9 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
   const [from, to] = [standingOf(seen), standingOf(wanted)];
   const scope = describeScope(seen.pillarenv).name;
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);
-  const save = async () => {
+  const save = async (reason: string) => {
     const pillar = { pid, name: seen.name, pillarenv: seen.pillarenv };
-    const now = await restore(pillar, from, to);
+    const now = await restore(pillar, from, to, reason);
     announce(
       `${showName(seen.name)} is ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`,
       () => restore(pillar, now, from),

@@ -29,9 +29,9 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
   const isBlocked = plan !== undefined && (plan.conflicts.length > 0 || plan.next_cursor !== null);
   const save =
     plan &&
-    (async () => {
+    (async (reason: string) => {
       const request = { body: { pillarenv, at: BigInt(plan.at) }, headers: { 'if-match': plan.etag } };
-      await write('POST /scopes/restore', request, { pillarenv });
+      await write('POST /scopes/restore', request, { pillarenv }, reason);
       onClose();
       announce(`${formatCount(count, 'key')} put back.`);
     });

@@ -35,6 +35,7 @@ export function RunHooks({
       title={`Run ${data.hooks.join(', ')} with these variables`}
       action="Run"
       onConfirm={run}
+      asksReason={false}
       onCancel={onClose}
     >
       <div class="filters">

@@ -31,7 +31,9 @@ export function Tray({ drafts }: { drafts: Drafts }) {
   const save = async () => {
     const undos: (() => Promise<unknown>)[] = [];
     const saveOne = async ({ pillar, value, asOutline }: Draft) => {
-      const saved = asOutline ? saveOutline(pillar, value, asOutline.hidden) : saveValue(pillar, value);
+      const saved = asOutline
+        ? saveOutline(pillar, value, '', asOutline.hidden)
+        : saveValue(pillar, value, '');
       const { clock } = await saved.catch((thrown) => {
         if (thrown instanceof Proposed) drafts.drop(pillar.pid);
         refresh();

@@ -7,7 +7,6 @@ import { formatCount } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
-import { useReason } from '../../parts/reason.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 import { hidesEffects } from './plan.tsx';
@@ -98,17 +97,17 @@ type AskProps = {
 };
 
 function Ask({ step, plan, onTake, onCancel }: AskProps) {
-  const { reason, field } = useReason('Reason (optional)');
   const isApply = step === 'Apply';
   const affected = plan && !hidesEffects(plan) ? plan.effects?.affected : undefined;
   return (
     <Confirm
       title={`${step} this ${step === 'Acknowledge' ? 'emergency' : 'proposal'}`}
       action={isApply && affected !== undefined ? `Apply for ${formatCount(affected, 'minion')}` : step}
-      onConfirm={reason === undefined ? undefined : async () => onTake(step, reason)}
+      onConfirm={async (reason) => onTake(step, reason)}
+      asksReason={!isApply}
       onCancel={onCancel}
     >
-      {isApply ? <p>This saves its changes.</p> : field}
+      {isApply && <p>This saves its changes.</p>}
     </Confirm>
   );
 }
