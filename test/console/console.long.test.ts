@@ -12,6 +12,7 @@ import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts'
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { findFlaws, launchBrowser, openTab, settle, type Tab, TOO_WIDE, withoutBrowser } from './browser.ts';
+import { editorField, editorText } from './editor.ts';
 import {
   addUser,
   BIG,
@@ -77,7 +78,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     };
     return promisify(execFile)(process.execPath, [CLI, ...words], { env });
   };
-  const field = () => tab.page.getByLabel('Value', { exact: true });
+  const field = () => editorField(tab.page);
   const press = (key: string) => tab.page.keyboard.press(key);
   const focused = (text: string) => tab.page.locator('button:focus', { hasText: text }).waitFor();
   const edit = async (screen: string, text: string) => {
@@ -203,7 +204,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.button(/^Save/u).click();
     await tab.sees('saved another value');
     assert.deepEqual(await tab.page.locator('.diff > *').allInnerTexts(), ['GBP', 'CHF']);
-    assert.deepEqual([await stored('currency'), await field().inputValue()], ['"GBP"', 'CHF']);
+    assert.deepEqual([await stored('currency'), await editorText(tab.page)], ['"GBP"', 'CHF']);
     await tab.button('Save mine over it').click();
     await becomes('currency', '"CHF"');
   });
@@ -212,9 +213,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     const json = '{"z":9007199254740993,"443":1.0,"22":"old\\r\\n","__proto__":[]}';
     await tab.go(`pillars/${(await write.pillar(ROOT, 'exact', parseValue(json))).pid}`);
     await tab.button('Change').click();
-    const text = await field().inputValue();
+    await tab.page.getByLabel('JSON', { exact: true }).check();
+    const text = await editorText(tab.page);
     await field().fill(`${text},`);
-    await tab.sees('This is not JSON');
+    await tab.sees('This cannot be saved');
     await field().fill(text.replace('old', 'new'));
     await tab.button(/^Save/u).click();
     await becomes('exact', json.replace('old', 'new'));
@@ -265,7 +267,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await edit(`pillars/${pid}`, '{"user":"shop","port":5432}');
     await tab.sees('The secret is a mapping, and would become text');
     assert.ok(await tab.button(/^Save/u).isDisabled());
-    await tab.page.getByLabel('Read as JSON').check();
+    await tab.page.getByLabel('JSON', { exact: true }).check();
     await save();
     await tab.sees('shop_db is saved: mapping, 2 keys');
     await edit(`pillars/${pid}`, 'hunter2');
@@ -284,8 +286,6 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     const row = (path: string) => page.locator('.fields > li', { hasText: new RegExp(`^${path}`, 'u') });
     await tab.go(`pillars/${pid}`);
     await tab.button('Change').click();
-    await tab.button('Add secret fields or references').click();
-    await tab.sees('YAML, with !secret TEXT');
     await field().fill('port: 25\npassword: !hunter2');
     await tab.sees('a tag that is none of');
     await field().fill(
@@ -315,7 +315,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await row('pin').getByRole('button', { name: 'Replace' }).click();
     await field().fill('5678');
     await tab.sees('The secret is a number, and would become text');
-    await tab.button('Cancel').click();
+    await tab.button('Discard draft').click();
     await tab.go(SHOP);
     await tab.sees('the minion gets no pillar');
     await write.remove(pid);

@@ -3,6 +3,7 @@ import { before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { type TestStack, writeEstate } from '../support/stack.ts';
 import { findFlaws, settle, type Tab } from './browser.ts';
+import { editorField, editorText } from './editor.ts';
 import { addUser, MASTER } from './estate.ts';
 
 const MARKUP = '<img src=x> **Größer** 100% `now`';
@@ -48,7 +49,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     }
     const stored = async (name: string) => (await ask('GET', `/pillars/${pids.get(name)}`)).value;
     const signIn = (user: string, screen: string) => tab.signIn(tokens.get(user) ?? '', screen);
-    const field = () => tab.page.getByLabel('Value', { exact: true });
+    const field = () => editorField(tab.page);
     const reason = () => tab.page.getByLabel(/^Reason/u).last();
     const dialog = (name: string) => tab.page.getByRole('dialog', { name, exact: true });
     const held = () => dialog('Held by the protection prod.eu').waitFor();
@@ -79,7 +80,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       assert.ok(await tab.button('Propose').isDisabled());
       await page.keyboard.press('Escape');
       await tab.sees('Not done: this change is held by the protection prod.eu.');
-      assert.equal(await field().inputValue(), '<b>new</b>');
+      assert.equal(await editorText(page), '<b>new</b>');
       await page.keyboard.press('Enter');
       await held();
       await reason().fill('ä'.repeat(501));

@@ -1,4 +1,5 @@
 import { settle, type Tab } from './browser.ts';
+import { editorText } from './editor.ts';
 import { DESK, SHOP, VAULT } from './estate.ts';
 
 /** Every screen of the story's estate after `holdBackValue`, for pictures and for checks of accessibility. */
@@ -20,7 +21,7 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
       await go(`pillars/${pids.get('shops/nginx')}`);
       await button('Change').click();
       const field = page.getByLabel('Value', { exact: true });
-      await field.fill((await field.inputValue()).replace('16', '32'));
+      await field.fill((await editorText(page)).replace('16', '32'));
       await sees('Get this value');
     },
     policies: () => open(`${DESK}?show=policies`, /Legal notice.*Discarded/u),

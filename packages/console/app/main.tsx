@@ -1,9 +1,11 @@
 import { render } from 'preact';
 import { followChanges } from './api/live.ts';
+import { keepDrafts } from './editor/drafts.ts';
 import { App } from './frame/app.tsx';
 import { signInAtStart, signInByLink } from './frame/sign-in.tsx';
 
 await signInAtStart();
 addEventListener('hashchange', signInByLink);
 followChanges();
+keepDrafts();
 render(<App />, document.getElementById('app') as HTMLElement);

@@ -3,16 +3,7 @@ import path from 'node:path';
 import type { Metafile } from 'esbuild';
 
 const ROOT = path.dirname(import.meta.dirname);
-
-/** The packages of others that reach the browser. */
-const SHIPPED = [
-  '@fontsource/atkinson-hyperlegible-next',
-  '@fontsource/atkinson-hyperlegible-mono',
-  'preact',
-  '@preact/signals',
-  'diff',
-  '@colonnade/value/node_modules/yaml',
-];
+const PACKAGE_FOLDER = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u;
 
 export type BuiltFile = { name: string; bytes: Buffer };
 
@@ -43,12 +34,14 @@ export async function buildConsole(): Promise<Built> {
     name: path.basename(file.path),
     bytes: Buffer.from(file.contents),
   }));
-  const licences = { name: 'licences.txt', bytes: Buffer.from(await readLicences()) };
+  const licences = { name: 'licences.txt', bytes: Buffer.from(await readLicences(metafile, dir)) };
   return { files: [...built, licences], metafile, dir };
 }
 
-async function readLicences(): Promise<string> {
-  const read = async (name: string) =>
-    `${name.split('node_modules/').at(-1)}\n\n${await readFile(path.join(ROOT, 'node_modules', name, 'LICENSE'))}`;
-  return (await Promise.all(SHIPPED.map(read))).join('\n\n');
+/** The licence of each package of others that the files were made from. */
+async function readLicences({ inputs }: Metafile, dir: string): Promise<string> {
+  const folders = Object.keys(inputs).flatMap((file) => PACKAGE_FOLDER.exec(file) ?? []);
+  const read = async (folder: string) =>
+    `${folder.split('node_modules/').at(-1)}\n\n${await readFile(path.join(dir, folder, 'LICENSE'))}`;
+  return (await Promise.all([...new Set(folders)].sort().map(read))).join('\n\n');
 }

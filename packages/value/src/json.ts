@@ -9,7 +9,7 @@ export {
   type ValueType,
 } from './describe.ts';
 export { escapeInvisible, showName } from './invisible.ts';
-export { entriesOf, valuesIdentical } from './order.ts';
+export { entriesOf, objectOf, valuesIdentical } from './order.ts';
 export { parseValue } from './parse.ts';
 export { asExactText, asJson, asText, readTyped, type Typed, tryJson } from './typed.ts';
 export { isMapping, type Value, type ValueObject } from './value.ts';

@@ -1,3 +1,4 @@
 // The YAML of outlines. A browser loads it only for an editor.
+export { createKeyFinder } from './yaml-place.ts';
 export { asOutlineYaml } from './yaml-read.ts';
 export { outlineToYaml } from './yaml-write.ts';

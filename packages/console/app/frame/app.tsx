@@ -3,6 +3,7 @@ import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { call, seesEstate, user } from '../api/client.ts';
 import { type Loaded, useLoad } from '../api/load.ts';
 import { useRoleTree } from '../api/rights.ts';
+import { EditorHost } from '../editor/host.tsx';
 import { address, go, linkTo } from '../lib/address.ts';
 import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
@@ -48,6 +49,7 @@ function Console() {
       <main tabIndex={-1}>
         <Screen key={screen} path={path} health={health} />
       </main>
+      <EditorHost />
       <WriteDialog />
       <Toast />
     </>

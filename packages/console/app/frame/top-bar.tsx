@@ -1,6 +1,7 @@
 import { user } from '../api/client.ts';
 import { cutSince } from '../api/live.ts';
 import { signOut } from '../api/session.ts';
+import { WaitingDrafts } from '../editor/waiting.tsx';
 import { linkTo } from '../lib/address.ts';
 import { formatClock } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
@@ -41,6 +42,7 @@ export function TopBar({ screen, problems }: { screen: string; problems: number 
         <i />
         {since === undefined ? 'Live' : `Not live since ${formatClock(since)}`}
       </p>
+      <WaitingDrafts />
       <Search />
       <Account />
     </header>

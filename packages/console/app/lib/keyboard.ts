@@ -27,7 +27,8 @@ export function focusOn(selector: string): void {
 /** A handler of `keydown` that acts on Escape, and keeps the key from what is around it. */
 export function onEscape(act: () => void): (event: KeyboardEvent) => void {
   return (event) => {
-    if (event.key !== 'Escape') return;
+    // The editor uses Escape to close its list of completions.
+    if (event.key !== 'Escape' || event.defaultPrevented) return;
     event.stopPropagation();
     act();
   };

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { useAction } from '../api/load.ts';
+import { isPassing, useAction } from '../api/load.ts';
 import { useImpact } from '../api/pillars.ts';
 import { ifProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
@@ -21,6 +21,8 @@ type ConfirmProps = {
   /** Also closes the box after its write has become a proposal. */
   onCancel: () => void;
   onProposed?: () => void;
+  /** What the box holds outlives it, so leaving it cancels nothing. */
+  hasDraft?: boolean;
   otherButton?: ComponentChildren;
   children: ComponentChildren;
 };
@@ -33,6 +35,7 @@ export function Confirm({
   asksReason = true,
   onCancel,
   onProposed,
+  hasDraft = false,
   otherButton,
   children,
 }: ConfirmProps) {
@@ -40,10 +43,11 @@ export function Confirm({
   const { run, error, isBusy } = useAction();
   const { reason, field } = useReason('Reason (optional)');
   const isReady = onConfirm !== undefined && reason !== undefined;
-  useLayoutEffect(
-    () => form.current?.querySelector<HTMLElement>('textarea, input, select, .main')?.focus(),
-    [],
-  );
+  useLayoutEffect(() => {
+    // A part of the box may have taken the focus itself.
+    if (form.current?.contains(document.activeElement)) return;
+    form.current?.querySelector<HTMLElement>('textarea, input, select, .main')?.focus();
+  }, []);
   const closeProposed = ifProposed((id) => {
     announceProposed([id]);
     onProposed?.();
@@ -56,6 +60,7 @@ export function Confirm({
   const onKeyDown = (event: KeyboardEvent) => {
     // The Enter that opened the box must not confirm it by being held down.
     if (event.key === 'Enter' && event.repeat) event.preventDefault();
+    else if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) onSubmit(event);
     onEscape(onCancel)(event);
   };
   return (
@@ -71,12 +76,13 @@ export function Confirm({
       {children}
       {asksReason && field}
       <ActionError error={error} />
+      {hasDraft && isPassing(error) && <p>Your text is kept. Save again when it is back.</p>}
       <div class="row">
         <button type="submit" class="main" disabled={!isReady}>
           {action}
         </button>
         {otherButton}
-        <Button onClick={onCancel}>Cancel</Button>
+        <Button onClick={onCancel}>{hasDraft ? 'Close' : 'Cancel'}</Button>
       </div>
     </form>
   );

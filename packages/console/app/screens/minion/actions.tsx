@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
 import { may } from '../../api/client.ts';
 import type { Version } from '../../api/pillars.ts';
+import { mayOn } from '../../api/rights.ts';
+import { openEditor } from '../../editor/task.ts';
 import { address, setQuery } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { showBriefly } from '../../lib/values.ts';
 import { Button } from '../../parts/controls.tsx';
-import { Editor } from '../../parts/editor.tsx';
 import { canRestore, PutBack, type Reversal } from '../../parts/put-back.tsx';
-import type { Draft } from '../../parts/unsaved.tsx';
 import type { Drafts } from './drafts.tsx';
 import type { KeyRow } from './rows.ts';
 
@@ -15,46 +15,36 @@ const LABEL_CHARS = 22;
 
 /** Put back and Change, for a user who may write. */
 export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Version[]; drafts: Drafts }) {
-  const [task, setTask] = useState<{ reversal: Reversal } | { edited: string }>();
-  if (!may('pillar:write')) return null;
+  const [begun, setBegun] = useState<Reversal>();
   const isPast = address.value.query.at !== undefined;
   const reversal = isPast ? reverseToPast(row, versions) : reverseLastChange(row, versions);
-  const pid = row.layers[0]?.pid;
-  const begin = (next: typeof task) => {
+  const [winner] = row.layers;
+  const mayChange = winner && !isPast && mayOn('pillar:write', { ...winner, name: row.name });
+  const pid = mayChange ? winner.pid : undefined;
+  const putBack = () => {
     setQuery({ key: row.name });
-    setTask(next);
+    setBegun(reversal);
+  };
+  const change = (changed: string) => {
+    setQuery({ key: row.name });
+    openEditor({ task: { kind: 'change', pid: changed }, minion: drafts.minion });
   };
   const close = (isSaved?: boolean) => {
-    setTask(undefined);
+    setBegun(undefined);
     if (isSaved) setQuery({ at: undefined });
     focusOn('.why');
   };
-  const preview = (draft: Draft) => {
-    drafts.put(draft);
-    close();
-  };
-  if (task === undefined) {
-    return (
-      <div class="row actions">
-        {reversal && (
-          <Button class="main" onClick={() => begin({ reversal })}>
-            {labelOf(reversal)}
-          </Button>
-        )}
-        {pid && !isPast && <Button onClick={() => begin({ edited: pid })}>Change</Button>}
-      </div>
-    );
-  }
-  if ('reversal' in task) return <PutBack reversal={task.reversal} onClose={close} />;
-  const draft = drafts.all.find(({ pillar }) => pillar.pid === task.edited);
+  if (begun !== undefined) return <PutBack reversal={begun} onClose={close} />;
+  if (!may('pillar:write')) return null;
   return (
-    <Editor
-      pid={task.edited}
-      draft={draft}
-      onClose={close}
-      onSent={() => drafts.drop(task.edited)}
-      onPreview={preview}
-    />
+    <div class="row actions">
+      {reversal && mayOn('pillar:write', reversal.seen) && (
+        <Button class="main" onClick={putBack}>
+          {labelOf(reversal)}
+        </Button>
+      )}
+      {pid && <Button onClick={() => change(pid)}>Change</Button>}
+    </div>
   );
 }
 

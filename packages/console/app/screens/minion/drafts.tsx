@@ -1,68 +1,94 @@
-import { showName } from '@colonnade/value/json';
-import { useState } from 'preact/hooks';
+import { useComputed } from '@preact/signals';
+import { useMemo, useState } from 'preact/hooks';
 import { ApiError, hasStatus } from '../../api/client.ts';
 import { refresh, useAction } from '../../api/load.ts';
-import { restore, saveOutline, saveValue } from '../../api/pillars.ts';
-import { Proposed, writeEach } from '../../api/write.ts';
+import { restore } from '../../api/pillars.ts';
+import { ifProposed, writeEach } from '../../api/write.ts';
+import { allDrafts, dropDraft } from '../../editor/drafts.ts';
+import { type Change, saveChange } from '../../editor/save.ts';
+import type { MinionId } from '../../editor/task.ts';
+import { describeDraft } from '../../editor/waiting.tsx';
+import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
-import { describeScope } from '../../lib/scopes.ts';
 import { Button } from '../../parts/controls.tsx';
+import { useReason } from '../../parts/reason.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { announce, announceProposed } from '../../parts/toast.tsx';
-import { type Draft, useLeaveWarning } from '../../parts/unsaved.tsx';
 
-export type Drafts = ReturnType<typeof useDrafts>;
+/** The drafts that the screen of one minion shows as if they were saved. */
+export type Drafts = { minion: MinionId; all: readonly Change[] };
 
-/** The unsaved changes of one minion's screen, at most one for each pillar. */
-export function useDrafts() {
-  const [all, setAll] = useState<readonly Draft[]>([]);
-  useLeaveWarning(all.length > 0);
-  const drop = (pid: string) => setAll((drafts) => drafts.filter(({ pillar }) => pillar.pid !== pid));
-  const put = (draft: Draft) => {
-    drop(draft.pillar.pid);
-    setAll((drafts) => [...drafts, draft]);
-  };
-  return { all, put, drop, discard: () => setAll([]) };
+export function useDrafts(minion: MinionId): Drafts {
+  // Typing in another draft must not ask for the preview again.
+  const pids = useComputed(() =>
+    previewsOf(minion)
+      .map(({ pillar }) => pillar.pid)
+      .join(),
+  );
+  return useMemo(() => ({ minion, all: previewsOf(minion) }), [pids.value]);
+}
+
+function previewsOf({ master, minion_id }: MinionId): Change[] {
+  return allDrafts().flatMap(({ preview }) =>
+    preview?.minion.master === master && preview.minion.minion_id === minion_id ? [preview.change] : [],
+  );
+}
+
+function drop({ pillar }: Change): void {
+  dropDraft({ kind: 'change', pid: pillar.pid });
 }
 
 /** Lists unsaved changes, and saves them one by one. What is not saved stays. */
 export function Tray({ drafts }: { drafts: Drafts }) {
   const { run, error } = useAction();
-  const save = async () => {
+  const { reason, field } = useReason('Reason (optional)');
+  const [proposed, setProposed] = useState<{ id: string; change: Change }[]>([]);
+  const saveAll = async () => {
     const undos: (() => Promise<unknown>)[] = [];
-    const saveOne = async ({ pillar, value, asOutline }: Draft) => {
-      const saved = asOutline
-        ? saveOutline(pillar, value, '', asOutline.hidden)
-        : saveValue(pillar, value, '');
-      const { clock } = await saved.catch((thrown) => {
-        if (thrown instanceof Proposed) drafts.drop(pillar.pid);
-        refresh();
-        const conflict = `somebody changed ${pillar.name} meanwhile. Choose it and press Change to see both values`;
-        throw hasStatus(thrown, 412) ? new ApiError(412, conflict) : thrown;
-      });
-      undos.push(() => restore(pillar, clock, pillar.clock));
-      drafts.drop(pillar.pid);
+    const ids = proposed.map(({ id }) => id);
+    const saveOne = async (change: Change) => {
+      const { pillar } = change;
+      await saveChange(change, reason ?? '')
+        .then(({ clock }) => undos.push(() => restore(pillar, clock, pillar.clock)))
+        .catch(
+          ifProposed((id) => {
+            ids.push(id);
+            setProposed((earlier) => [...earlier, { id, change }]);
+          }),
+        )
+        .catch((thrown) => {
+          const conflict = `somebody changed ${pillar.name} meanwhile. Choose it and press Change to see both values`;
+          throw hasStatus(thrown, 412) ? new ApiError(412, conflict) : thrown;
+        });
+      drop(change);
     };
-    const proposals = await writeEach(drafts.all.map((draft) => () => saveOne(draft)));
-    if (proposals.length > 0) announceProposed(proposals, undos.length);
-    else announce(`${formatCount(undos.length, 'change')} saved.`, undos);
+    try {
+      await writeEach(drafts.all.map((change) => () => saveOne(change)));
+    } finally {
+      // What was done before a failure is told too.
+      if (ids.length > 0) announceProposed(ids, undos.length);
+      else if (undos.length > 0) announce(`${formatCount(undos.length, 'change')} saved.`, undos);
+      else refresh();
+    }
   };
   return (
     <div class="tray">
       <i class="draft" />
       <b>{formatCount(drafts.all.length, 'change')} not saved</b>
-      <span class="faint">
-        {drafts.all
-          .map(({ pillar }) => `${showName(pillar.name)} for ${describeScope(pillar.pillarenv).name}`)
-          .join(', ')}
-      </span>
+      <span class="faint">{drafts.all.map(({ pillar }) => describeDraft(pillar)).join(', ')}</span>
       <div class="row">
-        <Button class="main" onClick={() => run(save)}>
+        {field}
+        <Button class="main" disabled={reason === undefined} onClick={() => run(saveAll)}>
           Save all
         </Button>
-        <Button onClick={drafts.discard}>Discard</Button>
+        <Button onClick={() => drafts.all.forEach(drop)}>Discard</Button>
       </div>
       <ActionError error={error} />
+      {proposed.map(({ id, change }) => (
+        <a key={id} href={linkTo(['proposals', id])}>
+          Proposed: {describeDraft(change.pillar)}
+        </a>
+      ))}
     </div>
   );
 }

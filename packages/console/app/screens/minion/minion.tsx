@@ -1,3 +1,4 @@
+import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
@@ -5,6 +6,7 @@ import { refresh } from '../../api/load.ts';
 import { address, linkTo } from '../../lib/address.ts';
 import { describeScope, hostOf } from '../../lib/scopes.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
+import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { type Drafts, Tray, useDrafts } from './drafts.tsx';
 import { GenerationLine } from './generation.tsx';
 import { Policies } from './policies.tsx';
@@ -24,7 +26,7 @@ const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
 
 /** Each key of a minion, its value, and which scope won over which. */
 export function Minion({ master, id }: { master: string; id: string }) {
-  const drafts = useDrafts();
+  const drafts = useDrafts({ master, minion_id: id });
   const minion = useMinion(master, id, drafts.all);
   const { rows, now, changes, span, policies, generation } = minion;
   const watched = [
@@ -147,6 +149,9 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
           <Chip key={view.label} id={view.id} label={view.label} count={rows?.filter(view.has).length} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
+        {address.value.query.at === undefined && (
+          <NewPillarButton pillarenv={minionEnv(id, master)} scopes={now?.scopes} />
+        )}
       </div>
     </div>
   );

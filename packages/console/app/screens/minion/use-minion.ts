@@ -2,10 +2,10 @@ import { quantity } from '@colonnade/contracts/words';
 import { useMemo, useState } from 'preact/hooks';
 import { call, hasStatus } from '../../api/client.ts';
 import { type Loaded, useLoad } from '../../api/load.ts';
+import type { Change } from '../../editor/save.ts';
 import { address } from '../../lib/address.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
 import { targetOf } from '../../lib/scopes.ts';
-import type { Draft } from '../../parts/unsaved.tsx';
 import { useGeneration } from './generation.tsx';
 import { type KeyRow, markWaiting, type Pillars, rowsBesideNow, rowsOfNow } from './rows.ts';
 
@@ -27,7 +27,7 @@ type Asked = { master: string; minion_id: string; at?: string };
 type Compared = Pillars & { base?: Pillars };
 
 /** The keys of a minion: now, at the time of the address, or with unsaved changes. */
-export function useMinion(master: string, id: string, drafts: readonly Draft[]) {
+export function useMinion(master: string, id: string, drafts: readonly Change[]) {
   const { at, span: spanId } = address.value.query;
   const span = SPANS.find((one) => one.id === spanId) ?? SPANS[0];
   const asked = { master, minion_id: id };
@@ -86,7 +86,7 @@ function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: A
 }
 
 /** The keys with unsaved changes, and without them at the same clock. On a busy estate the clocks may stay apart. */
-async function preview(asked: Asked, drafts: readonly Draft[], signal: AbortSignal): Promise<Compared> {
+async function preview(asked: Asked, drafts: readonly Change[], signal: AbortSignal): Promise<Compared> {
   for (let tries = 1; ; tries++) {
     const [changed, base] = await Promise.all([explain(asked, drafts, signal), explain(asked, [], signal)]);
     if (changed.clock === base.clock || tries === PREVIEW_TRIES) return { ...changed, base };
@@ -94,7 +94,7 @@ async function preview(asked: Asked, drafts: readonly Draft[], signal: AbortSign
 }
 
 /** Falls back to names alone if the values do not fit one answer. */
-async function explain(asked: Asked, drafts: readonly Draft[], signal: AbortSignal): Promise<Pillars> {
+async function explain(asked: Asked, drafts: readonly Change[], signal: AbortSignal): Promise<Pillars> {
   const changes = drafts.map(({ pillar, value, asOutline }) => ({
     op: 'set' as const,
     ...targetOf(pillar.pillarenv),

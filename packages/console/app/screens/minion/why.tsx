@@ -5,26 +5,18 @@ import { address, linkTo } from '../../lib/address.ts';
 import { formatAgo } from '../../lib/format.ts';
 import { focusOn, onEscape } from '../../lib/keyboard.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { showBriefly, showFully, showVersion } from '../../lib/values.ts';
+import { showFully, showVersion } from '../../lib/values.ts';
 import { Button, ScopeLink, Time } from '../../parts/controls.tsx';
 import { Fields } from '../../parts/fields.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Secret } from '../../parts/secret.tsx';
 import { Actions } from './actions.tsx';
 import type { Drafts } from './drafts.tsx';
-import { type KeyRow, roleOf } from './rows.ts';
+import { Layers } from './layers.tsx';
+import type { KeyRow } from './rows.ts';
 
 const VERSIONS_SHOWN = 6;
 const LINES_SHOWN = 14;
-const ROLE_WORDS = {
-  won: 'in force',
-  merged: 'merged',
-  over: 'overridden',
-  draft: 'not saved',
-  waiting: 'waits',
-  gone: 'deleted',
-  unset: '',
-};
 const VERBS: Partial<Record<Version['op'], string>> = {
   delete: 'Deleted from',
   move: 'Moved or renamed in',
@@ -66,11 +58,7 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
       )}
       <Actions key={address.value.query.at} row={row} versions={versions} drafts={drafts} />
       <h3>Layers</h3>
-      <ol class={`strata ${row.tone ?? ''}`}>
-        {scopes.toReversed().map((scope) => (
-          <Stratum key={scope} row={row} scope={scope} />
-        ))}
-      </ol>
+      <Layers row={row} scopes={scopes} drafts={drafts} />
       {row.paths && <Paths paths={row.paths} />}
       {pid && (
         <h3>
@@ -130,29 +118,6 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
       </summary>
       {text}
     </details>
-  );
-}
-
-function Stratum({ row, scope }: { row: KeyRow; scope: string }) {
-  const role = roleOf(row, scope);
-  const layer = row.layers.find(({ pillarenv }) => pillarenv === scope);
-  const { name, short } = describeScope(scope);
-  return (
-    <li>
-      <a
-        class={role}
-        href={layer?.pid ? linkTo(['pillars', layer.pid]) : describeScope(scope).link}
-        title={layer?.at ? `${name}: ${layer.by}, ${formatAgo(layer.at)}` : name}
-      >
-        <b>{short}</b>
-        {layer ? (
-          <span class="mono">{showBriefly(role === 'draft' ? (row.shown ?? layer) : layer)}</span>
-        ) : (
-          <span>not set</span>
-        )}
-        <em>{ROLE_WORDS[role]}</em>
-      </a>
-    </li>
   );
 }
 

@@ -10,21 +10,21 @@ import {
 import { useState } from 'preact/hooks';
 import { call } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
-import { readEntry } from '../lib/typed.ts';
+import { readEntry } from './entry.ts';
 
 /**
  * Keeps a secret from changing its type unnoticed. `isSettled`: it may be saved. `notice` says what would be saved,
- * and asks where the type is in doubt.
+ * and asks where the type is in doubt. A new secret has no pid.
  */
 export function useSecretType(
-  { pid, clock, is_secret }: Pick<PillarView, 'pid' | 'clock' | 'is_secret'>,
+  { pid, clock, is_secret }: Pick<PillarView, 'clock' | 'is_secret'> & { pid: string | undefined },
   value: Value | undefined,
   field?: string,
 ) {
   const loaded = useLoad(
     // An earlier pillar-api has no such route.
     (signal) =>
-      is_secret
+      is_secret && pid !== undefined
         ? call('GET /pillars/:pid/type', { params: { pid }, query: { field }, signal }).catch(() => ({
             type: null,
           }))
@@ -33,8 +33,8 @@ export function useSecretType(
   );
   const [agreed, setAgreed] = useState<string>();
   if (!is_secret || value === undefined) return { isSettled: true, notice: undefined };
-  if (loaded.data === undefined) return { isSettled: false, notice: undefined };
-  const doubt = doubtOf(value, loaded.data.type);
+  if (pid !== undefined && loaded.data === undefined) return { isSettled: false, notice: undefined };
+  const doubt = doubtOf(value, loaded.data?.type ?? null);
   const notice = (
     <>
       <p class="faint">To be saved: {describeValue(value)}.</p>
@@ -59,7 +59,7 @@ function doubtOf(value: Value, old: ValueType | null): string | undefined {
   if (old === type) return undefined;
   const read = typeof value === 'string' ? tryJson(value) : undefined;
   const spelled = read && typeOfValue(read.value);
-  const hint = spelled && ` For ${nameType(spelled)}, choose “Read as JSON”.`;
+  const hint = spelled && ` For ${nameType(spelled)}, choose “JSON”.`;
   if (old !== null)
     return `The secret is ${nameType(old)}, and would become ${nameType(type)}.${spelled === old ? hint : jsonFaultOf(value)}`;
   return spelled === 'mapping' || spelled === 'list' ? `This text reads as JSON.${hint}` : undefined;
@@ -68,6 +68,6 @@ function doubtOf(value: Value, old: ValueType | null): string | undefined {
 /** Why a text that begins as JSON is none. Empty for every other value. */
 function jsonFaultOf(text: Value): string {
   if (typeof text !== 'string' || !/^\s*[[{]/u.test(text)) return '';
-  const { fault } = readEntry({ text, isJson: true }, true);
-  return fault === undefined ? '' : ` It is not valid JSON: ${fault}.`;
+  const { fault } = readEntry({ text, syntax: 'json' }, true);
+  return fault === undefined ? '' : ` It is not valid JSON: ${fault.text}.`;
 }

@@ -1,0 +1,162 @@
+import type { PillarView } from '@colonnade/contracts';
+import { describeValue, showName, type Value } from '@colonnade/value/json';
+import { outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
+import { useMemo, useState } from 'preact/hooks';
+import { call, hasStatus } from '../api/client.ts';
+import { useLoad } from '../api/load.ts';
+import { restore } from '../api/pillars.ts';
+import { formatAgo } from '../lib/format.ts';
+import { isSame, isWholeSecret } from '../lib/values.ts';
+import { useSaveLabel } from '../parts/confirm.tsx';
+import { Button } from '../parts/controls.tsx';
+import { Difference } from '../parts/difference.tsx';
+import { Await } from '../parts/states.tsx';
+import { announce } from '../parts/toast.tsx';
+import { keepBoth } from './by-field.ts';
+import { Check } from './choices.tsx';
+import { DraftForm, endDraft, HiddenCheck, MarkerHint, toHolder, useDraft } from './draft-form.tsx';
+import { type Draft, findDraft } from './drafts.ts';
+import { readEntry, toEntry } from './entry.ts';
+import { hasNewSecret, hasSecretFields, remarkOnChange, remarkOnText } from './remarks.ts';
+import { type Change, saveChange } from './save.ts';
+import { useSecretType } from './secret-type.tsx';
+import { type ChangeTask, closeEditor, type Opening } from './task.ts';
+import { ValueField } from './value-field.tsx';
+import { describeDraft } from './waiting.tsx';
+
+type Content = { outline: Value; hidden: boolean };
+
+/** Edits the value of a pillar, with the difference as one types. It never saves over a version that it has not shown. */
+export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
+  const loaded = useLoad((signal) => call('GET /pillars/:pid', { params: { pid: task.pid }, signal }), []);
+  // The text of a draft must be in reach also if its pillar is gone, or pillar-api does not answer.
+  const data = loaded.data ?? (loaded.error && findDraft(task)?.base);
+  return (
+    <Await loaded={data ? { ...loaded, data, error: undefined } : loaded} what="the pillar">
+      {(opened) => <Form task={task} minion={minion} opened={opened} />}
+    </Await>
+  );
+}
+
+function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarView }) {
+  const [pillar, setPillar] = useState(opened);
+  const [draft, update] = useDraft(task, () => beginDraft(task, opened));
+  const [overwrites, setOverwrites] = useState(false);
+  const { entry, base = opened } = draft;
+  const isSecret = isWholeSecret(base);
+  const stored = contentOf(pillar);
+  const reading = useMemo(() => readEntry(entry, isSecret), [entry]);
+  const isGiven = reading.value !== undefined && !(isSecret && reading.isEmpty);
+  const mine = isGiven ? { outline: reading.value ?? null, hidden: draft.hidden } : undefined;
+  const hasConflict = pillar.clock !== base.clock;
+  const isResealed = isWholeSecret(pillar) !== isSecret;
+  const both = hasConflict && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
+  const wanted = both && !overwrites ? both : mine;
+  const isChanged =
+    wanted !== undefined &&
+    !isResealed &&
+    (isSecret || !isSame(wanted.outline, stored.outline) || wanted.hidden !== stored.hidden);
+  const change = isChanged ? toChange(pillar, wanted) : undefined;
+  const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
+  const type = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
+  const label = useSaveLabel(pillar.pid);
+  const save = async (sent: Change, reason: string) => {
+    try {
+      const { clock } = await saveChange(sent, reason);
+      const what = isSecret ? `: ${describeValue(sent.value)}` : '';
+      // Sealing a field may have purged the version before.
+      const undo = sealsField ? undefined : () => restore(pillar, clock, pillar.clock);
+      announce(`${showName(pillar.name)} is saved${what}.`, undo);
+      endDraft(task);
+    } catch (thrown) {
+      if (!hasStatus(thrown, 412)) throw thrown;
+      setPillar(await call('GET /pillars/:pid', { params: { pid: pillar.pid } }));
+      setOverwrites(false);
+    }
+  };
+  const showPreview = () => {
+    if (change === undefined || minion === undefined) return;
+    update({ preview: { minion, change } });
+    closeEditor();
+  };
+  const offersPreview = minion !== undefined && !isSecret;
+  const conflictAction = both && !overwrites ? 'Keep both' : 'Save mine over it';
+  return (
+    <DraftForm
+      draft={draft}
+      title={`Change ${describeDraft(pillar)}`}
+      action={hasConflict ? conflictAction : label}
+      onSave={change && type.isSettled ? (reason) => save(change, reason) : undefined}
+      otherButton={
+        offersPreview && (
+          <Button disabled={!isChanged || sealsField} onClick={showPreview}>
+            Preview
+          </Button>
+        )
+      }
+      head={
+        hasConflict && (
+          <div class="alarm" role="alert">
+            <b>Not saved:</b> {pillar.updated_by} saved another value {formatAgo(pillar.updated_at)}.{' '}
+            {isResealed && 'The pillar was sealed or unsealed, so discard this draft and begin again.'}
+            {both && 'You changed different fields, so both changes can stay.'}
+            {both && (
+              <Check isOn={overwrites} onChange={setOverwrites}>
+                Drop their change
+              </Check>
+            )}
+          </div>
+        )
+      }
+      outcome={
+        <>
+          {type.notice}
+          {isChanged && !isSecret && <h4>{hasConflict ? 'Changes to their value' : 'Changes'}</h4>}
+          {isChanged && !isSecret && <Difference before={toHolder(stored)} after={toHolder(wanted)} />}
+          {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
+          {!isSecret && <MarkerHint draft={draft} />}
+          {!isSecret && <HiddenCheck draft={draft} update={update} />}
+        </>
+      }
+    >
+      <ValueField
+        entry={entry}
+        isSecret={isSecret}
+        remarks={[
+          ...remarkOnText(entry, reading, isSecret),
+          ...(isChanged && !isSecret ? remarkOnChange(stored.outline, wanted.outline) : []),
+        ]}
+        first={contentOf(base).outline}
+        pillarenv={pillar.pillarenv}
+        minion={minion}
+        onChange={(typed) => update({ entry: typed })}
+      />
+    </DraftForm>
+  );
+}
+
+function beginDraft(task: ChangeTask, pillar: PillarView): Draft {
+  const { outline, hidden } = contentOf(pillar);
+  const { name, pillarenv } = pillar;
+  // Whatever is typed into a pillar with secret fields may be the next secret.
+  const isSecret = isWholeSecret(pillar) || hasSecretFields(outline);
+  const entry = toEntry(isWholeSecret(pillar) ? '' : outline);
+  return { task, name, pillarenv, entry, hidden, isSecret, base: pillar };
+}
+
+function contentOf({ outline, value, hidden = false }: PillarView): Content {
+  return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
+}
+
+function combine(base: Content, mine: Content, theirs: Content): Content | undefined {
+  const outline = keepBoth(base.outline, mine.outline, theirs.outline);
+  const hidden = mine.hidden === base.hidden ? theirs.hidden : mine.hidden;
+  return outline === undefined ? undefined : { outline, hidden };
+}
+
+/** A plain pillar that stays plain is saved as a value, which also tasks and policy definitions take. */
+function toChange(pillar: PillarView, { outline, hidden }: Content): Change {
+  if (isWholeSecret(pillar)) return { pillar, value: outline };
+  const value = pillar.outline === undefined && !hidden ? plainOf(outline) : undefined;
+  return value === undefined ? { pillar, value: outline, asOutline: { hidden } } : { pillar, value };
+}

@@ -1,0 +1,36 @@
+import type { ComponentChildren } from 'preact';
+import { useId } from 'preact/hooks';
+
+type ChoiceProps<T extends string> = {
+  label: string;
+  /** The word for each choice. */
+  options: Partial<Record<T, string>>;
+  chosen: T;
+  onChoose: (chosen: T) => void;
+};
+
+/** One of a few choices, side by side. */
+export function Choice<T extends string>({ label, options, chosen, onChoose }: ChoiceProps<T>) {
+  const name = useId();
+  return (
+    <div class="choice" role="radiogroup" aria-label={label}>
+      {(Object.keys(options) as T[]).map((id) => (
+        <label key={id}>
+          <input type="radio" name={name} checked={id === chosen} onChange={() => onChoose(id)} />
+          {options[id]}
+        </label>
+      ))}
+    </div>
+  );
+}
+
+type CheckProps = { isOn: boolean; onChange: (isOn: boolean) => void; children: ComponentChildren };
+
+export function Check({ isOn, onChange, children }: CheckProps) {
+  return (
+    <label class="check">
+      <input type="checkbox" checked={isOn} onChange={() => onChange(!isOn)} />
+      {children}
+    </label>
+  );
+}

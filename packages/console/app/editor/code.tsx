@@ -1,0 +1,122 @@
+import { autocompletion } from '@codemirror/autocomplete';
+import { defaultKeymap, history, historyKeymap, insertNewline } from '@codemirror/commands';
+import { yaml } from '@codemirror/lang-yaml';
+import { Compartment, type Extension, Transaction } from '@codemirror/state';
+import { EditorView, keymap, lineNumbers } from '@codemirror/view';
+import type { RefObject } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { completeOutline } from './complete.ts';
+import { type Entry, toEntry } from './entry.ts';
+import { highlights, invisibles, markLines, theme } from './look.ts';
+
+type CodeProps = {
+  entry: Entry;
+  isSecret: boolean;
+  takesFocus: boolean;
+  /** The lines that have a remark. */
+  lines: number[];
+  /** Gets the view of CodeMirror. */
+  view: RefObject<EditorView | null>;
+  getPaths: () => Promise<string[]>;
+  onChange: (entry: Entry) => void;
+};
+
+const remarked = new Compartment();
+
+/** CodeMirror, in a shadow root: only there it styles itself in a way that the content policy allows. */
+export function Code(props: CodeProps) {
+  const { entry, isSecret, lines, view } = props;
+  const host = useRef<HTMLDivElement>(null);
+  const latest = useRef(props);
+  const wantsFocus = useRef(props.takesFocus);
+  latest.current = props;
+  // Each syntax has a view of its own, so that Ctrl-Z brings no YAML into JSON.
+  useLayoutEffect(() => {
+    const element = host.current as HTMLDivElement;
+    const root = element.shadowRoot ?? element.attachShadow({ mode: 'open' });
+    const made = new EditorView({
+      root,
+      parent: root,
+      doc: entry.text,
+      extensions: setUp(() => latest.current),
+    });
+    view.current = made;
+    if (wantsFocus.current) made.focus();
+    return () => {
+      wantsFocus.current = root.activeElement !== null;
+      made.destroy();
+    };
+  }, [entry.syntax, isSecret]);
+  useLayoutEffect(() => {
+    const doc = view.current?.state.doc;
+    if (doc === undefined || doc.toString() === entry.text) return;
+    view.current?.dispatch({
+      changes: { from: 0, to: doc.length, insert: entry.text },
+      selection: { anchor: entry.text.length },
+      annotations: Transaction.remote.of(true),
+    });
+  }, [entry.text]);
+  useLayoutEffect(
+    () => view.current?.dispatch({ effects: remarked.reconfigure(markLines(lines)) }),
+    [lines.join(), entry.syntax, isSecret],
+  );
+  return <div ref={host} class="code" />;
+}
+
+function setUp(get: () => CodeProps): Extension {
+  const { entry, isSecret } = get();
+  const isOutline = entry.syntax !== 'text' && !isSecret;
+  return [
+    theme,
+    lineNumbers(),
+    history(),
+    remarked.of([]),
+    EditorView.lineWrapping,
+    EditorView.contentAttributes.of({
+      'aria-label': 'Value',
+      tabindex: '0',
+      class: isSecret ? 'masked' : '',
+    }),
+    isSecret ? [] : invisibles,
+    // JSON is YAML too.
+    isOutline
+      ? [yaml(), highlights]
+      : keymap.of([{ key: 'Enter', run: insertNewline, shift: insertNewline }]),
+    isOutline ? autocompletion({ override: [completeOutline(() => get().getPaths())], icons: false }) : [],
+    // Ctrl-Enter and Escape are for the form around it. Tab is not bound, so it leaves.
+    keymap.of([
+      { key: 'Mod-Enter', run: () => true },
+      ...defaultKeymap.filter(({ key }) => key !== 'Escape'),
+      ...historyKeymap,
+    ]),
+    EditorView.domEventHandlers({
+      paste: (event, view) => keepLineEnds(get(), view, event.clipboardData?.getData('text/plain')),
+      beforeinput: (event, view) => event.inputType === 'insertText' && keepLineEnds(get(), view, event.data),
+    }),
+    EditorView.updateListener.of(({ docChanged, transactions, state }) => {
+      if (docChanged && !transactions.some((one) => one.annotation(Transaction.remote)))
+        get().onChange({ ...get().entry, text: state.doc.toString() });
+    }),
+  ];
+}
+
+/** The first lines that come into a text decide its line ends. Later lines take those. @returns whether it inserted them */
+function keepLineEnds(
+  { entry, onChange }: CodeProps,
+  { state }: EditorView,
+  inserted?: string | null,
+): boolean {
+  const { from, to } = state.selection.main;
+  const [before, after] = [state.sliceDoc(0, from), state.sliceDoc(to)];
+  if (entry.syntax !== 'text' || !inserted || (before + after).includes('\n')) return false;
+  if (!inserted.includes('\r') && !(entry.isCrlf && /.\n|\n./su.test(inserted))) return false;
+  onChange(toEntry(before + inserted + after));
+  return true;
+}
+
+/** Puts the cursor at the start of a line. */
+export function goToLine(view: EditorView, line: number): void {
+  const anchor = view.state.doc.line(Math.min(line, view.state.doc.lines)).from;
+  view.dispatch({ selection: { anchor }, effects: EditorView.scrollIntoView(anchor, { y: 'center' }) });
+  view.focus();
+}

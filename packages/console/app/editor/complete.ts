@@ -1,0 +1,39 @@
+import type { Completion, CompletionContext, CompletionSource } from '@codemirror/autocomplete';
+import { escapeInvisible } from '@colonnade/value/json';
+
+const MARKERS: Completion[] = [
+  { label: '!secret', detail: 'a text that is stored encrypted', boost: 1 },
+  { label: '!ref', detail: 'the value at a path' },
+  { label: '!text', detail: 'a text with paths filled in' },
+  { label: '!secret-ref', detail: 'a reference to a secret' },
+  { label: '!secret-text', detail: 'a text with secrets filled in' },
+  { label: '!generate', detail: 'a password, SSH key or certificate' },
+];
+const FACTS = ['colonnade:minion', 'colonnade:host', 'colonnade:master'];
+const RECIPES = ['password', 'ssh-key'];
+
+// What stands before the cursor, in YAML or JSON. The group is the word that is being typed.
+const TAG = /(?:^|[\s"[{,])(![\w-]*)$/u;
+const PATH = /(?:!(?:secret-)?ref(?:":\s*"|\s+["']?)|(?<!\$)\$\{)([^\s"'}]*)$/u;
+const RECIPE = /!generate\s+([\w-]*)$/u;
+
+/** Completes markers, and the paths of references. */
+export function completeOutline(getPaths: () => Promise<string[]>): CompletionSource {
+  return async ({ state, pos }: CompletionContext) => {
+    const before = state.sliceDoc(state.doc.lineAt(pos).from, pos);
+    const [tag, path, recipe] = [TAG, PATH, RECIPE].map((pattern) => pattern.exec(before)?.[1]);
+    const word = tag ?? path ?? recipe;
+    if (word === undefined) return null;
+    const options =
+      tag === undefined
+        ? (path === undefined ? RECIPES : [...(await getPaths()), ...FACTS]).map(toOption)
+        : MARKERS;
+    // After a whole word, Enter begins the next line.
+    return options.some(({ label }) => label === word) ? null : { from: pos - word.length, options };
+  };
+}
+
+function toOption(label: string): Completion {
+  const shown = escapeInvisible(label);
+  return shown === label ? { label } : { label, displayLabel: shown };
+}

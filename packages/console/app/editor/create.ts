@@ -1,0 +1,77 @@
+// Creates a pillar, and first lets its scope merge the name if the pillar holds only some fields.
+import type { PillarView } from '@colonnade/contracts';
+import { entriesOf, isMapping, objectOf, showName, type Value } from '@colonnade/value/json';
+import { ApiError, hasStatus } from '../api/client.ts';
+import { isPassing } from '../api/load.ts';
+import { restore, saveValue } from '../api/pillars.ts';
+import { Proposed, write } from '../api/write.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { announceProposed } from '../parts/toast.tsx';
+import { MERGE_OPTIONS, placeOf, readSeen } from './scope.ts';
+
+export type Body = { value: Value; is_secret?: boolean } | { outline: Value; hidden: boolean };
+export type Creation = { pillarenv: string; name: string; body: Body; merges: boolean };
+type Undo = () => Promise<unknown>;
+
+/** `options` is what the scope's `colonnade_merge` must become for a name to be merged. Undefined: it is merged. */
+export type Merging = { own?: PillarView; options?: Value };
+
+/** @throws ApiError */
+export async function readMerging(pillarenv: string, name: string): Promise<Merging> {
+  const all = await readSeen(pillarenv, MERGE_OPTIONS);
+  const strategy = all.flatMap(strategiesOf).findLast(([key]) => key === name)?.[1] ?? 'whole';
+  if (strategy !== 'whole') return {};
+  const own = all.find((one) => one.pillarenv === pillarenv);
+  return { own, options: objectOf([...(own ? strategiesOf(own) : []), [name, 'deep']]) };
+}
+
+function strategiesOf({ value }: PillarView): [string, Value][] {
+  return isMapping(value) ? entriesOf(value) : [];
+}
+
+/** Never overwrites a pillar. @returns what takes it back @throws as `write` */
+export async function create({ pillarenv, name, body, merges }: Creation, reason: string): Promise<Undo> {
+  // In the other order, minions would for a moment get only the changed fields.
+  const unmerge = merges ? await startMerging(pillarenv, name, reason) : undefined;
+  const made = await post(pillarenv, name, body, reason).catch(async (thrown) => {
+    const mayExist = thrown instanceof Proposed || isPassing(thrown);
+    if (!mayExist) await unmerge?.();
+    throw thrown;
+  });
+  return async () => {
+    await restore(made, made.clock, 'deleted');
+    await unmerge?.();
+  };
+}
+
+async function startMerging(pillarenv: string, name: string, reason: string): Promise<Undo | undefined> {
+  const { own, options } = await readMerging(pillarenv, name);
+  if (options === undefined) return undefined;
+  try {
+    const saved = await (own
+      ? saveValue(own, options, reason)
+      : post(pillarenv, MERGE_OPTIONS, { value: options }, reason));
+    return () => restore(saved, saved.clock, own?.clock ?? 'deleted');
+  } catch (thrown) {
+    if (!(thrown instanceof Proposed)) throw thrown;
+    // A second proposal could be applied without the first.
+    announceProposed([thrown.id]);
+    throw new Error(`the change of ${MERGE_OPTIONS} is proposed. Save this draft again once that is applied`);
+  }
+}
+
+async function post(pillarenv: string, name: string, body: Body, reason: string): Promise<PillarView> {
+  try {
+    return await write(
+      'POST /pillars',
+      { body: { ...placeOf(pillarenv), name, ...body } },
+      { pillarenv, name },
+      reason,
+    );
+  } catch (thrown) {
+    if (!hasStatus(thrown, 409) || !/has a pillar of this name|exists/u.test((thrown as Error).message))
+      throw thrown;
+    const scope = describeScope(pillarenv).name;
+    throw new ApiError(409, `${scope} already has a pillar ${showName(name)}, which keeps its value`);
+  }
+}

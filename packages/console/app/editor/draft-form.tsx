@@ -1,0 +1,115 @@
+// What the editor's forms share: a draft, and the frame around it.
+import type { Value } from '@colonnade/value/json';
+import { plainOf } from '@colonnade/value/outline';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Holder } from '../lib/values.ts';
+import { Confirm } from '../parts/confirm.tsx';
+import { Button } from '../parts/controls.tsx';
+import { Check } from './choices.tsx';
+import { type Draft, dropDraft, findDraft, mayHoldSecret, putDraft } from './drafts.ts';
+import { hasSecretTag } from './secrecy.ts';
+import { closeEditor, keyOf, opening, type Task } from './task.ts';
+
+export type Update = (change: Partial<Draft>) => void;
+
+/** The waiting draft of a task, or else a fresh one. It waits for as long as it differs from the fresh one. */
+export function useDraft(task: Task, begin: () => Draft): [Draft, Update] {
+  const [fresh] = useState(begin);
+  const [draft, setDraft] = useState(() => findDraft(task) ?? fresh);
+  const update: Update = (change) => {
+    // A preview shows the text of its time, and "Save all" would save that.
+    const next = { ...draft, preview: undefined, ...change };
+    next.isSecret ||= draft.isSecret || hasSecretTag(next.entry.text);
+    setDraft(next);
+    if (contentOf(next) === contentOf(fresh)) dropDraft(task);
+    else putDraft(next);
+  };
+  return [draft, update];
+}
+
+function contentOf({ name, entry, hidden, choices }: Draft): string {
+  return JSON.stringify([name, entry.text, entry.isCrlf, hidden, choices]);
+}
+
+/** Drops a draft that is saved, proposed or discarded, and closes its editor. */
+export function endDraft(task: Task): void {
+  dropDraft(task);
+  // The user may have opened another one while this was saved.
+  if (opening.value && keyOf(opening.value.task) === keyOf(task)) closeEditor();
+}
+
+/** An outline as a difference shows it: as a plain value, if it is one. */
+export function toHolder({ outline, hidden }: { outline: Value; hidden: boolean }): Holder {
+  const value = plainOf(outline);
+  return value === undefined ? { outline, hidden } : { value, hidden };
+}
+
+type FormProps = {
+  draft: Draft;
+  title: string;
+  action: string;
+  /** Undefined: the draft cannot be saved. */
+  onSave: ((reason: string) => Promise<void>) | undefined;
+  otherButton?: ComponentChildren;
+  /** Stands above the field and the outcome. */
+  head?: ComponentChildren;
+  /** What saving would do. */
+  outcome: ComponentChildren;
+  children: ComponentChildren;
+};
+
+/** The field beside its outcome, above the buttons. */
+export function DraftForm({ draft, title, action, onSave, otherButton, head, outcome, children }: FormProps) {
+  const hasDraft = findDraft(draft.task) !== undefined;
+  const end = () => endDraft(draft.task);
+  const buttons = (
+    <>
+      {otherButton}
+      {hasDraft && <Button onClick={end}>Discard draft</Button>}
+    </>
+  );
+  return (
+    <Confirm
+      title={title}
+      action={action}
+      onConfirm={onSave}
+      onCancel={closeEditor}
+      onProposed={end}
+      hasDraft={hasDraft}
+      otherButton={buttons}
+    >
+      {head}
+      <div class="panes">
+        {children}
+        {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
+        <section class="outcome" aria-label="Outcome" tabIndex={0}>
+          {outcome}
+          <small class="faint">
+            Ctrl-Enter saves. Escape keeps the draft
+            {mayHoldSecret(draft)
+              ? ' until you reload: it may hold a secret, so it stays in memory.'
+              : ' in this tab.'}
+          </small>
+        </section>
+      </div>
+    </Confirm>
+  );
+}
+
+export function HiddenCheck({ draft, update }: { draft: Draft; update: Update }) {
+  return (
+    <Check isOn={draft.hidden} onChange={(hidden) => update({ hidden })}>
+      Hidden: minions get it only through references
+    </Check>
+  );
+}
+
+export function MarkerHint({ draft }: { draft: Draft }) {
+  const hints = {
+    text: 'For secret fields and references, choose YAML.',
+    yaml: 'Type ! for a secret field, a reference or a generated value.',
+    json: 'A marker is a mapping, such as {"!secret": "text"} or {"!ref": "db:host"}.',
+  };
+  return <p class="faint">{hints[draft.entry.syntax]}</p>;
+}

@@ -1,0 +1,76 @@
+import { describeValue, escapeInvisible } from '@colonnade/value/json';
+import { findField, markerOf, parsePath, setField } from '@colonnade/value/outline';
+import { useState } from 'preact/hooks';
+import { ApiError, call } from '../api/client.ts';
+import { useLoad } from '../api/load.ts';
+import { saveOutline } from '../api/pillars.ts';
+import { isSame } from '../lib/values.ts';
+import { useSaveLabel } from '../parts/confirm.tsx';
+import { Await } from '../parts/states.tsx';
+import { announce } from '../parts/toast.tsx';
+import { DraftForm, endDraft, useDraft } from './draft-form.tsx';
+import { type Draft, findDraft } from './drafts.ts';
+import { readEntry, toEntry } from './entry.ts';
+import { remarkOnText } from './remarks.ts';
+import { useSecretType } from './secret-type.tsx';
+import type { FieldTask } from './task.ts';
+import { ValueField } from './value-field.tsx';
+import { describeDraft } from './waiting.tsx';
+
+type Place = Pick<Draft, 'name' | 'pillarenv'>;
+
+/** Gives one secret field a new value, if it is still the field that the user saw. */
+export function FieldForm({ task }: { task: FieldTask }) {
+  const [waiting] = useState(findDraft(task));
+  const loaded = useLoad(async (signal): Promise<Place> => {
+    if (waiting !== undefined) return waiting;
+    const { name, pillarenv } = await call('GET /pillars/:pid', { params: { pid: task.pid }, signal });
+    return { name: task.field === '' ? name : `${name}:${task.field}`, pillarenv };
+  }, []);
+  return (
+    <Await loaded={loaded} what="the pillar">
+      {({ name, pillarenv }) => <Form task={task} name={name} pillarenv={pillarenv} />}
+    </Await>
+  );
+}
+
+function Form({ task, ...place }: Place & { task: FieldTask }) {
+  const { pid, field, marker } = task;
+  const [draft, update] = useDraft(task, () => ({
+    task,
+    ...place,
+    entry: toEntry(''),
+    hidden: false,
+    isSecret: true,
+  }));
+  const reading = readEntry(draft.entry, true);
+  const value = reading.isEmpty ? undefined : (reading.value ?? undefined);
+  const label = useSaveLabel(pid);
+  const type = useSecretType({ pid, clock: 0, is_secret: true }, value, field || undefined);
+  const save = async (reason: string) => {
+    const pillar = await call('GET /pillars/:pid', { params: { pid } });
+    const [outline, keys] = [pillar.outline ?? null, parsePath(field)];
+    if (!isSame(findField(outline, keys)?.value, marker))
+      throw new ApiError(412, `${pillar.updated_by} changed this field meanwhile`);
+    await saveOutline(pillar, setField(outline, keys, markerOf('!secret', value ?? null)), reason);
+    announce(`${escapeInvisible(field) || 'the value'} is saved: ${describeValue(value ?? null)}.`);
+    endDraft(task);
+  };
+  return (
+    <DraftForm
+      draft={draft}
+      title={`Replace ${describeDraft(place)}`}
+      action={label}
+      onSave={value !== undefined && type.isSettled ? save : undefined}
+      outcome={type.notice}
+    >
+      <ValueField
+        entry={draft.entry}
+        isSecret
+        remarks={remarkOnText(draft.entry, reading, true)}
+        pillarenv={place.pillarenv}
+        onChange={(entry) => update({ entry })}
+      />
+    </DraftForm>
+  );
+}

@@ -1,0 +1,10 @@
+// The part of the editor that a browser loads when somebody opens it.
+import { ChangeForm } from './change-form.tsx';
+import { CreateForm } from './create-form.tsx';
+import { FieldForm } from './field-form.tsx';
+import type { Opening } from './task.ts';
+
+export function Form({ task, minion }: Opening) {
+  if (task.kind === 'create') return <CreateForm task={task} minion={minion} />;
+  return task.kind === 'change' ? <ChangeForm task={task} minion={minion} /> : <FieldForm task={task} />;
+}

@@ -1,0 +1,45 @@
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { useLoad } from '../api/load.ts';
+import { address, linkTo } from '../lib/address.ts';
+import { focusOn } from '../lib/keyboard.ts';
+import { Button } from '../parts/controls.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { Await } from '../parts/states.tsx';
+import { closeEditor, keyOf, type Opening, opening } from './task.ts';
+
+/** The editor's place over the page. It is outside the screens, so a screen that fails to load does not take it along. */
+export function EditorHost() {
+  const opened = opening.value;
+  const screen = linkTo(address.value.path);
+  // Another screen or a sign-out closes the editor.
+  useLayoutEffect(() => closeEditor, [screen]);
+  return opened ? <Dialog key={keyOf(opened.task)} opened={opened} /> : null;
+}
+
+function Dialog({ opened }: { opened: Opening }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  // CodeMirror and the reader of YAML are larger than the rest of the console.
+  const loaded = useLoad(() => import('./forms.tsx'), []);
+  useLayoutEffect(() => {
+    const element = dialog.current;
+    element?.showModal();
+    // Closing gives the focus back.
+    return () => element?.close();
+  }, []);
+  useEffect(() => () => void setTimeout(rescueFocus), []);
+  return (
+    <dialog ref={dialog} class="editor" aria-label="Editor" onCancel={closeEditor}>
+      <Await loaded={loaded} what="the editor">
+        {({ Form }) => <Form {...opened} />}
+      </Await>
+      <Button class="bare" label="Close the editor" onClick={closeEditor}>
+        <Icon name="close" />
+      </Button>
+    </dialog>
+  );
+}
+
+/** The button that opened the editor may be gone. */
+function rescueFocus(): void {
+  if (document.activeElement === document.body) focusOn('main');
+}

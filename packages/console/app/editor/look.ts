@@ -1,0 +1,104 @@
+// How text looks in CodeMirror. The colours are the page's variables, which reach into a shadow root.
+import { HighlightStyle, syntaxHighlighting } from '@codemirror/language';
+import { type EditorState, type Extension, RangeSet } from '@codemirror/state';
+import {
+  Decoration,
+  EditorView,
+  GutterMarker,
+  gutterLineClass,
+  highlightSpecialChars,
+  MatchDecorator,
+  ViewPlugin,
+  type ViewUpdate,
+} from '@codemirror/view';
+import { escapeInvisible } from '@colonnade/value/json';
+import { tags } from '@lezer/highlight';
+
+export const theme = EditorView.theme({
+  '&': { height: '100%' },
+  '&.cm-focused': { outline: 'none' },
+  '.cm-scroller': { fontFamily: 'var(--mono)', lineHeight: '20px' },
+  '.cm-content': { padding: '8px 0', caretColor: 'var(--ink)' },
+  '.cm-content.masked': { '-webkit-text-security': 'disc' },
+  '.cm-line': { padding: '0 10px' },
+  '.cm-gutters': { background: 'var(--shaft)', color: 'var(--muted)', borderColor: 'var(--line)' },
+  '.cm-lineNumbers .cm-gutterElement': { minWidth: '40px', padding: '0 8px' },
+  '.marker': { borderRadius: '3px', background: 'var(--is-soft)', color: 'var(--is)', fontWeight: '600' },
+  '.marker *': { color: 'inherit' },
+  '.invisible': { borderRadius: '3px', background: 'var(--was-soft)', color: 'var(--was)' },
+  '.remarked': { background: 'var(--alarm-soft)' },
+  '.cm-gutterElement.remarked': { color: 'var(--alarm)', fontWeight: '600', boxShadow: 'inset 3px 0' },
+  '.cm-tooltip': {
+    background: 'var(--surface)',
+    border: '1px solid var(--edge)',
+    borderRadius: 'var(--radius)',
+  },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul': { fontFamily: 'var(--mono)' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li': { padding: '3px 10px' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li[aria-selected]': {
+    background: 'var(--is-soft)',
+    color: 'var(--is)',
+  },
+  '.cm-completionDetail': { fontFamily: 'var(--sans)', fontStyle: 'normal', color: 'var(--muted)' },
+});
+
+/** Shows invisible characters as `explain` does. Tabs stay. */
+export const invisibles = highlightSpecialChars({
+  specialChars: /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u2065\u{e0000}-\u{e007f}]/gu,
+  render(code) {
+    const span = document.createElement('span');
+    span.className = 'invisible';
+    span.textContent = escapeInvisible(String.fromCodePoint(code));
+    return span;
+  },
+});
+
+const markers = new MatchDecorator({
+  regexp: /(?<=^|[\s"[{,])!(?:secret-ref|secret-text|secret|sealed|ref|text|generate)(?![\w-])/gu,
+  decoration: Decoration.mark({ class: 'marker' }),
+});
+
+/** Sets off the names of fields, comments and markers. */
+export const highlights: Extension = [
+  syntaxHighlighting(
+    HighlightStyle.define([
+      { tag: tags.propertyName, fontWeight: '600' },
+      { tag: [tags.comment, tags.punctuation], color: 'var(--muted)' },
+    ]),
+  ),
+  ViewPlugin.define(
+    (view) => ({
+      found: markers.createDeco(view),
+      update(update: ViewUpdate) {
+        this.found = markers.updateDeco(update, this.found);
+      },
+    }),
+    { decorations: ({ found }) => found },
+  ),
+];
+
+const REMARKED_LINE = Decoration.line({ class: 'remarked' });
+const REMARKED_NUMBER = new (class extends GutterMarker {
+  override elementClass = 'remarked';
+})();
+
+/** Marks lines and their numbers. Lines count from 1. */
+export function markLines(lines: readonly number[]): Extension {
+  const startsIn = ({ doc }: EditorState) => [
+    ...new Set(lines.map((line) => doc.line(Math.min(line, doc.lines)).from)),
+  ];
+  return [
+    EditorView.decorations.compute(['doc'], (state) =>
+      Decoration.set(
+        startsIn(state).map((start) => REMARKED_LINE.range(start)),
+        true,
+      ),
+    ),
+    gutterLineClass.compute(['doc'], (state) =>
+      RangeSet.of(
+        startsIn(state).map((start) => REMARKED_NUMBER.range(start)),
+        true,
+      ),
+    ),
+  ];
+}

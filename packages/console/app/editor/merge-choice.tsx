@@ -1,0 +1,50 @@
+import { showName, type Value } from '@colonnade/value/json';
+import { useLoad } from '../api/load.ts';
+import { mayOn } from '../api/rights.ts';
+import { definitionOf } from '../lib/policies.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { hasFields } from './by-field.ts';
+import { Check } from './choices.tsx';
+import { readMerging } from './create.ts';
+import type { Update } from './draft-form.tsx';
+import type { Draft } from './drafts.ts';
+import { MERGE_OPTIONS, minionOf } from './scope.ts';
+
+/**
+ * Offers to override only some fields of an inherited mapping. `isOn`: only the changed fields are saved. `options` is
+ * the `colonnade_merge` that this needs.
+ */
+export function useMerge({ name, pillarenv, choices }: Draft, start: Value | undefined, update: Update) {
+  const canMerge = hasFields(start) && name !== MERGE_OPTIONS && definitionOf(name) === undefined;
+  const { data, error } = useLoad(() => (canMerge ? readMerging(pillarenv, name) : undefined), []);
+  const off = { isOn: false, isKnown: true, options: undefined, notice: undefined };
+  if (!canMerge || choices?.sort !== 'plain') return off;
+  if (error !== undefined)
+    return {
+      ...off,
+      isKnown: false,
+      notice: <p class="alarm">Could not read how it is merged: {error.message}.</p>,
+    };
+  if (data === undefined) return { ...off, isKnown: false };
+  const isMerged = data.options === undefined;
+  if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return off;
+  // In a collection, merging also changes what the overrides of its minions mean.
+  const isOn = choices.onlyChanges ?? (isMerged || minionOf(pillarenv) !== undefined);
+  const notice = (
+    <>
+      <Check isOn={isOn} onChange={(onlyChanges) => update({ choices: { ...choices, onlyChanges } })}>
+        Set only the fields that I change, and inherit the others
+      </Check>
+      {isMerged && (
+        <p class="faint">The layers of {showName(name)} are merged, so a field that you delete stays.</p>
+      )}
+      {isOn && !isMerged && (
+        <p class="faint">
+          This adds <code>{showName(name)}: deep</code> to {MERGE_OPTIONS} of {describeScope(pillarenv).name}.
+          All its layers are then merged there, also those that are overridden now.
+        </p>
+      )}
+    </>
+  );
+  return { isOn, isKnown: true, options: isOn ? data.options : undefined, notice };
+}

@@ -1,0 +1,67 @@
+import { objectOf, type Value } from '@colonnade/value/json';
+import { markerOf } from '@colonnade/value/outline';
+import { Check, Choice } from './choices.tsx';
+
+/** What the form holds, by the names of a recipe's options. */
+type Recipe = Record<string, string>;
+type Option = { id: string; label: string; hint?: string; pattern?: string };
+
+const TYPES = { password: 'Password', 'ssh-key': 'SSH key', certificate: 'Certificate' };
+const DURATION = '[1-9][0-9]*[smhd]';
+const EVERY: Option = { id: 'every', label: 'Rotate every', hint: 'never; such as 90d', pattern: DURATION };
+const OPTIONS: Record<string, Option[]> = {
+  password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', pattern: '[0-9]+' }, EVERY],
+  'ssh-key': [EVERY],
+  certificate: [
+    { id: 'ca', label: 'Certificate authority' },
+    { id: 'names', label: 'Names, with commas between them', hint: "the minion's id" },
+    { id: 'valid', label: 'Valid for', hint: '30d', pattern: DURATION },
+    EVERY,
+  ],
+};
+
+/** The `!generate` that the form says. pillar-api checks its options. */
+export function toMarker({ type = 'password', per, previous, ...given }: Recipe): Value {
+  const members: [string, Value][] = [['type', type]];
+  for (const { id } of OPTIONS[type] ?? []) {
+    const text = given[id]?.trim();
+    if (text) members.push([id, readOption(id, text)]);
+  }
+  if (per) members.push(['per', 'minion']);
+  if (previous) members.push(['previous', true]);
+  return markerOf('!generate', objectOf(members));
+}
+
+function readOption(id: string, text: string): Value {
+  if (id === 'names') return text.split(/[\s,]+/u).filter(Boolean);
+  return id === 'length' && /^\d{1,9}$/u.test(text) ? BigInt(text) : text;
+}
+
+export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (recipe: Recipe) => void }) {
+  const { type = 'password' } = recipe;
+  const set = (id: string, text: string) => onChange({ ...recipe, [id]: text });
+  return (
+    <div class="recipe">
+      <Choice<string> label="Type" options={TYPES} chosen={type} onChoose={(chosen) => set('type', chosen)} />
+      {OPTIONS[type]?.map(({ id, label, hint, pattern }) => (
+        <label key={id} class="field">
+          {label}
+          <input
+            autocomplete="off"
+            placeholder={hint}
+            pattern={pattern}
+            required={hint === undefined}
+            value={recipe[id] ?? ''}
+            onInput={({ currentTarget }) => set(id, currentTarget.value)}
+          />
+        </label>
+      ))}
+      <Check isOn={Boolean(recipe.per)} onChange={(isOn) => set('per', isOn ? 'minion' : '')}>
+        Each minion gets its own value
+      </Check>
+      <Check isOn={Boolean(recipe.previous)} onChange={(isOn) => set('previous', isOn ? 'true' : '')}>
+        Minions also get the previous value
+      </Check>
+    </div>
+  );
+}

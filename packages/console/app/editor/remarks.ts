@@ -1,0 +1,57 @@
+// What may surprise the author of a value that can be saved.
+import { describeOmission, describeRespelling, type Value } from '@colonnade/value/json';
+import { contentOf, findField, isInSecret, markersIn, plainOf, showPath } from '@colonnade/value/outline';
+import type { Entry, Reading, Remark } from './entry.ts';
+
+/** The fault of a text, or where it is not read as it is written. */
+export function remarkOnText({ text, syntax }: Entry, reading: Reading, isSecret: boolean): Remark[] {
+  const { value = null, fault, respellings = [], omissions = [] } = reading;
+  if (fault !== undefined) return [{ ...fault, text: `This cannot be saved: ${fault.text}` }];
+  const atLine = (line: number, what: string): Remark => ({ line, text: `Line ${line}: ${what}` });
+  const isFolded = syntax === 'yaml' && typeof value === 'string' && /^[^"'|>].*\n./su.test(text.trim());
+  return [
+    ...(isFolded ? [{ text: 'YAML joins these lines. To keep them, choose “Text”' }] : []),
+    ...omissions
+      .filter(({ path }) => isInSecret(value, path))
+      .map((one) => atLine(one.line, describeOmission(one))),
+    ...respellings.map((one) =>
+      atLine(one.line, describeRespelling(one, isSecret || isInSecret(value, one.path))),
+    ),
+  ];
+}
+
+/** The secrets and generated values that a change gives up. */
+export function remarkOnChange(before: Value, after: Value): Remark[] {
+  return [
+    ...unsealedFields(before, after).map((path) => `${path} is no longer secret`),
+    ...droppedRecipes(before, after).map((path) => `The generated value at ${path} is dropped`),
+  ].map((text) => ({ text }));
+}
+
+export function hasNewSecret(outline: Value): boolean {
+  return markersIn(outline).some(({ tag, marker }) => tag === '!secret' && contentOf(marker) !== null);
+}
+
+export function hasSecretFields(outline: Value): boolean {
+  return markersIn(outline).some(({ tag }) => tag === '!sealed' || tag === '!secret' || tag === '!generate');
+}
+
+/** Items of lists may have moved, so they are not compared. */
+export function unsealedFields(before: Value, after: Value): string[] {
+  return markersIn(before).flatMap(({ tag, path }) => {
+    const keys = path.filter((step) => typeof step === 'string');
+    const isSecret = tag === '!sealed' || tag === '!secret';
+    const now = isSecret && keys.length === path.length ? findField(after, keys)?.value : undefined;
+    return now === undefined || plainOf(now) === undefined ? [] : [showPath(path)];
+  });
+}
+
+/** A recipe keeps its value only at its path. */
+function droppedRecipes(before: Value, after: Value): string[] {
+  const [old = [], kept = []] = [before, after].map((outline) =>
+    markersIn(outline)
+      .filter(({ tag }) => tag === '!generate')
+      .map(({ path }) => showPath(path)),
+  );
+  return old.filter((path) => !kept.includes(path));
+}

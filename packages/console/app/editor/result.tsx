@@ -1,0 +1,78 @@
+import type { Explained } from '@colonnade/contracts';
+import { objectOf, orderedText, type Value } from '@colonnade/value/json';
+import { mapMarkers, markerOf, parsePath, setField, showPath } from '@colonnade/value/outline';
+import { call } from '../api/client.ts';
+import { useLoad } from '../api/load.ts';
+import { hostOf } from '../lib/scopes.ts';
+import { type Holder, showFully } from '../lib/values.ts';
+import { Difference } from '../parts/difference.tsx';
+import type { Body, Creation } from './create.ts';
+import { toHolder } from './draft-form.tsx';
+import { MERGE_OPTIONS, placeOf } from './scope.ts';
+import type { MinionId } from './task.ts';
+
+type ResultProps = { minion: MinionId; creation: Creation; options: Value | undefined };
+type Key = Explained['keys'][number];
+
+const TYPING_PAUSE_MS = 300;
+
+/** What a minion would get of a new pillar, as the merge itself says. @param options a new `colonnade_merge` */
+export function Result({ minion, creation: { pillarenv, name, body }, options }: ResultProps) {
+  const place = { op: 'set', ...placeOf(pillarenv) } as const;
+  const changes = [
+    { ...place, name, ...withoutSecrets(body) },
+    ...(options === undefined ? [] : [{ ...place, name: MERGE_OPTIONS, value: options }]),
+  ];
+  const find = ({ keys }: Explained) => keys.find((key) => key.name === name);
+  const now = useLoad((signal) => call('GET /explain', { query: minion, signal }), []);
+  const then = useLoad(
+    async (signal) => {
+      await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+      return await call('POST /explain/preview', { body: { ...minion, changes }, signal });
+    },
+    [orderedText(changes as Value)],
+  );
+  const error = now.error ?? then.error;
+  if (error !== undefined) return <p class="alarm">The result is not known: {error.message}.</p>;
+  const [before, after] = [now.data && find(now.data), then.data && find(then.data)];
+  return (
+    <div class="result" aria-busy={then.isStale}>
+      <h4>{hostOf(minion.minion_id)} would get</h4>
+      {after && now.data && (
+        <>
+          {after.winner.change === undefined && after.merge === undefined && (
+            <p class="faint">A nearer layer overrides this one.</p>
+          )}
+          {after.fields
+            ?.filter(({ fault }) => fault !== undefined)
+            .map(({ path, fault }) => (
+              <p class="alarm">
+                {showPath(parsePath(path))} is broken: {fault}.
+              </p>
+            ))}
+          <Difference before={before && holderOf(before)} after={holderOf(after)} />
+          <details>
+            <summary>The whole value</summary>
+            <p class="big mono block">{showFully(holderOf(after))}</p>
+          </details>
+        </>
+      )}
+    </div>
+  );
+}
+
+/** A secret leaves the browser only when it is saved. */
+function withoutSecrets(body: Body): Body {
+  if ('value' in body) return body;
+  const outline = mapMarkers(body.outline, ({ tag, marker }) =>
+    tag === '!secret' ? markerOf(tag, 'x') : marker,
+  );
+  return { ...body, outline };
+}
+
+function holderOf({ fields, value, is_secret }: Key): Holder {
+  if (fields === undefined) return { value, is_secret };
+  let outline: Value = objectOf([]);
+  for (const field of fields) outline = setField(outline, parsePath(field.path), field.value);
+  return toHolder({ outline, hidden: false });
+}

@@ -1,0 +1,80 @@
+// What a scope sees of the estate.
+import type { PillarView } from '@colonnade/contracts';
+import { collectionEnv, minionEnv, parseEnv } from '@colonnade/contracts/pillarenv';
+import { entriesOf, type Value } from '@colonnade/value/json';
+import { isGeneratedName, outlineOf, writeReference } from '@colonnade/value/outline';
+import { call, seesEstate } from '../api/client.ts';
+import { PAGE_ROWS, readPages } from '../api/load.ts';
+import { definitionOf } from '../lib/policies.ts';
+import { targetOf } from '../lib/scopes.ts';
+import { hasFields } from './by-field.ts';
+import type { MinionId } from './task.ts';
+
+/** The pillar that says how others are merged. */
+export const MERGE_OPTIONS = 'colonnade_merge';
+
+const PILLARS_READ = 2000;
+/** The most that a search takes. */
+const MAX_SCOPES = 100;
+
+/** A scope as the target of a new pillar. */
+export function placeOf(pillarenv: string) {
+  const isOwnEnv = parseEnv(pillarenv).kind === 'plain' && pillarenv !== 'base';
+  return { ...targetOf(pillarenv), ...(isOwnEnv && { env: pillarenv }) };
+}
+
+/** Undefined: the scope is not that of one minion. */
+export function minionOf(pillarenv: string): MinionId | undefined {
+  const env = parseEnv(pillarenv);
+  return env.kind === 'minion' ? { master: env.master, minion_id: env.minionId } : undefined;
+}
+
+/** The pillars that every minion of a scope gets, the most general first. @throws ApiError */
+export async function readSeen(pillarenv: string, name?: string): Promise<PillarView[]> {
+  const scopes = (await readScopes(pillarenv)).slice(-MAX_SCOPES);
+  const found = await readPages(
+    (cursor) =>
+      call('POST /pillars/search', {
+        body: { scopes, limit: BigInt(PAGE_ROWS), ...(name && { name }), ...(cursor && { cursor }) },
+      }),
+    PILLARS_READ,
+  );
+  return found.sort((a, b) => scopes.indexOf(a.pillarenv) - scopes.indexOf(b.pillarenv));
+}
+
+async function readScopes(pillarenv: string): Promise<string[]> {
+  const env = parseEnv(pillarenv);
+  const minion = minionOf(pillarenv);
+  if (minion !== undefined && seesEstate())
+    return (await call('GET /explain', { query: { ...minion, values: 'omit' } })).scopes;
+  if (env.kind !== 'collection') return [...new Set(['base', pillarenv])];
+  const { ancestors, owner } = await call('GET /collections/:id', { params: { id: env.collectionId } });
+  return ['base', ...ancestors.map(({ id }) => collectionEnv(id, owner)), pillarenv];
+}
+
+/** What a reference can name for a minion, or else in a scope. @throws ApiError */
+export async function readPaths(pillarenv: string, minion?: MinionId): Promise<string[]> {
+  const seen = await readSeen(minion ? minionEnv(minion.minion_id, minion.master) : pillarenv);
+  const paths = seen
+    .filter((one) => one.name !== MERGE_OPTIONS && !isGeneratedName(one.name) && !definitionOf(one.name, one))
+    .flatMap(({ name, value, outline }) => pathsIn(name, outline ?? outlineOf(value), []));
+  return [...new Set(paths)];
+}
+
+function pathsIn(name: string, outline: Value, steps: string[]): string[] {
+  const members = hasFields(outline) ? entriesOf(outline) : [];
+  return [
+    writeReference(name, steps),
+    ...members.flatMap(([key, member]) => pathsIn(name, member, [...steps, key])),
+  ];
+}
+
+/** How many minions a scope has. Undefined: the API cannot say. @throws ApiError */
+export async function countMinions(pillarenv: string, signal: AbortSignal): Promise<number | undefined> {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'minion') return 1;
+  if (!seesEstate()) return undefined;
+  const { minions, collections } = await call('GET /counts', { signal });
+  if (env.kind === 'collection') return collections.find(({ id }) => id === env.collectionId)?.minions;
+  return pillarenv === 'base' ? minions : undefined;
+}

@@ -1,0 +1,43 @@
+import type { Value } from '@colonnade/value/json';
+import { signal } from '@preact/signals';
+
+export type ChangeTask = { kind: 'change'; pid: string };
+export type FieldTask = { kind: 'field'; pid: string; field: string; marker: Value };
+export type CreateTask = {
+  kind: 'create';
+  pillarenv: string;
+  /** Other scopes that the user may choose. */
+  scopes?: readonly string[];
+  /** Given for an override, whose name is fixed. */
+  name?: string;
+  /** The outline that the scope inherits. */
+  start?: Value;
+  /** What the scope inherits is secret, in whole or in part. */
+  inherits?: 'secret' | 'secret fields';
+};
+
+/** What the editor is opened for. */
+export type Task = ChangeTask | FieldTask | CreateTask;
+export type MinionId = { master: string; minion_id: string };
+
+/** `minion` is given where the editor is opened from a minion's screen. */
+export type Opening<T extends Task = Task> = { task: T; minion?: MinionId; onClose?: () => void };
+
+export const opening = signal<Opening | undefined>(undefined);
+
+export function openEditor(wanted: Opening): void {
+  opening.value = wanted;
+}
+
+/** Closes the editor. Its draft stays. */
+export function closeEditor(): void {
+  const closed = opening.peek();
+  opening.value = undefined;
+  closed?.onClose?.();
+}
+
+/** Tasks with the same key share a draft. */
+export function keyOf(task: Task): string {
+  if (task.kind === 'create') return JSON.stringify([task.pillarenv, task.name ?? null]);
+  return task.kind === 'field' ? `${task.pid} ${task.field}` : task.pid;
+}

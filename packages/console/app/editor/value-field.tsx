@@ -1,0 +1,116 @@
+import type { EditorView } from '@codemirror/view';
+import type { Value } from '@colonnade/value/json';
+import { useMemo, useRef, useState } from 'preact/hooks';
+import { useAction } from '../api/load.ts';
+import { Button } from '../parts/controls.tsx';
+import { ActionError } from '../parts/states.tsx';
+import { Check, Choice } from './choices.tsx';
+import { Code, goToLine } from './code.tsx';
+import { type Entry, type Remark, readFile, type Syntax, switchSyntax } from './entry.ts';
+import { readPaths } from './scope.ts';
+import type { MinionId } from './task.ts';
+
+type FieldProps = {
+  entry: Entry;
+  /** The whole text is a secret, and is masked. */
+  isSecret: boolean;
+  remarks: Remark[];
+  /** The value that the editor began with. */
+  first?: Value;
+  /** Whose pillars references can name. */
+  pillarenv: string;
+  minion?: MinionId;
+  takesFocus?: boolean;
+  onChange: (entry: Entry) => void;
+};
+
+const REMARKS_SHOWN = 3;
+const SYNTAXES = { text: 'Text', yaml: 'YAML', json: 'JSON' };
+/** YAML would take parts of a masked password for its own syntax, and nobody could see that. */
+const SECRET_SYNTAXES = { text: 'Text', json: 'JSON' };
+
+/** The field for a value, with its remarks below it. Text that is pasted, or read from a file, keeps its line ends. */
+export function ValueField({
+  entry,
+  isSecret,
+  remarks,
+  first,
+  pillarenv,
+  minion,
+  takesFocus = true,
+  onChange,
+}: FieldProps) {
+  const view = useRef<EditorView>(null);
+  const { run, error } = useAction();
+  const { getPaths, fault } = usePaths(pillarenv, minion);
+  const choose = (syntax: Syntax) =>
+    onChange(isSecret ? { ...entry, syntax } : switchSyntax(entry, syntax, first));
+  return (
+    <div class="value-field">
+      <div class="row">
+        <Choice
+          label="Read as"
+          options={isSecret ? SECRET_SYNTAXES : SYNTAXES}
+          chosen={entry.syntax}
+          onChoose={choose}
+        />
+        {entry.syntax === 'text' && entry.isCrlf !== undefined && (
+          <Check isOn={entry.isCrlf} onChange={(isCrlf) => onChange({ ...entry, isCrlf })}>
+            Lines end with CRLF
+          </Check>
+        )}
+        <label class="file">
+          Read a file
+          <input
+            type="file"
+            onChange={({ currentTarget }) => {
+              const [file] = currentTarget.files ?? [];
+              if (file !== undefined) run(() => readFile(file, isSecret).then(onChange));
+              currentTarget.value = '';
+            }}
+          />
+        </label>
+      </div>
+      <Code
+        entry={entry}
+        isSecret={isSecret}
+        takesFocus={takesFocus}
+        lines={remarks.flatMap(({ line }) => line ?? [])}
+        view={view}
+        getPaths={getPaths}
+        onChange={onChange}
+      />
+      <ActionError error={error} />
+      {fault && <p class="faint">Paths are not completed: {fault.message}.</p>}
+      <div class="remarks" role="status">
+        {remarks.slice(0, REMARKS_SHOWN).map(({ text, line }) => (
+          <p class="alarm">
+            {text}.{' '}
+            {line !== undefined && (
+              <Button class="link" onClick={() => view.current && goToLine(view.current, line)}>
+                Go to line {line}
+              </Button>
+            )}
+          </p>
+        ))}
+        {remarks.length > REMARKS_SHOWN && <p class="faint">And {remarks.length - REMARKS_SHOWN} more.</p>}
+      </div>
+    </div>
+  );
+}
+
+/** Reads the paths once, when somebody begins a reference. */
+function usePaths(pillarenv: string, minion: MinionId | undefined) {
+  const [fault, setFault] = useState<Error>();
+  const getPaths = useMemo(() => {
+    let paths: Promise<string[]> | undefined;
+    return () => {
+      paths ??= readPaths(pillarenv, minion).catch((error: Error) => {
+        setFault(error);
+        return [];
+      });
+      return paths;
+    };
+  }, [pillarenv]);
+  return { getPaths, fault };
+}

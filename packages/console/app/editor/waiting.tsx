@@ -1,0 +1,48 @@
+import { showName } from '@colonnade/value/json';
+import { formatCount } from '../lib/format.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { Button } from '../parts/controls.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { allDrafts, type Draft, dropDraft, mayHoldSecret } from './drafts.ts';
+import { keyOf, openEditor } from './task.ts';
+
+/** Says on every screen that drafts wait, and leads back to each. */
+export function WaitingDrafts() {
+  const all = allDrafts();
+  if (all.length === 0) return null;
+  return (
+    <>
+      <button
+        type="button"
+        class="drafts"
+        popovertarget="drafts"
+        aria-label={formatCount(all.length, 'draft')}
+      >
+        {all.length} <span>{all.length === 1 ? 'draft' : 'drafts'}</span>
+        <Icon name="change" />
+      </button>
+      <ul id="drafts" popover="auto" aria-label="Drafts">
+        {all.map((draft) => (
+          <li key={keyOf(draft.task)}>
+            <Button class="link" onClick={() => openEditor({ task: draft.task })}>
+              {describeDraft(draft)}
+            </Button>
+            <Button
+              class="bare"
+              label={`Discard ${describeDraft(draft)}`}
+              onClick={() => dropDraft(draft.task)}
+            >
+              <Icon name="close" />
+            </Button>
+            {mayHoldSecret(draft) && <small class="faint">May hold a secret, so a reload loses it.</small>}
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+/** `nginx for shops` */
+export function describeDraft({ name, pillarenv }: Pick<Draft, 'name' | 'pillarenv'>): string {
+  return `${showName(name) || 'a new pillar'} for ${describeScope(pillarenv).name}`;
+}

@@ -1,0 +1,43 @@
+import { parseEnv } from '@colonnade/contracts/pillarenv';
+import type { Value } from '@colonnade/value/json';
+import { useState } from 'preact/hooks';
+import { mayWriteIn } from '../api/rights.ts';
+import { Button } from './controls.tsx';
+import { Opener } from './editor.tsx';
+
+type NewPillarProps = {
+  pillarenv: string;
+  /** Other scopes that the user may choose. */
+  scopes?: readonly string[];
+  /** Given for an override, whose name is fixed. */
+  name?: string;
+  /** The outline that the scope inherits. */
+  start?: Value;
+  onClose: () => void;
+};
+
+/** Creates a pillar in a scope: plain, secret or generated. */
+export function NewPillar({ onClose, ...task }: NewPillarProps) {
+  return <Opener task={{ kind: 'create', ...task }} onClose={onClose} />;
+}
+
+/** Offers the scopes that the user may write in. It begins with `pillarenv`, or else with the last of the others. */
+export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps, 'pillarenv' | 'scopes'>) {
+  const [isOpen, setOpen] = useState(false);
+  const allowed = [...new Set([pillarenv, ...scopes.toReversed()])].filter(
+    (scope) => takesNewPillars(scope) && mayWriteIn(scope),
+  );
+  const [first] = allowed;
+  if (first === undefined) return null;
+  return (
+    <>
+      <Button onClick={() => setOpen(true)}>New pillar</Button>
+      {isOpen && <NewPillar pillarenv={first} scopes={allowed} onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+/** The pillars of tasks and templates come with those. */
+export function takesNewPillars(pillarenv: string): boolean {
+  return ['plain', 'collection', 'minion'].includes(parseEnv(pillarenv).kind);
+}

@@ -1,0 +1,107 @@
+import { isGeneratedName, outlineOf, sealedIn } from '@colonnade/value/outline';
+import { mayOn } from '../../api/rights.ts';
+import { type CreateTask, openEditor, type Task } from '../../editor/task.ts';
+import { address, linkTo, setQuery } from '../../lib/address.ts';
+import { formatAgo } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
+import { isWholeSecret, showBriefly } from '../../lib/values.ts';
+import { Button } from '../../parts/controls.tsx';
+import { takesNewPillars } from '../../parts/new-pillar.tsx';
+import type { Drafts } from './drafts.tsx';
+import { type KeyRow, roleOf } from './rows.ts';
+
+const ROLE_WORDS = {
+  won: 'in force',
+  merged: 'merged',
+  over: 'overridden',
+  draft: 'not saved',
+  waiting: 'waits',
+  gone: 'deleted',
+  unset: '',
+};
+
+type LayersProps = { row: KeyRow; scopes: string[]; drafts: Drafts };
+
+/** The layers of a pillar, the nearest on top. Each can be changed, or set if it has no value. */
+export function Layers({ row, scopes, drafts }: LayersProps) {
+  const open = (task: Task) => {
+    setQuery({ key: row.name });
+    openEditor({ task, minion: drafts.minion });
+  };
+  return (
+    <ol class={`strata ${row.tone ?? ''}`}>
+      {scopes.toReversed().map((scope) => {
+        const task = taskOf(row, scope, scopes);
+        const verb = task?.kind === 'change' ? 'Change' : 'Set here';
+        return (
+          <li key={scope}>
+            <Stratum row={row} scope={scope} />
+            {task && (
+              <Button
+                class="link"
+                label={`${verb} for ${describeScope(scope).name}`}
+                onClick={() => open(task)}
+              >
+                {verb}
+              </Button>
+            )}
+          </li>
+        );
+      })}
+    </ol>
+  );
+}
+
+function Stratum({ row, scope }: { row: KeyRow; scope: string }) {
+  const role = roleOf(row, scope);
+  const layer = row.layers.find(({ pillarenv }) => pillarenv === scope);
+  const { name, short } = describeScope(scope);
+  return (
+    <a
+      class={role}
+      href={layer?.pid ? linkTo(['pillars', layer.pid]) : describeScope(scope).link}
+      title={layer?.at ? `${name}: ${layer.by}, ${formatAgo(layer.at)}` : name}
+    >
+      <b>{short}</b>
+      {layer ? (
+        <span class="mono">{showBriefly(role === 'draft' ? (row.shown ?? layer) : layer)}</span>
+      ) : (
+        <span>not set</span>
+      )}
+      <em>{ROLE_WORDS[role]}</em>
+    </a>
+  );
+}
+
+/** What the user may do on a layer. Undefined: nothing. */
+function taskOf(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefined {
+  const { name } = row;
+  const isPast = address.value.query.at !== undefined;
+  if (isPast || isGeneratedName(name) || !mayOn('pillar:write', { pillarenv, name })) return undefined;
+  const pid = row.layers.find((layer) => layer.pillarenv === pillarenv)?.pid;
+  if (pid) return { kind: 'change', pid };
+  if (!takesNewPillars(pillarenv)) return undefined;
+  return {
+    kind: 'create',
+    pillarenv,
+    name,
+    ...inheritedFrom(row, scopes.slice(0, scopes.indexOf(pillarenv))),
+  };
+}
+
+/** What the lower scopes give: the merged value if it is known, or else the nearest of them. */
+function inheritedFrom(
+  { layers, shown, isMerged }: KeyRow,
+  lower: string[],
+): Pick<CreateTask, 'start' | 'inherits'> {
+  const below = layers.filter(({ pillarenv }) => lower.includes(pillarenv));
+  const [nearest] = below;
+  const hasSecretFields = layers.some(({ outline }) => sealedIn(outline ?? null).length > 0);
+  if (isWholeSecret(nearest ?? layers[0] ?? {})) return { inherits: 'secret' };
+  const isAllBelow = isMerged && below.length === layers.length && !shown?.is_secret;
+  const value = isAllBelow && shown?.value !== undefined ? shown.value : nearest?.value;
+  return {
+    start: nearest?.outline ?? (value === undefined ? undefined : outlineOf(value)),
+    inherits: hasSecretFields || layers.some(isWholeSecret) ? 'secret fields' : undefined,
+  };
+}

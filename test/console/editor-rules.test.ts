@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { changedFields, keepBoth } from '../../packages/console/app/editor/by-field.ts';
+import { hasDoubtfulTag } from '../../packages/console/app/editor/secrecy.ts';
+import { buildConsole } from '../../packages/console/src/build.ts';
+import { generatedCases } from '../support/generated-cases.ts';
+import { fc } from '../support/property.ts';
+
+const write = (value: Value | undefined) => (value === undefined ? undefined : orderedText(value));
+const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
+const [OLD, NEW] = [sealed('a'), sealed('b')];
+
+/** Base, mine, theirs, and what keeps both. */
+const MERGES: Record<string, [string, string, string, string?]> = {
+  'nested fields': [
+    '{"a":{"x":1,"y":1}}',
+    '{"a":{"x":2,"y":1}}',
+    '{"a":{"x":1,"y":3}}',
+    '{"a":{"x":2,"y":3}}',
+  ],
+  'a deleted and an added field': ['{"a":1,"b":1}', '{"b":1}', '{"a":1,"b":1,"c":1}', '{"b":1,"c":1}'],
+  'a new field keeps its place': [
+    '{"9":1,"1":1}',
+    '{"9":1,"5":1,"1":1}',
+    '{"9":2,"1":1}',
+    '{"9":2,"5":1,"1":1}',
+  ],
+  'one side moves fields': ['{"a":1,"b":1}', '{"b":1,"a":1}', '{"a":2,"b":1}', '{"b":1,"a":2}'],
+  'the same change twice': ['{"a":1,"b":1}', '{"a":2,"b":2}', '{"a":2,"b":1}', '{"a":2,"b":2}'],
+  'their new secret': [
+    `{"p":${OLD},"n":1}`,
+    `{"p":${OLD},"n":2}`,
+    `{"p":${NEW},"n":1}`,
+    `{"p":${NEW},"n":2}`,
+  ],
+  'a field named like a method': ['{"a":1}', '{"a":1,"toString":1}', '{"a":2}', '{"a":2,"toString":1}'],
+  'the same field': ['{"a":1}', '{"a":2}', '{"a":3}'],
+  'an integer and a float': ['{"a":1}', '{"a":2}', '{"a":2.0}'],
+  'a change in a deleted field': ['{"a":{"x":1}}', '{"a":{"x":2}}', '{}'],
+  'two items of a list': ['{"a":[1,1]}', '{"a":[2,1]}', '{"a":[1,2]}'],
+  'both sides move fields': ['{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'],
+  'a copy of a replaced secret': [`{"p":${OLD}}`, `{"p":${OLD},"q":${OLD}}`, `{"p":${NEW}}`],
+  'two options of a recipe': [
+    '{"!generate":{"length":16,"every":"1d"}}',
+    '{"!generate":{"length":20,"every":"1d"}}',
+    '{"!generate":{"length":16,"every":"2d"}}',
+  ],
+};
+
+for (const [name, [base, mine, theirs, both]] of Object.entries(MERGES)) {
+  test(`keeping both ${both === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
+    assert.equal(write(keepBoth(parseValue(base), parseValue(mine), parseValue(theirs))), both);
+  });
+}
+
+type Side = 'mine' | 'theirs';
+/** A field, and who does what to it. */
+type Plan = { by: Side; deed: 'keep' | 'change' | 'add' | 'delete' } | [string, Plan][];
+
+const { mapping } = fc.letrec<{ plan: Plan; mapping: [string, Plan][] }>((tie) => ({
+  plan: fc.oneof(
+    { maxDepth: 3 },
+    fc.record({
+      by: fc.constantFrom('mine', 'theirs'),
+      deed: fc.constantFrom('keep', 'change', 'add', 'delete'),
+    }),
+    tie('mapping'),
+  ),
+  mapping: fc.uniqueArray(fc.tuple(fc.constantFrom('a', 'b', 'c', '7', '22', '__proto__'), tie('plan')), {
+    selector: ([key]) => key,
+  }),
+}));
+
+/** The value after the deeds of some sides. */
+function carryOut(plan: Plan, sides: Side[]): Value | undefined {
+  if (Array.isArray(plan)) {
+    const members = plan.map(([key, inner]) => [key, carryOut(inner, sides)] as const);
+    return objectOf(members.filter((member): member is [string, Value] => member[1] !== undefined));
+  }
+  if (!sides.includes(plan.by)) return plan.deed === 'add' ? undefined : 'old';
+  return { keep: 'old', change: [plan.by], add: plan.by, delete: undefined }[plan.deed];
+}
+
+/** The value in the order of `model`, without the fields that `model` lacks. */
+function shapeIn(value: Value, model: Value | undefined): Value {
+  if (typeof value !== 'object' || Array.isArray(value)) return null;
+  const inModel = new Map(entriesOf(model as ValueObject));
+  const shared = entriesOf(value as ValueObject).filter(([key]) => inModel.has(key));
+  return shared.map(([key, member]) => [key, shapeIn(member, inModel.get(key))]);
+}
+
+test('changes of different fields are all kept, and the fields of the base stay in their order', () => {
+  const property = fc.property(mapping, (plan) => {
+    const after = (...sides: Side[]) => carryOut(plan, sides) ?? null;
+    const [base, wanted] = [after(), after('mine', 'theirs')];
+    const both = keepBoth(base, after('mine'), after('theirs'));
+    assert.deepEqual(both, wanted);
+    assert.deepEqual(shapeIn(both ?? null, base), shapeIn(wanted, base));
+  });
+  fc.assert(property, { numRuns: generatedCases(6000) });
+});
+
+test('an override holds only the fields that differ', () => {
+  const inherited = parseValue('{"a":{"x":1,"y":1},"l":[1],"p":{"!secret":null}}');
+  const changed = (json: string) => write(changedFields(inherited, parseValue(json)));
+  assert.equal(changed('{"a":{"x":1,"y":2},"l":[1,2],"p":{"!secret":null}}'), '{"a":{"y":2},"l":[1,2]}');
+  assert.equal(changed('{"p":{"!secret":"new"},"n":{}}'), '{"p":{"!secret":"new"},"n":{}}');
+  assert.equal(changed('{"a":{"x":1}}'), undefined);
+});
+
+test('text may hold a secret if it has any tag but the harmless ones', () => {
+  const doubtful = [
+    'a: !secret b',
+    'a: [!secret "b',
+    'a:!secret b',
+    'a: !scret b',
+    '{"\\u0021secret": 1',
+    '!<x> b',
+  ];
+  const harmless = ['a: !ref b:c', '{"!text": "a"}', 'Welcome!', '#!/bin/sh', 'a: !!binary AA=='];
+  assert.deepEqual([...doubtful, ...harmless].filter(hasDoubtfulTag), doubtful);
+});
+
+test("the first screen's script has neither CodeMirror nor the reader of YAML, and both have their licences", async () => {
+  const { metafile, files } = await buildConsole();
+  const sourcesOf = (file: string): string[] => {
+    const { inputs = {}, imports = [] } = metafile.outputs[file] ?? {};
+    const needed = imports.filter(({ kind }) => kind === 'import-statement');
+    return [...Object.keys(inputs), ...needed.flatMap(({ path }) => sourcesOf(path))];
+  };
+  const first = sourcesOf('dist/main.js');
+  assert.ok(first.includes('editor/host.tsx'));
+  assert.deepEqual(
+    first.filter((source) => /codemirror|lezer|\/yaml\/|-form\.tsx/u.test(source)),
+    [],
+  );
+  const licences = String(files.find(({ name }) => name === 'licences.txt')?.bytes).split('\n');
+  for (const name of ['@codemirror/view', 'style-mod', 'yaml', 'preact'])
+    assert.ok(licences.includes(name), name);
+});

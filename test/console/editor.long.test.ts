@@ -1,0 +1,286 @@
+import assert from 'node:assert/strict';
+import { after, afterEach, before, describe, test } from 'node:test';
+import { fromPlain, orderedText, toPlain, type ValueObject } from '@colonnade/value';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import {
+  DESKTOP,
+  findFlaws,
+  launchBrowser,
+  openTab,
+  PHONE,
+  settle,
+  type Tab,
+  withoutBrowser,
+} from './browser.ts';
+import { editorField, editorText } from './editor.ts';
+import { addUser, MASTER, SHOP } from './estate.ts';
+
+const ROOT = { tgt_type: 'root' };
+const SHOPS = { tgt_type: 'collection', collection_id: 'shops' };
+const SITES = Object.fromEntries(
+  Array.from({ length: 67 }, (_, n) => [`site${n}`, { listen: 443, root: `/srv/www/site${n}` }]),
+);
+
+describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () => {
+  const owned = new AsyncDisposableStack();
+  const pids = new Map<string, string>();
+  let world: TestStack;
+  let write: ReturnType<typeof writeEstate>;
+  let tab: Tab;
+
+  before(async () => {
+    world = owned.use(await stackForTests());
+    write = writeEstate(world.api);
+    await world.addMaster(MASTER);
+    await write.collection('shops');
+    for (const id of ['shop-1.example', 'shop-2.example']) await write.minion(MASTER, id, ['shops']);
+    const values = { motd: 'zero\u200bwidth', db: { host: 'db-1', port: 5432 }, sites: SITES, ntp: 'old' };
+    for (const [name, value] of Object.entries(values))
+      pids.set(name, (await write.pillar(SHOPS, name, fromPlain(value))).pid);
+    pids.set('key', (await write.pillar(ROOT, 'key', 'old', true)).pid);
+    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
+    await tab.signIn(world.stack.secrets.adminToken, SHOP);
+    await settle(tab.page);
+  });
+  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  after(() => owned.disposeAsync());
+
+  const ask = async (method: string, url: string) => (await world.api.call(method, url)).value as ValueObject;
+  const keyOf = async (name: string, minion = 'shop-1.example') =>
+    ((await ask('GET', `/explain?master=${MASTER}&minion_id=${minion}`)).keys as ValueObject[]).find(
+      (key) => key.name === name,
+    );
+  /** What a minion gets, as JSON. */
+  const gets = async (name: string, minion?: string) =>
+    orderedText((await keyOf(name, minion))?.value ?? null);
+  const pidOf = async (name: string) => ((await keyOf(name))?.winner as ValueObject | undefined)?.pid;
+  const revealed = async (name: string) => {
+    const pid = await pidOf(name);
+    return toPlain((await ask('POST', `/pillars/${pid}/reveal`)).value ?? null);
+  };
+  const field = () => editorField(tab.page);
+  const press = (key: string) => tab.page.keyboard.press(key);
+  const type = (text: string) => tab.page.keyboard.type(text);
+  const closed = () => tab.page.locator('.editor').waitFor({ state: 'detached' });
+  const open = async (name: string, button = 'Change') => {
+    await tab.go(`${SHOP}?key=${name}`);
+    await tab.button(button).click();
+    await field().waitFor();
+  };
+  const leave = async (name: string, text: string) => {
+    await open(name);
+    await field().fill(text);
+    await press('Escape');
+    await closed();
+  };
+  const resume = async (draft: string) => {
+    await tab.button(/^\d drafts?$/u).click();
+    await tab.button(draft).click();
+    await field().waitFor();
+  };
+  const save = async () => {
+    await tab.button(/^Save for/u).click();
+    await closed();
+  };
+  const begin = async (name: string) => {
+    await tab.go(SHOP);
+    await settle(tab.page);
+    await tab.button('New pillar').click();
+    await tab.page.getByLabel('Name', { exact: true }).fill(name);
+  };
+
+  test('the editor is loaded when it is opened, and shows invisible characters', async () => {
+    const isEditor = (address: string) => /\/forms-\w+\.js$/u.test(address);
+    assert.ok(!tab.addresses.some(isEditor));
+    await open('motd');
+    assert.equal(await editorText(tab.page), 'zero\\u200bwidth');
+    assert.ok(tab.addresses.some(isEditor));
+    await press('Escape');
+    await tab.page.locator('button:focus', { hasText: 'Change' }).waitFor();
+    assert.equal(await tab.button('1 draft').count(), 0);
+  });
+
+  test('by keyboard, a new mapping gets a secret field and a completed reference', async () => {
+    await begin('app');
+    await tab.page.getByLabel('Scope').selectOption({ label: 'shops' });
+    await field().focus();
+    await type('password: !sec');
+    await tab.page.getByRole('option', { name: /^!secret-ref/u }).waitFor();
+    await press('Escape');
+    await type('ret hunter2\nhost: !ref db:h');
+    await tab.page.getByRole('option', { name: 'colonnade:host' }).waitFor();
+    await tab.page.getByRole('option', { name: 'db:host', selected: true }).waitFor();
+    assert.deepEqual(await findFlaws(tab.page), []);
+    await press('Enter');
+    assert.equal(await editorText(tab.page), 'password: !secret hunter2\nhost: !ref db:host');
+    assert.deepEqual(await tab.page.locator('.marker').allTextContents(), ['!secret', '!ref']);
+    await press('Tab');
+    await press('Tab');
+    await press('Tab');
+    await type('For the shop');
+    await tab.button('Save for 2 minions').waitFor();
+    await press('Control+Enter');
+    await tab.sees('app is created for shops');
+    assert.equal(((await revealed('app')) as { password: string }).password, 'hunter2');
+    const pid = await pidOf('app');
+    assert.match(orderedText(await ask('GET', `/pillars/${pid}/versions`)), /For the shop/u);
+  });
+
+  test('one field is overridden for one minion, with the result shown first, and Undo takes all of it back', async () => {
+    await write.pillar(ROOT, 'db', fromPlain({ legacy: true }));
+    await open('db', 'Set here for shop-1.example');
+    await field().fill((await editorText(tab.page)).replace('5432', '6432'));
+    await tab.page.locator('.result[aria-busy=false]', { hasText: /legacy.*6432/su }).waitFor();
+    assert.deepEqual(await findFlaws(tab.page), []);
+    await save();
+    await write.update(pids.get('db') ?? '', fromPlain({ host: 'db-2', port: 5432 }));
+    assert.equal(await gets('db'), '{"legacy":true,"host":"db-2","port":6432}');
+    assert.equal(await gets('db', 'shop-2.example'), '{"host":"db-2","port":5432}');
+    await tab.button('Undo').click();
+    await tab.sees('Undone');
+    assert.equal(await gets('db'), '{"host":"db-2","port":5432}');
+    assert.equal(await keyOf('colonnade_merge'), undefined);
+  });
+
+  test('an override inherits a secret field, and cannot copy it', async () => {
+    await open('app', 'Set here for shop-1.example');
+    await field().fill(`${await editorText(tab.page)}pool: 5`);
+    const onlyChanges = tab.page.getByLabel('Set only the fields');
+    await onlyChanges.uncheck();
+    await tab.sees('Type the secret of password');
+    await onlyChanges.check();
+    await tab.page.locator('.result[aria-busy=false]', { hasText: 'pool' }).waitFor();
+    await save();
+    const fields = (await keyOf('app'))?.fields as ValueObject[];
+    assert.deepEqual(
+      fields.map(({ path, is_secret }) => `${path} ${is_secret}`),
+      ['password true', 'host false', 'pool false'],
+    );
+  });
+
+  test('a secret and a generated pillar are created, and a name that exists keeps its value', async () => {
+    await begin('pin');
+    await tab.page.getByLabel('Secret', { exact: true }).check();
+    await field().fill('0012\n');
+    await save();
+    assert.equal(await revealed('pin'), '0012');
+    await begin('pin');
+    await tab.page.getByLabel('Generated').check();
+    await tab.page.getByLabel('Length').fill('20');
+    await tab.button('Save for 1 minion').click();
+    await tab.sees('shop-1.example already has a pillar pin');
+    await tab.page.getByLabel('Name', { exact: true }).fill('made');
+    await save();
+    assert.equal(await revealed('pin'), '0012');
+    assert.match(String(await revealed('made')), /^\w{20}$/u);
+  });
+
+  test('in 200 lines, a fault is marked at its line, and two changes of different fields are both kept', async () => {
+    const { page } = tab;
+    await open('sites');
+    for (let line = 1; line < 5; line++) await press('ArrowDown');
+    await press('End');
+    await type(': x');
+    await tab.button('Go to line 5').waitFor();
+    assert.deepEqual(await page.locator('.cm-gutterElement.remarked').allTextContents(), ['5']);
+    for (const _ of ': x') await press('Backspace');
+    await type('0');
+    await page.getByLabel('JSON', { exact: true }).check();
+    assert.match(await editorText(page), /"listen": 4430/u);
+    const theirs = { ...SITES, site60: { listen: 80 } };
+    await write.update(pids.get('sites') ?? '', fromPlain(theirs));
+    await tab.button(/^Save for/u).click();
+    await tab.sees('saved another value');
+    for (const size of [PHONE, DESKTOP]) {
+      await page.setViewportSize(size);
+      for (const part of [page.getByRole('alert'), tab.button('Keep both')]) {
+        const box = await part.boundingBox();
+        assert.ok(box && box.y >= 0 && box.y + box.height <= size.height);
+      }
+    }
+    await tab.button('Keep both').click();
+    await closed();
+    assert.equal(await gets('sites'), JSON.stringify({ ...theirs, site1: { ...SITES.site1, listen: 4430 } }));
+  });
+
+  test('a save without an answer keeps the text, and "Save all" takes a reason and tells what it saved', async () => {
+    await open('ntp');
+    await field().fill('new');
+    await tab.page.route('**/pillars/*', (route) => route.abort());
+    await tab.button(/^Save/u).click();
+    await tab.sees('Your text is kept. Save again when it is back.');
+    await tab.page.unrouteAll({ behavior: 'wait' });
+    await tab.button('Preview').click();
+    await open('motd');
+    await field().fill('mine');
+    await tab.button('Preview').click();
+    await write.update(pids.get('motd') ?? '', 'theirs');
+    await tab.page.getByLabel('Reason').fill('Both at once');
+    await tab.button('Save all').click();
+    await tab.sees('somebody changed motd meanwhile');
+    await tab.sees('1 change saved');
+    assert.match(orderedText(await ask('GET', `/pillars/${pids.get('ntp')}/versions`)), /Both at once/u);
+    await tab.button('Discard').click();
+  });
+
+  test('drafts outlast screens and a sign-in; a reload keeps those without secrets; another user gets none', async () => {
+    const { page } = tab;
+    const anna = { sub: 'anna', roles: ['editor'] };
+    const [first, second] = [await addUser(world, anna), await addUser(world, anna)];
+    const enter = async (token: string) => {
+      await page.getByLabel('API token').fill(token);
+      await tab.button('Sign in').click();
+    };
+    await tab.signIn(first.token, SHOP);
+    await settle(page);
+    await leave('key', 'hunter-whole');
+    await leave('db', 'password: [!secret hunter-unparsed');
+    await open('app', 'Change for shops');
+    await field().fill('password: hunter-over');
+    await press('Escape');
+    await open('ntp');
+    await field().fill('plain draft');
+    await world.api.call('DELETE', `/tokens/${first.id}`);
+    await press('Control+Enter');
+    await enter(second.token);
+    await tab.button('4 drafts').waitFor();
+    await resume('key for base');
+    assert.equal(await editorText(page), 'hunter-whole');
+
+    // This runs before the console's script, which empties the storage.
+    await page.addInitScript('window.handedOver = JSON.stringify([sessionStorage, localStorage])');
+    await page.reload();
+    const handedOver = await page.evaluate<string>('window.handedOver');
+    assert.match(handedOver, /plain draft/u);
+    assert.doesNotMatch(handedOver, /hunter/u);
+    await tab.button('1 draft').click();
+    assert.deepEqual(await findFlaws(page), []);
+    await tab.button('ntp for shops').click();
+    assert.equal(await editorText(page), 'plain draft');
+    await press('Escape');
+
+    await tab.button(/^Account/u).click();
+    await tab.button('Sign out').click();
+    await enter((await addUser(world, { sub: 'ben', roles: ['editor'] })).token);
+    await open('ntp');
+    assert.equal(await editorText(page), 'new');
+    await page.reload();
+    assert.equal(await page.evaluate('window.handedOver'), '[{},{}]');
+  });
+
+  test('a layer has a button only where the role may write, and not in the past', async () => {
+    const request = {
+      sub: 'team',
+      roles: ['viewer'],
+      scoped_roles: [{ role: 'editor', collections: ['shops'] }],
+    };
+    await tab.signIn((await addUser(world, request)).token, `${SHOP}?key=key`);
+    await tab.button('Set here for shops').waitFor();
+    assert.deepEqual(await tab.page.locator('.why :is(.actions, .strata) button').allTextContents(), [
+      'Set here',
+    ]);
+    await tab.go(`${SHOP}?key=key&at=${new Date().toISOString()}`);
+    await tab.page.locator('.strata').waitFor();
+    assert.equal(await tab.page.locator('.strata button').count(), 0);
+  });
+});
