@@ -107,8 +107,10 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await type('password: !sec');
     await tab.page.getByRole('option', { name: /^!secret-ref/u }).waitFor();
     await press('Escape');
-    await type('ret hunter2\nhost: !ref db:h');
-    await tab.page.getByRole('option', { name: 'colonnade:host' }).waitFor();
+    await type('ret hunter2\nhost: !ref d');
+    await tab.page.getByRole('option', { name: 'db:port' }).waitFor();
+    await type('b:h');
+    await tab.page.getByRole('option', { name: 'db:port' }).waitFor({ state: 'detached' });
     await tab.page.getByRole('option', { name: 'db:host', selected: true }).waitFor();
     assert.deepEqual(await findFlaws(tab.page), []);
     await press('Enter');
@@ -166,7 +168,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await revealed('pin'), '0012');
     await begin('pin');
     await tab.page.getByLabel('Generated').check();
-    await tab.page.getByLabel('Length').fill('20');
+    await tab.page.getByLabel('Length, 16').fill('20');
     await tab.button('Save for 1 minion').click();
     await tab.sees('shop-1.example already has a pillar pin');
     await tab.page.getByLabel('Name', { exact: true }).fill('made');
@@ -248,7 +250,9 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await editorText(page), 'hunter-whole');
 
     // This runs before the console's script, which empties the storage.
-    await page.addInitScript('window.handedOver = JSON.stringify([sessionStorage, localStorage])');
+    await page.addInitScript(
+      "if (origin !== 'null') window.handedOver = JSON.stringify([sessionStorage, localStorage])",
+    );
     await page.reload();
     const handedOver = await page.evaluate<string>('window.handedOver');
     assert.match(handedOver, /plain draft/u);
@@ -266,6 +270,17 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await editorText(page), 'new');
     await page.reload();
     assert.equal(await page.evaluate('window.handedOver'), '[{},{}]');
+  });
+
+  test('a role for one collection gets only its paths, and the facts', async () => {
+    const request = { sub: 'narrow', scoped_roles: [{ role: 'editor', collections: ['shops'] }] };
+    await tab.signIn((await addUser(world, request)).token, `pillars/${pids.get('db')}`);
+    await tab.button('Change').click();
+    await field().fill('a: !ref ');
+    await tab.page.getByRole('option', { name: 'colonnade:host' }).waitFor();
+    await tab.page.getByRole('option', { name: 'db:port' }).waitFor();
+    assert.equal(await tab.page.getByRole('option', { name: 'db:legacy' }).count(), 0);
+    await tab.button('Discard draft').click();
   });
 
   test('a layer has a button only where the role may write, and not in the past', async () => {

@@ -220,6 +220,39 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('size is saved');
     });
 
+    test('"Save all" keeps the link to a proposal when a later draft is not saved', async () => {
+      await signIn('author', WEB);
+      for (const name of ['motd', 'dns']) {
+        await tab.row(name).click();
+        await tab.button('Change').click();
+        await field().fill('later');
+        await tab.button('Preview').click();
+      }
+      await tab.button('Save all').click();
+      await held();
+      await reason().fill('First');
+      await tab.button('Propose').click();
+      await tab.sees('Your change of dns for prod');
+      await tab.button('Cancel').click();
+      await tab.page.getByRole('link', { name: 'Proposed: motd for prod' }).waitFor();
+      await tab.button('Discard').click();
+    });
+
+    test('an override of one field is not proposed before its merge is applied', async () => {
+      const limits = { ...PROD, name: 'limits', value: { soft: 1, hard: 2 } };
+      await ask('POST', '/pillars?emergency=true', limits, { 'colonnade-reason': 'Limits' });
+      await ask('POST', '/pillars', { tgt_type: 'root', name: 'limits', value: { old: 0 } });
+      await tab.go(`${WEB}?key=limits`);
+      await tab.button('Set here for web-01').click();
+      await field().fill('soft: 5');
+      await tab.button(/^Save for/u).click();
+      await held();
+      await reason().fill('Merge');
+      await tab.button('Propose').click();
+      await tab.sees('Save this draft again once that is applied');
+      await tab.button('Discard draft').click();
+    });
+
     test('with a pillar-api that lacks these routes, the screen says so and a save works', async () => {
       await tab.page.route(
         ({ pathname }) => /^\/(proposals|protections|repositories)/u.test(pathname),

@@ -1,11 +1,10 @@
-import { autocompletion } from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap, insertNewline } from '@codemirror/commands';
 import { yaml } from '@codemirror/lang-yaml';
 import { Compartment, type Extension, Transaction } from '@codemirror/state';
 import { EditorView, keymap, lineNumbers } from '@codemirror/view';
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { completeOutline } from './complete.ts';
+import { completions } from './complete.ts';
 import { type Entry, toEntry } from './entry.ts';
 import { highlights, invisibles, markLines, theme } from './look.ts';
 
@@ -82,7 +81,7 @@ function setUp(get: () => CodeProps): Extension {
     isOutline
       ? [yaml(), highlights]
       : keymap.of([{ key: 'Enter', run: insertNewline, shift: insertNewline }]),
-    isOutline ? autocompletion({ override: [completeOutline(() => get().getPaths())], icons: false }) : [],
+    isOutline ? completions(() => get().getPaths()) : [],
     // Ctrl-Enter and Escape are for the form around it. Tab is not bound, so it leaves.
     keymap.of([
       { key: 'Mod-Enter', run: () => true },
@@ -91,7 +90,11 @@ function setUp(get: () => CodeProps): Extension {
     ]),
     EditorView.domEventHandlers({
       paste: (event, view) => keepLineEnds(get(), view, event.clipboardData?.getData('text/plain')),
-      beforeinput: (event, view) => event.inputType === 'insertText' && keepLineEnds(get(), view, event.data),
+      beforeinput(event, view) {
+        if (event.inputType !== 'insertText') return false;
+        catchUpWithSelection(view);
+        return keepLineEnds(get(), view, event.data) || typeOver(view, event.data);
+      },
     }),
     EditorView.updateListener.of(({ docChanged, transactions, state }) => {
       if (docChanged && !transactions.some((one) => one.annotation(Transaction.remote)))
@@ -111,6 +114,22 @@ function keepLineEnds(
   if (entry.syntax !== 'text' || !inserted || (before + after).includes('\n')) return false;
   if (!inserted.includes('\r') && !(entry.isCrlf && /.\n|\n./su.test(inserted))) return false;
   onChange(toEntry(before + inserted + after));
+  return true;
+}
+
+/** Chromium may tell of input before it tells of the selection that the input replaces. */
+function catchUpWithSelection(view: EditorView): void {
+  // Only in Chromium does a shadow root have a selection.
+  const { anchorNode, anchorOffset, focusNode, focusOffset } = (view.root as Document).getSelection?.() ?? {};
+  if (!anchorNode || !focusNode || !view.state.selection.main.empty) return;
+  const [anchor, head] = [view.posAtDOM(anchorNode, anchorOffset), view.posAtDOM(focusNode, focusOffset)];
+  if (anchor !== head) view.dispatch({ selection: { anchor, head } });
+}
+
+/** Chromium would carry the look of a selection over in an inline style, which the content policy refuses. */
+function typeOver(view: EditorView, typed: string | null): boolean {
+  if (typed === null || view.state.selection.main.empty) return false;
+  view.dispatch(view.state.replaceSelection(typed), { userEvent: 'input.type', scrollIntoView: true });
   return true;
 }
 

@@ -1,4 +1,14 @@
-import type { Completion, CompletionContext, CompletionSource } from '@codemirror/autocomplete';
+import {
+  autocompletion,
+  type Completion,
+  type CompletionContext,
+  type CompletionSource,
+  closeCompletion,
+  completionKeymap,
+  completionStatus,
+} from '@codemirror/autocomplete';
+import { type Extension, Prec } from '@codemirror/state';
+import { type EditorView, keymap } from '@codemirror/view';
 import { escapeInvisible } from '@colonnade/value/json';
 
 const MARKERS: Completion[] = [
@@ -18,7 +28,17 @@ const PATH = /(?:!(?:secret-)?ref(?:":\s*"|\s+["']?)|(?<!\$)\$\{)([^\s"'}]*)$/u;
 const RECIPE = /!generate\s+([\w-]*)$/u;
 
 /** Completes markers, and the paths of references. */
-export function completeOutline(getPaths: () => Promise<string[]>): CompletionSource {
+export function completions(getPaths: () => Promise<string[]>): Extension {
+  // CodeMirror would also take the Escape that follows typing closely, when no list is open.
+  const closeList = (view: EditorView) => completionStatus(view.state) === 'active' && closeCompletion(view);
+  const keys = completionKeymap.map((one) => (one.key === 'Escape' ? { ...one, run: closeList } : one));
+  return [
+    autocompletion({ override: [completeOutline(getPaths)], icons: false, defaultKeymap: false }),
+    Prec.highest(keymap.of(keys)),
+  ];
+}
+
+function completeOutline(getPaths: () => Promise<string[]>): CompletionSource {
   return async ({ state, pos }: CompletionContext) => {
     const before = state.sliceDoc(state.doc.lineAt(pos).from, pos);
     const [tag, path, recipe] = [TAG, PATH, RECIPE].map((pattern) => pattern.exec(before)?.[1]);

@@ -91,14 +91,14 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
         <>
           {type.notice}
           {merge.notice}
+          {creation && minion && task.name !== undefined && choices.sort === 'plain' && seesEstate() && (
+            <Result minion={minion} creation={creation} options={merge.options} />
+          )}
           {value !== undefined && !isSecret && (
             <>
               <h4>To be saved</h4>
               <p class="big mono block">{showFully(toHolder({ outline: value, hidden }))}</p>
             </>
-          )}
-          {creation && minion && task.name !== undefined && choices.sort === 'plain' && seesEstate() && (
-            <Result minion={minion} creation={creation} options={merge.options} />
           )}
           {choices.sort === 'plain' && <MarkerHint draft={draft} />}
           {!isSecret && <HiddenCheck draft={draft} update={update} />}

@@ -30,7 +30,7 @@ export function Result({ minion, creation: { pillarenv, name, body }, options }:
       await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
       return await call('POST /explain/preview', { body: { ...minion, changes }, signal });
     },
-    [orderedText(changes as Value)],
+    [orderedText([withoutSecrets(body), options ?? null])],
   );
   const error = now.error ?? then.error;
   if (error !== undefined) return <p class="alarm">The result is not known: {error.message}.</p>;

@@ -1,3 +1,4 @@
+import { orderedText } from '@colonnade/value/json';
 import { useComputed } from '@preact/signals';
 import { useMemo, useState } from 'preact/hooks';
 import { ApiError, hasStatus } from '../../api/client.ts';
@@ -20,12 +21,10 @@ export type Drafts = { minion: MinionId; all: readonly Change[] };
 
 export function useDrafts(minion: MinionId): Drafts {
   // Typing in another draft must not ask for the preview again.
-  const pids = useComputed(() =>
-    previewsOf(minion)
-      .map(({ pillar }) => pillar.pid)
-      .join(),
+  const shown = useComputed(() =>
+    orderedText(previewsOf(minion).map(({ pillar, value }) => [pillar.pid, pillar.etag, value])),
   );
-  return useMemo(() => ({ minion, all: previewsOf(minion) }), [pids.value]);
+  return useMemo(() => ({ minion, all: previewsOf(minion) }), [shown.value]);
 }
 
 function previewsOf({ master, minion_id }: MinionId): Change[] {
