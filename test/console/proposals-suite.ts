@@ -150,6 +150,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         await tab.button('Preview').click();
       }
       await tab.button('Save all').click();
+      await held();
       await reason().fill('Both');
       await tab.button('Propose').click();
       await tab.sees('Your change of dns for prod');
@@ -239,9 +240,12 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     });
 
     test('an override of one field is not proposed before its merge is applied', async () => {
-      const limits = { ...PROD, name: 'limits', value: { soft: 1, hard: 2 } };
-      await ask('POST', '/pillars?emergency=true', limits, { 'colonnade-reason': 'Limits' });
-      await ask('POST', '/pillars', { tgt_type: 'root', name: 'limits', value: { old: 0 } });
+      const layers = [
+        { tgt_type: 'root', name: 'limits', value: { old: 0 } },
+        { ...PROD, name: 'limits', value: { soft: 1, hard: 2 } },
+      ];
+      for (const layer of layers)
+        await ask('POST', '/pillars?emergency=true', layer, { 'colonnade-reason': 'Limits' });
       await tab.go(`${WEB}?key=limits`);
       await tab.button('Set here for web-01').click();
       await field().fill('soft: 5');

@@ -30,6 +30,8 @@ export function onEscape(act: () => void): (event: KeyboardEvent) => void {
     // The editor uses Escape to close its list of completions.
     if (event.key !== 'Escape' || event.defaultPrevented) return;
     event.stopPropagation();
+    // Else the browser would also close the dialog below the one that `act` closes.
+    event.preventDefault();
     act();
   };
 }
