@@ -8,6 +8,7 @@ const PATHS = {
   key: 'M2 4h12M2 8h12M2 12h7',
   read: 'M4 2h5l3 3v9H4zM6.5 8h3M6.5 11h3',
   reveal: EYE,
+  copy: 'M5.5 5.5h8v8h-8zM3.5 10.5h-1v-8h8v1',
   previous: 'M10 3 5 8l5 5',
   next: 'M6 3l5 5-5 5',
   refused: 'M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12ZM3.8 3.8l8.4 8.4',

@@ -1,0 +1,45 @@
+import { useEffect, useState } from 'preact/hooks';
+import { useAction } from '../api/load.ts';
+import { Button } from './controls.tsx';
+import { Icon } from './icon.tsx';
+import { ActionError } from './states.tsx';
+
+const CONFIRMED_MS = 2000;
+
+type CopyProps = {
+  /** Asked only after the click, so that a secret is fetched for the clipboard alone. */
+  text: () => string | Promise<string>;
+  /** Names the button, such as `Copy the token`. */
+  label: string;
+  /** Shows only the icon. */
+  isBare?: boolean;
+};
+
+/** Puts a text on the clipboard, exactly as it is. */
+export function CopyButton({ text, label, isBare }: CopyProps) {
+  const { run, error } = useAction();
+  const [isCopied, setCopied] = useState(false);
+  useEffect(() => {
+    if (!isCopied) return;
+    const timer = setTimeout(() => setCopied(false), CONFIRMED_MS);
+    return () => clearTimeout(timer);
+  }, [isCopied]);
+  const copy = async () => {
+    if (!isSecureContext) throw new Error('the browser allows copying only over https or on localhost');
+    // Safari allows a write only during the click, so the clipboard gets a promise of the text.
+    const blob = Promise.resolve(text()).then((copied) => new Blob([copied], { type: 'text/plain' }));
+    await Promise.all([blob, navigator.clipboard.write([new ClipboardItem({ 'text/plain': blob })])]);
+    setCopied(true);
+  };
+  return (
+    <>
+      <Button class={isBare ? 'bare copy' : 'copy'} label={label} onClick={() => run(copy)}>
+        <Icon name={isCopied ? 'ok' : 'copy'} />
+        <span class={isBare ? 'skip' : undefined} role="status">
+          {isCopied ? 'Copied' : !isBare && 'Copy'}
+        </span>
+      </Button>
+      <ActionError error={error} />
+    </>
+  );
+}
