@@ -503,6 +503,9 @@ importers:
 
   packages/value:
     dependencies:
+      diff:
+        specifier: 'catalog:'
+        version: 9.0.0
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -637,9 +640,6 @@ importers:
       ajv:
         specifier: 'catalog:'
         version: 8.20.0
-      diff:
-        specifier: 'catalog:'
-        version: 9.0.0
       fastify:
         specifier: 'catalog:'
         version: 5.12.8

@@ -1,0 +1,71 @@
+import { diffArrays } from 'diff';
+import { orderedText } from './canonical.ts';
+import { entriesOf, valuesIdentical } from './order.ts';
+import type { Step } from './outline/paths.ts';
+import { isMapping, type Value } from './value.ts';
+
+/** What differs at one place. Without `before` it was added, and without `after` removed. */
+export type Difference = { steps: readonly Step[]; before?: Value; after?: Value };
+export type IsLeaf = (value: Value) => boolean;
+
+/** Finding the common part takes square time. Beyond this many edits, lists are compared place by place. */
+const MAX_EDITS = 200;
+
+/**
+ * Where two values differ: mappings key by key, lists by their longest common part. A removed item has its old
+ * position, and any other its new one. `1` and `1.0` differ.
+ * @param isLeaf says which mappings are compared whole, such as markers
+ */
+export function* findDifferences(
+  before: Value,
+  after: Value,
+  isLeaf: IsLeaf,
+  steps: readonly Step[] = [],
+): Generator<Difference> {
+  if (valuesIdentical(before, after)) return;
+  if (Array.isArray(before) && Array.isArray(after)) return yield* compareLists(before, after, isLeaf, steps);
+  if (!isMapping(before) || !isMapping(after) || isLeaf(before) || isLeaf(after)) {
+    yield { steps, before, after };
+    return;
+  }
+  const [left, right] = [new Map(entriesOf(before)), new Map(entriesOf(after))];
+  for (const [key, value] of left) {
+    const other = right.get(key);
+    if (other === undefined) yield { steps: [...steps, key], before: value };
+    else yield* findDifferences(value, other, isLeaf, [...steps, key]);
+  }
+  for (const [key, value] of right) {
+    if (!left.has(key)) yield { steps: [...steps, key], after: value };
+  }
+  // A new order of keys is a change too, because a template may loop over the mapping.
+  const stayed = [...left.keys()].filter((key) => right.has(key));
+  const now = [...right.keys()].filter((key) => left.has(key));
+  if (stayed.some((key, i) => key !== now[i])) yield { steps, before, after };
+}
+
+function* compareLists(
+  before: Value[],
+  after: Value[],
+  isLeaf: IsLeaf,
+  steps: readonly Step[],
+): Generator<Difference> {
+  const parts =
+    diffArrays(before.map(orderedText), after.map(orderedText), { maxEditLength: MAX_EDITS }) ?? [];
+  let [i, j] = [0, 0];
+  /** The items up to these ends differ. As many as both lists have there count as changed. */
+  function* differUpTo(endBefore: number, endAfter: number): Generator<Difference> {
+    for (; i < endBefore && j < endAfter; i++, j++)
+      yield* findDifferences(before[i] as Value, after[j] as Value, isLeaf, [...steps, j]);
+    for (; i < endBefore; i++) yield { steps: [...steps, i], before: before[i] as Value };
+    for (; j < endAfter; j++) yield { steps: [...steps, j], after: after[j] as Value };
+  }
+  let [seenBefore, seenAfter] = [0, 0];
+  for (const { added, removed, count } of parts) {
+    const isCommon = !added && !removed;
+    if (isCommon) yield* differUpTo(seenBefore, seenAfter);
+    if (!added) seenBefore += count;
+    if (!removed) seenAfter += count;
+    if (isCommon) [i, j] = [seenBefore, seenAfter];
+  }
+  yield* differUpTo(before.length, after.length);
+}
