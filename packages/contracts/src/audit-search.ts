@@ -43,6 +43,8 @@ export const zAuditEntry = z.strictObject({
   /** The HTTP status. 0: the record has none. */
   status: int({ min: 0 }),
   reason: z.string(),
+  /** Only on request: what the write did, the reason that its caller gave, and the `MASTER/ID` of a minion's pillar. */
+  notes: z.strictObject({ summary: z.string(), reason: z.string(), minion: z.string() }).optional(),
 });
 export type AuditEntry = z.infer<typeof zAuditEntry>;
 
@@ -56,6 +58,7 @@ export const auditSearch = defineEndpoint({
     after: z.string().max(1024).optional(),
     /** Also answer `revealed` and `oldest`. An earlier pillar-api would refuse them. */
     with_revealed: z.boolean().optional(),
+    with_notes: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(

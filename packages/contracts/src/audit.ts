@@ -44,6 +44,8 @@ export const AUDIT_MINION = 'colonnade/minion';
 export const AUDIT_DRY_RUN = 'colonnade/dry-run';
 /** On the end of a request: the reason that its caller gave. */
 export const AUDIT_REASON = 'colonnade/reason';
+/** On the end of a write whose object does not say what it did: a few words, such as `collections: web, eu`. */
+export const AUDIT_SUMMARY = 'colonnade/summary';
 /** On the end of a pull, a plan or an apply: the repository, the commit, and the digest of the plan. */
 export const AUDIT_REPOSITORY = 'colonnade/repository';
 export const AUDIT_COMMIT = 'colonnade/commit';

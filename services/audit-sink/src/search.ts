@@ -1,9 +1,13 @@
+import { unescape as unescapePath } from 'node:querystring';
 import { createMatcher, findNewest, type ParsedEvent } from '@colonnade/audit-log';
 import { type Route, route } from '@colonnade/bus';
 import {
   AUDIT_DRY_RUN,
+  AUDIT_MINION,
+  AUDIT_REASON,
   AUDIT_REVEALED_CLOCK,
   AUDIT_REVEALED_FIELDS,
+  AUDIT_SUMMARY,
   type AuditEntry,
   auditSearch,
   ColonnadeError,
@@ -20,7 +24,16 @@ const REVEALS: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal'
 /** Answers pillar-api's searches of the log file. */
 export function searchRoute({ logPath, logFormat }: Pick<AuditSinkConfig, 'logPath' | 'logFormat'>): Route {
   return route(auditSearch, async (request, call) => {
-    const { limit, after, kind, audit_id: auditID, name, with_revealed: withRevealed, ...query } = request;
+    const {
+      limit,
+      after,
+      kind,
+      audit_id: auditID,
+      name,
+      with_revealed: withRevealed,
+      with_notes: withNotes,
+      ...query
+    } = request;
     if (logPath === '-' || logFormat !== 'json') {
       const how = 'audit-sink needs a file as AUDIT_LOG_PATH, and AUDIT_LOG_FORMAT=json';
       throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
@@ -34,7 +47,11 @@ export function searchRoute({ logPath, logFormat }: Pick<AuditSinkConfig, 'logPa
       const entry = summarise(event);
       const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
       if (!isWanted || (name ?? entry.name) !== entry.name) return undefined;
-      return withRevealed ? { ...entry, ...revealedBy(event) } : entry;
+      return {
+        ...entry,
+        ...(withRevealed && revealedBy(event)),
+        ...(withNotes && { notes: notesOf(event) }),
+      };
     };
     const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
     const budgetMs = Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2);
@@ -48,7 +65,7 @@ function summarise(event: ParsedEvent): AuditEntry {
   const { objectRef: object, responseStatus: response } = event;
   const code = Number(fieldOf(response, 'code'));
   // A request that creates something has its id only in the answer.
-  const created = textOf(event.annotations, 'colonnade/location').split('/').at(-1) ?? '';
+  const created = unescapePath(textOf(event.annotations, 'colonnade/location').split('/').at(-1) ?? '');
   const entry = {
     audit_id: textOf(event, 'auditID'),
     at: textOf(event, 'stageTimestamp'),
@@ -65,6 +82,14 @@ function summarise(event: ParsedEvent): AuditEntry {
   };
   const kind = kindOf(entry);
   return { ...entry, kind: kind === 'change' && textOf(event.annotations, AUDIT_DRY_RUN) ? 'read' : kind };
+}
+
+function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
+  return {
+    summary: textOf(annotations, AUDIT_SUMMARY),
+    reason: textOf(annotations, AUDIT_REASON),
+    minion: textOf(annotations, AUDIT_MINION),
+  };
 }
 
 function revealedBy({ annotations }: ParsedEvent): { revealed?: { clock: number; fields?: string[] } } {

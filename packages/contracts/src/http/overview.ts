@@ -43,7 +43,9 @@ export const OVERVIEW_OPERATIONS = [
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
-    query: zAuditFilter.extend(zPageQuery.shape),
+    query: zAuditFilter
+      .extend(zPageQuery.shape)
+      .extend({ notes: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional() }),
     answer: pageOf(zAuditEntry).extend({ unverified: zCount }),
     fields: {
       user: 'Only requests of this user.',
@@ -56,6 +58,7 @@ export const OVERVIEW_OPERATIONS = [
       kind: 'Only requests with this outcome. `notable`: all but `read`.',
       since: 'Only requests at or after this time.',
       until: 'Only requests at or before this time.',
+      notes: '`show`: add what each write did, and the reason that its caller gave.',
     },
     example: { query: { resource: 'pillars', kind: 'change', limit: '10' } },
   }),

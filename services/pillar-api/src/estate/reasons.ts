@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { AUDIT_REASON, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { AUDIT_REASON, AUDIT_SUMMARY, ColonnadeError, clipText, LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
 /** The annotations that the running request adds to its audit record. Its writes take their reason from here. */
@@ -17,6 +17,11 @@ export async function collectNotes<T>(notes: Record<string, string>, handle: () 
 
 export function annotate(annotations: Readonly<Record<string, string>>): void {
   Object.assign(running.getStore()?.notes ?? {}, annotations);
+}
+
+/** Says in the audit record what a write did, where its object does not. The text must hold no value. */
+export function summarise(summary: string): void {
+  annotate({ [AUDIT_SUMMARY]: clipText(summary, LIMITS.auditSearchChars) });
 }
 
 export function presentReason(): string | undefined {

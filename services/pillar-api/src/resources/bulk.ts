@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import type { ImportReport } from '@colonnade/contracts';
 import { BULK_MEDIA_TYPES, ColonnadeError, type Effects, restartCall } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
 import { requirePermission } from '../auth/rights.ts';
@@ -7,6 +8,7 @@ import { importEstate } from '../bulk/import.ts';
 import { findEffects } from '../effects/effects.ts';
 import { mayHaveEffects } from '../effects/mutated.ts';
 import { isUnchecked } from '../estate/force.ts';
+import { summarise } from '../estate/reasons.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
 import { settleAll } from '../minions/membership/settle.ts';
@@ -89,6 +91,7 @@ export function bulkRoutes({
           },
         );
         if (query.dry_run !== 'true') {
+          summarise(describeCounts(report.counts));
           generator.ask();
           await settleAll(estate, principal.sub);
         }
@@ -115,4 +118,12 @@ export function bulkRoutes({
       return { mediaType: `${BULK_MEDIA_TYPES[format]}; charset=utf-8`, stream };
     }),
   ];
+}
+
+/** `pillars: 3 created, 1 updated` */
+function describeCounts(counts: ImportReport['counts']): string {
+  const parts = Object.entries(counts)
+    .filter(([, { created, updated }]) => created + updated > 0)
+    .map(([kind, { created, updated }]) => `${kind}: ${created} created, ${updated} updated`);
+  return parts.join('; ') || 'nothing changed';
 }

@@ -4,7 +4,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionEvent } from '../estate/estate-events.ts';
-import { withReasons } from '../estate/reasons.ts';
+import { summarise, withReasons } from '../estate/reasons.ts';
 import { removeGenerated } from '../generated/remove.ts';
 import { viewMemberships } from '../history/memberships.ts';
 import { checkPut } from '../http/etag.ts';
@@ -46,6 +46,8 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
             minionEvent(before === undefined ? 'minion.registered' : 'minion.updated', written, facts),
           ],
         });
+        const were = before === undefined ? '' : `${named.join(', ') || 'none'} → `;
+        summarise(`collections: ${were}${body.collections.join(', ') || 'none'}`);
         const view = await settledView(estate, record, clock, principal.sub);
         if (before !== undefined) return { status: 200, body: view };
         return { body: view, location: minionPath(record) };

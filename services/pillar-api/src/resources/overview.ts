@@ -13,9 +13,14 @@ import { viewVersion } from './versions.ts';
 /** What sums up the estate and the installation: the audit log, health, counts, and a minion's recent changes. */
 export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
   return [
-    implement('GET /audit', async ({ query: { limit: rows, cursor, ...filter }, call }) => {
+    implement('GET /audit', async ({ query: { limit: rows, cursor, notes, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
-      const asked = { ...filter, limit, ...(after === undefined ? {} : { after }) };
+      const asked = {
+        ...filter,
+        limit,
+        ...(after === undefined ? {} : { after }),
+        ...(notes === 'show' && { with_notes: true }),
+      };
       const { next, ...page } = await bus.request(auditSearch, asked, call);
       return { body: { ...page, next_cursor: writeCursor(next) } };
     }),

@@ -1,8 +1,15 @@
-import { ColonnadeError, type zScopeRestore, type zScopeRestored } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  parseEnv,
+  quantity,
+  type zScopeRestore,
+  type zScopeRestored,
+} from '@colonnade/contracts';
 import type { Mutation, OutboxDraft } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { presentAsked } from '../estate/asked.ts';
 import { pillarEvent } from '../estate/estate-events.ts';
+import { summarise } from '../estate/reasons.ts';
 import {
   arrange,
   checkFree,
@@ -52,6 +59,9 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
         mutations: [{ kind: 'scope.requireUnchanged', pillarenv, since }, ...mutationsOf(remove, puts)],
         events: eventsOf(remove, puts),
       });
+      const env = parseEnv(pillarenv);
+      const scope = env.kind === 'collection' ? `collection ${env.collectionId}` : pillarenv;
+      summarise(`${quantity(puts.length + remove.length, 'pillar')} of ${scope}`);
       const update = puts.filter(({ now }) => now.op !== 'delete');
       return answerWith(body, { ...part, changes: { ...changes, update } }, written.clock);
     }),

@@ -14,6 +14,7 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import { isRevocation } from '../auth/revocations.ts';
 import type { Estate } from '../estate/estate.ts';
+import { summarise } from '../estate/reasons.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { isRetired } from '../identity/retired-token.ts';
@@ -29,6 +30,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
     implement('POST /tokens', async ({ principal, body, call }) => {
       const lifeS = body.expires_in_s ?? longestTokenLifeS(signInSettings);
       checkNewToken(signInSettings, body.sub, lifeS);
+      summarise(`user: ${body.sub}`);
       const nowMs = Date.now();
       const madeBy = principal.identity ?? principal.madeBy;
       const { token, record } = newToken(randomBytes(8).toString('hex'), {
@@ -52,6 +54,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
       const token = await estate.store.getToken(id);
       if (token === undefined || isRevocation(token) || isRetired(token))
         throw new ColonnadeError('not_found', 'there is no such token');
+      summarise(`user: ${token.sub}`);
       if (isSignIn(token)) await endSignIns({ estate, kms }, principal, [token], call);
       else await deleteToken({ estate, kms, signInSettings }, principal, token, call);
       return {};
