@@ -1,5 +1,6 @@
 import type { PillarView } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
+import { targetOf } from '../lib/scopes.ts';
 import { ApiError, call, type Item, seesEstate } from './client.ts';
 import { useLoad } from './load.ts';
 import { type Subject, write } from './write.ts';
@@ -68,15 +69,38 @@ export async function restore(
   reason = '',
 ): Promise<Standing> {
   const params = { pid: pillar.pid };
-  const now = seen === 'deleted' ? undefined : await call('GET /pillars/:pid', { params });
-  if (now !== undefined && now.clock !== seen)
-    throw new ApiError(412, `${now.updated_by} changed ${now.name} meanwhile`);
-  const headers: Record<string, string> =
-    now === undefined ? { 'if-none-match': '*' } : { 'if-match': now.etag };
+  const headers = seen === 'deleted' ? { 'if-none-match': '*' } : await conditionOf(pillar.pid, seen);
   if (wanted === 'deleted') {
     await write('DELETE /pillars/:pid', { params, headers }, pillar, reason);
     return wanted;
   }
   const body = { tick: BigInt(wanted) };
   return (await write('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason)).clock;
+}
+
+type Seen = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
+
+/** Gives a pillar another name, or else another scope, if it still is what the user saw. @throws as `restore` */
+export async function relocate(
+  pillar: Seen,
+  { pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>,
+  reason = '',
+): Promise<PillarView> {
+  const request = { params: { pid: pillar.pid }, headers: await conditionOf(pillar.pid, pillar.clock) };
+  return name === pillar.name
+    ? await write('POST /pillars/:pid/move', { ...request, body: targetOf(pillarenv) }, pillar, reason)
+    : await write('POST /pillars/:pid/rename', { ...request, body: { name } }, pillar, reason);
+}
+
+/** Makes a plain pillar a secret, if it still is what the user saw. @throws as `restore` */
+export async function seal(pillar: Seen, reason: string): Promise<PillarView> {
+  const headers = await conditionOf(pillar.pid, pillar.clock);
+  return await write('POST /pillars/:pid/seal', { params: { pid: pillar.pid }, headers }, pillar, reason);
+}
+
+/** A version has no ETag, so the pillar is read for it. @throws ApiError, 412 if there is a newer version */
+async function conditionOf(pid: string, seen: number): Promise<Record<string, string>> {
+  const now = await call('GET /pillars/:pid', { params: { pid } });
+  if (now.clock !== seen) throw new ApiError(412, `${now.updated_by} changed ${now.name} meanwhile`);
+  return { 'if-match': now.etag };
 }

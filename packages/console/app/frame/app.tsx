@@ -13,7 +13,8 @@ import { Collections } from '../screens/collections/collections.tsx';
 import { Health } from '../screens/health/health.tsx';
 import { Minion } from '../screens/minion/minion.tsx';
 import { Minions } from '../screens/minions.tsx';
-import { Pillar } from '../screens/pillar.tsx';
+import { Overview } from '../screens/overview/overview.tsx';
+import { Pillar } from '../screens/pillar/pillar.tsx';
 import { Proposal } from '../screens/proposals/proposal.tsx';
 import { Proposals } from '../screens/proposals/proposals.tsx';
 import { SCREENS } from './screens.ts';
@@ -30,10 +31,10 @@ export function App() {
 
 function Console() {
   const { path } = address.value;
-  const [screen = 'minions'] = path;
+  const [screen = 'overview'] = path;
   const isHealth = screen === 'health';
   const health = useLoad(
-    (signal) => (isHealth || seesEstate() ? call('GET /health', { signal }) : undefined),
+    (signal) => (seesEstate() ? call('GET /health', { signal }) : undefined),
     [isHealth],
     isHealth ? HEALTH_SCREEN_MS : HEALTH_BADGE_MS,
   );
@@ -55,7 +56,7 @@ function Console() {
 }
 
 function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport> }) {
-  const [screen = 'minions', first, second] = path;
+  const [screen = 'overview', first, second] = path;
   const [fault, reset] = useErrorBoundary(reportError);
   if (fault) {
     return (
@@ -65,6 +66,7 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
       </Instead>
     );
   }
+  if (screen === 'overview') return <Overview health={health} />;
   if (screen === 'minions')
     return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;
   if (screen === 'pillars' && first) return <Pillar key={first} pid={first} />;
@@ -74,7 +76,7 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
   if (screen === 'health') return <Health report={health} />;
   return (
     <Instead title="There is no such screen">
-      <a href={linkTo(['minions'])}>Go to the minions</a>
+      <a href={linkTo(['overview'])}>Go to the overview</a>
     </Instead>
   );
 }

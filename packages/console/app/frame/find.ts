@@ -1,6 +1,9 @@
+import { orderedText, type Value } from '@colonnade/value/json';
+import { outlineOf } from '@colonnade/value/outline';
 import { call } from '../api/client.ts';
 import { PAGE_ROWS, readPages } from '../api/load.ts';
 import { linkTo } from '../lib/address.ts';
+import { leavesOfOutline } from '../lib/fields.ts';
 import { definitionOf } from '../lib/policies.ts';
 import { describeScope, hostOf } from '../lib/scopes.ts';
 import { showBriefly } from '../lib/values.ts';
@@ -8,12 +11,14 @@ import type { IconName } from '../parts/icon.tsx';
 import { SCREENS } from './screens.ts';
 
 const EACH = 6;
+const BEFORE_MATCH_CHARS = 20;
+const NOTE_CHARS = 200;
 const TYPING_PAUSE_MS = 100;
 
 export type Hit = { icon: IconName; kind: string; name: string; note: string; link: string };
 
 /**
- * Finds screens, minions, collections and keys by name, exact names first. After `=` it finds plain values instead.
+ * Finds screens, minions, collections and pillars by name, exact names first. After `=` it finds plain values instead.
  * Such a text may be a secret, so it travels only in a body, where the audit masks it.
  * @throws ApiError
  */
@@ -75,10 +80,23 @@ async function findPillars(
       const definition = definitionOf(pillar.name, pillar);
       return {
         icon: definition ? 'run' : pillar.is_secret ? 'lock' : 'key',
-        kind: `${definition?.kind ?? 'key'} in ${describeScope(pillar.pillarenv).short}`,
+        kind: `${definition?.kind ?? 'pillar'} in ${describeScope(pillar.pillarenv).short}`,
         name: pillar.name,
-        note: definition?.summary ?? showBriefly(pillar),
+        note:
+          ('value' in by ? showMatch(pillar.value, by.value) : definition?.summary) ?? showBriefly(pillar),
         link: linkTo(['pillars', pillar.pid]),
       };
     });
+}
+
+/** The field of a value that holds a text, or else the part of its JSON. Undefined: the value's start shows it. */
+function showMatch(value: Value, wanted: string): string | undefined {
+  const fields = leavesOfOutline(outlineOf(value), []).map(
+    ({ field }) => `${field.path}: ${orderedText(field.value)}`,
+  );
+  const whole = orderedText(value);
+  const text = (typeof value === 'object' && fields.find((one) => one.includes(wanted))) || whole;
+  const from = Math.max(0, text.indexOf(wanted) - BEFORE_MATCH_CHARS);
+  if (text === whole && from === 0) return undefined;
+  return `${from > 0 ? '…' : ''}${text.slice(from, from + NOTE_CHARS).toWellFormed()}`;
 }

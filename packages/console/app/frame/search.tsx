@@ -58,7 +58,7 @@ function Palette({ onClose }: { onClose: () => void }) {
   };
   const hint =
     hits.length === 0 && !isStale
-      ? 'Nothing found. Keys are found by how their name begins.'
+      ? 'Nothing found. Pillars are found by how their name begins.'
       : 'Begin with = to search in plain values.';
   return (
     <dialog ref={dialog} class="palette" aria-label="Search everything" closedby="any" onClose={onClose}>
@@ -71,7 +71,7 @@ function Palette({ onClose }: { onClose: () => void }) {
           aria-expanded={hits.length > 0}
           aria-controls="results"
           aria-activedescendant={hit && `hit-${index}`}
-          placeholder="A minion, a collection or a key"
+          placeholder="A minion, a collection or a pillar"
           autocomplete="off"
           spellcheck={false}
           value={text}

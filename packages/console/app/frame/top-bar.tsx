@@ -25,7 +25,7 @@ export function TopBar({ screen, problems }: { screen: string; problems: number 
       <Button class="skip" onClick={() => focusOn('main')}>
         Skip to content
       </Button>
-      <a class="brand" href={linkTo(['minions'])}>
+      <a class="brand" href={linkTo(['overview'])}>
         <span class="mark" />
         Colonnade
       </a>

@@ -1,7 +1,7 @@
 import { type Kind, kindOf, MAIN_FIELD } from '@colonnade/policies/kinds';
-import type { Value } from '@colonnade/value/json';
+import { isMapping, type Value } from '@colonnade/value/json';
 import { formatCount } from './format.ts';
-import { type Holder, isMapping, showBriefly } from './values.ts';
+import { type Holder, showBriefly } from './values.ts';
 
 const RUNS: Record<string, string> = {
   one: 'runs one directive',

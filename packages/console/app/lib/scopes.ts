@@ -44,5 +44,5 @@ export function targetOf(pillarenv: string) {
   if (env.kind === 'collection') return { tgt_type: 'collection', collection_id: env.collectionId } as const;
   if (env.kind === 'minion')
     return { tgt_type: 'minion', master: env.master, minion_id: env.minionId } as const;
-  return { tgt_type: 'root' } as const;
+  return { tgt_type: 'root', ...(pillarenv !== 'base' && { env: pillarenv }) } as const;
 }

@@ -3,13 +3,12 @@ import {
   entriesOf,
   escapeInvisible,
   orderedText,
-  showName,
   type Value,
   type ValueObject,
   valuesIdentical,
 } from '@colonnade/value/json';
 
-import { contentOf, outlineOf, readKey, recipeOf, stateOf, tagOf } from '@colonnade/value/outline';
+import { contentOf, readKey, recipeOf, stateOf, tagOf } from '@colonnade/value/outline';
 
 export const MASK = '••••••••';
 const LINE_CHARS = 200;
@@ -60,7 +59,7 @@ export function showFully(holder: Holder): string {
 }
 
 /** Line ends and tabs stay. */
-function escapeInLines(text: string): string {
+export function escapeInLines(text: string): string {
   return text.replaceAll(/[^\t\r\n]+|\r(?!\n)/gu, escapeInvisible);
 }
 
@@ -112,55 +111,17 @@ function writeMarker(marker: ValueObject): string {
   return `${tag} ${writeJson(recipeOf(marker))}${madeAt === undefined ? '' : ` made ${madeAt}`}`;
 }
 
-/** Names another value beside the one shown: `was 30`, or `timeout_s was 30` if only that key differs. */
-export function contrast(shown: Holder, verb: string, other: Holder): string {
-  if (isWholeSecret(other)) return `${verb} another secret`;
-  const [ours, theirs] = [readableOf(shown), readableOf(other)];
-  if (isMapping(ours) && isMapping(theirs)) {
-    const [key, ...more] = differingKeys(ours, theirs);
-    if (key !== undefined && more.length === 0) return `${nameOf(key)} ${verb} ${showKey(theirs, key)}`;
-  }
-  return `${verb} ${showBriefly(other)}`;
-}
-
-/**
- * One line for one of the versions, which are given newest first. For a mapping, it shows the keys that differ from the
- * neighbouring version.
- */
-export function showVersion(versions: readonly Holder[], index: number): string {
-  const version = versions[index] ?? {};
-  const [ours, theirs] = [readableOf(version), readableOf(versions[index + 1] ?? versions[index - 1] ?? {})];
-  if (version.op === 'delete' || !isMapping(ours) || !isMapping(theirs)) return showBriefly(version);
-  const parts = differingKeys(ours, theirs).map((key) => `${nameOf(key)}: ${showKey(ours, key)}`);
-  return parts.join(', ').slice(0, LINE_CHARS) || showBriefly(version);
-}
-
-function differingKeys(ours: ValueObject, theirs: ValueObject): string[] {
-  return Object.keys({ ...ours, ...theirs }).filter((key) => !isSame(ours[key], theirs[key]));
-}
-
-function showKey(mapping: ValueObject, key: string): string {
-  if (!Object.hasOwn(mapping, key)) return 'not set';
-  const member = mapping[key];
-  return showBriefly(typeof member === 'object' ? { outline: member } : { value: member });
-}
-
-function nameOf(key: string): string {
-  return showName(String(readKey(key) ?? key));
-}
-
-/** What can be compared of a value, as an outline. A marker is compared whole. */
-function readableOf({ outline, value }: Holder): Value | undefined {
-  if (outline === undefined) return value === undefined ? undefined : outlineOf(value);
-  return tagOf(outline) === undefined ? outline : undefined;
-}
-
 /** Whether two values are both there and identical, the order of keys included. */
 export function isSame(a: Value | undefined, b: Value | undefined): boolean {
   return a !== undefined && b !== undefined && valuesIdentical(a, b);
 }
 
-/** Whether a value has keys. */
-export function isMapping(value: Value | undefined): value is ValueObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+/** A part of an outline, for the functions above. A text or a number is shown without quotes where it can be. */
+export function holderOf(part: Value): Holder {
+  return typeof part === 'object' && part !== null ? { outline: part } : { value: part };
+}
+
+/** What a copy of a value holds: a text exactly, and everything else as JSON. */
+export function toCopied(value: Value): string {
+  return typeof value === 'string' ? value : writeJson(value, '\n');
 }

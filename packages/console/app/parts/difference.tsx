@@ -1,14 +1,73 @@
+import type { Difference as Change } from '@colonnade/value/diff';
+import { showPath } from '@colonnade/value/outline';
 import { diffArrays } from 'diff';
-import { type Holder, isWholeSecret, showFully } from '../lib/values.ts';
+import { useState } from 'preact/hooks';
+import { changesOf, isReordering, showSide } from '../lib/changes.ts';
+import { type Holder, holderOf, isWholeSecret, showFully } from '../lib/values.ts';
+import { Button } from './controls.tsx';
 
-const CONTEXT_LINES = 8;
+const CONTEXT_LINES = 3;
 /** Comparing takes square time. Beyond this many changed lines, both values are shown whole. */
 const MAX_EDITS = 500;
+const CHANGES_SHOWN = 20;
+/** A longer value gets lines of its own. */
+const INLINE_CHARS = 60;
 
-/** Two values line by line: ochre is what goes, blue is what comes. A missing side has no lines. */
-export function Difference({ before, after }: { before: Holder | undefined; after: Holder | undefined }) {
+type Sides = { before: Holder | undefined; after: Holder | undefined };
+
+/** What differs between two values: ochre is what goes, blue is what comes. Mappings and lists are compared by path. */
+export function Difference({ before, after }: Sides) {
+  const [limit, setLimit] = useState(CHANGES_SHOWN);
   if (isWholeSecret(before ?? {}) || isWholeSecret(after ?? {}))
     return <p class="faint">The difference of a secret is not shown.</p>;
+  const changes = before && after && changesOf(before, after, limit + 1);
+  if (changes === undefined) return <Lines before={before} after={after} />;
+  const hides = Boolean(after?.hidden);
+  const changesHiding = Boolean(before?.hidden) !== hides;
+  if (changes.length === 0 && !changesHiding) return <p class="faint">The value stays the same.</p>;
+  return (
+    <ul class="changes" aria-label="Changes">
+      {changesHiding && <li>{hides ? 'It becomes hidden.' : 'It is no longer hidden.'}</li>}
+      {changes.slice(0, limit).map((change) => (
+        <ChangeLine {...change} />
+      ))}
+      {changes.length > limit && (
+        <li>
+          <Button class="link" onClick={() => setLimit(10 * limit)}>
+            Show more changes
+          </Button>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+function ChangeLine(change: Change) {
+  const { steps, before, after } = change;
+  const path = <b class="mono">{showPath(steps)}</b>;
+  if (isReordering(change)) return <li>{path}: its fields have another order</li>;
+  const [old, fresh] = [showSide(before), showSide(after)];
+  if (Math.max(old.length, fresh.length) > INLINE_CHARS) {
+    const [oldHolder, freshHolder] = [before, after].map((side) =>
+      side === undefined ? side : holderOf(side),
+    );
+    return (
+      <li>
+        {path}
+        <Lines before={oldHolder} after={freshHolder} />
+      </li>
+    );
+  }
+  return (
+    <li>
+      {path}: {before === undefined ? <i>{old}</i> : <del class="mono">{old}</del>} →{' '}
+      {after === undefined ? <i>{fresh}</i> : <ins class="mono">{fresh}</ins>}
+    </li>
+  );
+}
+
+/** A missing side has no lines. */
+function Lines({ before, after }: Sides) {
   const [old, fresh] = [linesOf(before), linesOf(after)];
   const parts = diffArrays(old, fresh, { maxEditLength: MAX_EDITS }) ?? [
     { value: old, removed: true, added: false },

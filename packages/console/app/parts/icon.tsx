@@ -18,6 +18,7 @@ const PATHS = {
   ok: 'M3 8.5 6.5 12 13 4.5',
   run: 'M5 3.5v9l7-4.5z',
   change: 'M3 13l.7-3L11 2.7 13.3 5 6 12.3 3 13Z',
+  overview: 'M2.5 2.5h4.5v4.5H2.5zM9 2.5h4.5v4.5H9zM2.5 9h11v4.5h-11z',
   minions: 'M2.5 3h11v7h-11zM5.5 13h5M8 10v3',
   collections: 'M2 3h5v4H2zM9 9h5v4H9zM4.5 7v4H9',
   proposals: 'M2.5 2.5h11v9h-6l-3 2.5v-2.5h-2zM5.5 7l2 2 3-4',

@@ -1,32 +1,44 @@
-import { entriesOf, showName, type Value } from '@colonnade/value/json';
+import { entriesOf, isMapping, showName, type Value } from '@colonnade/value/json';
+import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { call, may } from '../api/client.ts';
+import { call } from '../api/client.ts';
 import { isVisible } from '../api/live.ts';
 import { useAction } from '../api/load.ts';
-import { isMapping, MASK, showFully } from '../lib/values.ts';
+import { mayOn } from '../api/rights.ts';
+import { MASK, showFully, toCopied } from '../lib/values.ts';
 import { Button } from './controls.tsx';
+import { CopyButton } from './copy.tsx';
 import { Icon } from './icon.tsx';
 import { ActionError } from './states.tsx';
 
 const SHOWN_MS = 30_000;
 
+type SecretProps = {
+  pid: string;
+  field?: string;
+  /** Where its pillar stands. */
+  place: { pillarenv: string; name: string };
+  /** Further buttons. */
+  children?: ComponentChildren;
+};
+
 /** A masked secret. Revealed, its value lives in one element and in no state. Give it its version as `key`. */
-export function Secret({ pid, field }: { pid: string; field?: string }) {
-  const place = useRef<HTMLSpanElement>(null);
+export function Secret({ pid, field, place, children }: SecretProps) {
+  const holder = useRef<HTMLSpanElement>(null);
   const [isShown, setShown] = useState(false);
   const { run, error } = useAction();
+  const read = async () =>
+    (await call('POST /pillars/:pid/reveal', { params: { pid }, query: { field: field || undefined } }))
+      .value;
   const reveal = async () => {
-    const { value } = await call('POST /pillars/:pid/reveal', {
-      params: { pid },
-      query: { field: field || undefined },
-    });
-    place.current?.replaceChildren(field === undefined ? showFully({ value }) : showParts(value));
+    const value = await read();
+    holder.current?.replaceChildren(field === undefined ? showFully({ value }) : showParts(value));
     setShown(true);
   };
   useLayoutEffect(() => {
     if (!isShown) return;
     if (!isVisible.value) setShown(false);
-    const element = place.current;
+    const element = holder.current;
     const timer = setTimeout(() => setShown(false), SHOWN_MS);
     return () => {
       clearTimeout(timer);
@@ -36,18 +48,23 @@ export function Secret({ pid, field }: { pid: string; field?: string }) {
   return (
     <div class="secret">
       <p class="big mono" translate={false}>
-        <span ref={place} />
+        <span ref={holder} />
         {!isShown && MASK}
       </p>
-      {may('secret:reveal') && (
-        <Button
-          class={isShown ? 'reveal shown' : 'reveal'}
-          onClick={() => (isShown ? setShown(false) : run(reveal))}
-        >
-          <Icon name={isShown ? 'lock' : 'reveal'} />
-          {isShown ? 'Hide' : 'Reveal for 30 s'}
-        </Button>
+      {mayOn('secret:reveal', place) && (
+        <>
+          {' '}
+          <Button
+            class={isShown ? 'reveal shown' : 'reveal'}
+            onClick={() => (isShown ? setShown(false) : run(reveal))}
+          >
+            <Icon name={isShown ? 'lock' : 'reveal'} />
+            {isShown ? 'Hide' : 'Reveal for 30 s'}
+          </Button>
+          <CopyButton label="Copy the secret" text={async () => toCopied(await read())} />
+        </>
       )}
+      {children}
       <ActionError error={error} />
     </div>
   );

@@ -1,7 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
-import { may } from '../../api/client.ts';
+import { seesEstate } from '../../api/client.ts';
 import { latestClock } from '../../api/live.ts';
 import { refresh, useLoad, usePages } from '../../api/load.ts';
+import { mayEverywhere } from '../../api/rights.ts';
 import { address, setQuery } from '../../lib/address.ts';
 import { formatDate, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { Button, Chip, News } from '../../parts/controls.tsx';
@@ -39,11 +40,12 @@ export function Activity() {
       <div class="title">
         <h1>Activity</h1>
         <div class="tools">
-          <Chip label={may('audit:read') ? 'Notable' : 'Changes'} />
-          {may('audit:read') &&
+          <Chip label={mayEverywhere('audit:read') ? 'Notable' : 'Changes'} />
+          {mayEverywhere('audit:read') &&
             Object.entries(AUDIT_VIEWS).map(([id, label]) => <Chip key={id} id={id} label={label} />)}
-          <Chip id="hooks" label="Hooks" />
-          <Chip id="generations" label="Generations" />
+          <Chip id="deleted" label="Deleted pillars" />
+          {seesEstate() && <Chip id="hooks" label="Hooks" />}
+          {seesEstate() && <Chip id="generations" label="Generations" />}
         </div>
       </div>
       <div class="stream">
@@ -67,7 +69,8 @@ function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
     return () => clearTimeout(timer);
   }, [latestClock.value]);
   // In the list of all requests, each poll would find the poll before it.
-  const isWatched = shown !== undefined && filter.show !== 'all' && filter.until === undefined;
+  const isWatched =
+    shown !== undefined && filter.show !== 'all' && filter.show !== 'deleted' && filter.until === undefined;
   const { data, isStale } = useLoad(
     (signal) =>
       isWatched
@@ -104,16 +107,24 @@ function Filters(filter: EntryFilter) {
       />
     </label>
   );
+  if (filter.show === 'deleted') {
+    return (
+      <div class="filters">
+        {text('name', 'Pillar')}
+        <p>Open a pillar to restore it. The list has up to 500. Type a name to find any other.</p>
+      </div>
+    );
+  }
   return (
     <div class="filters">
       {text('user', 'User')}
-      {text('name', 'Key or object')}
+      {text('name', 'Pillar or object')}
       {time('since', 'From')}
       {time('until', 'Until')}
-      {!may('audit:read') && (
+      {!mayEverywhere('audit:read') && (
         <p>
-          You see the last change of up to 500 pillars, by default of one day. The audit log needs the
-          permission <code>audit:read</code> for the whole estate.
+          Your role does not cover the audit log. So this list has only the last change of each pillar, for up
+          to 500 pillars. It covers one day, unless you choose other times.
         </p>
       )}
     </div>

@@ -1,6 +1,7 @@
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
-import { call, type Item, may } from '../../api/client.ts';
-import { readPages } from '../../api/load.ts';
+import { call, type Item } from '../../api/client.ts';
+import { PAGE_ROWS, readPages } from '../../api/load.ts';
+import { mayEverywhere } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount } from '../../lib/format.ts';
 import { describeScope, TARGET_WORDS } from '../../lib/scopes.ts';
@@ -19,6 +20,9 @@ export type Entry = {
   object: string;
   link?: string;
   place?: string;
+  /** What the change did, where its object does not say it. */
+  summary?: string;
+  reason?: string;
   /** Set when a pillar was changed. */
   pid?: string;
   details: Record<string, string>;
@@ -48,6 +52,9 @@ const DEEDS: Record<string, [string, string]> = {
   run: ['run', 'ran'],
 };
 
+/** Parts of an object whose name in the API is no noun. */
+const PARTS: Partial<Record<string, string>> = { explain: 'pillars' };
+
 /** One page of entries, the newest first. A user without the audit log gets the last change of each pillar. @throws ApiError */
 export async function readEntries(
   { show, ...filter }: EntryFilter,
@@ -58,9 +65,10 @@ export async function readEntries(
   if (show === 'hooks') return mapPage(await call('GET /hooks/runs', { query, signal }), fromRun);
   if (show === 'generations')
     return mapPage(await call('GET /generations', { query, signal }), fromGeneration);
-  if (show === undefined && !may('audit:read')) return await readPillars(filter, signal);
+  if (show === 'deleted') return await readDeleted(filter.name, signal);
+  if (show === 'pillars' || !mayEverywhere('audit:read')) return await readPillars(filter, signal);
   const kind = show === 'all' ? undefined : (KINDS.find((one) => one === show) ?? 'notable');
-  const found = await call('GET /audit', { query: { ...filter, ...query, kind }, signal });
+  const found = await call('GET /audit', { query: { ...filter, ...query, kind, notes: 'show' }, signal });
   const page = mapPage(found, fromAudit);
   if (found.unverified === 0) return page;
   const at = page.items[0]?.at ?? new Date().toISOString();
@@ -84,6 +92,22 @@ function mapPage<T>(
   return { items: items.map(toEntry), next_cursor };
 }
 
+/** The API lists them by pid, so the newest can only be found among those that were read. */
+async function readDeleted(name: string | undefined, signal?: AbortSignal): Promise<Page> {
+  const all = await readPages(
+    (cursor) => call('GET /history/deleted', { query: { name, cursor, limit: PAGE_ROWS }, signal }),
+    MAX_PILLARS,
+  );
+  const items = all
+    .sort((a, b) => b.clock - a.clock)
+    .map(({ by, at, ...pillar }) => ({
+      ...fromPillar({ ...pillar, updated_by: by, updated_at: at }),
+      deed: 'deleted',
+      pid: undefined,
+    }));
+  return { items, next_cursor: null };
+}
+
 async function readPillars({ user, name, until, since }: EntryFilter, signal?: AbortSignal): Promise<Page> {
   const dayBefore = new Date((until ? Date.parse(until) : Date.now()) - DAY_MS).toISOString();
   const body = { updated_by: user, name, until, since: since ?? dayBefore };
@@ -94,10 +118,12 @@ async function readPillars({ user, name, until, since }: EntryFilter, signal?: A
   return { items: pillars.sort((a, b) => b.clock - a.clock).map(fromPillar), next_cursor: null };
 }
 
-function fromPillar({ pid, etag, name, pillarenv, updated_at: at, updated_by: user }: PillarView): Entry {
+type Written = Pick<PillarView, 'pid' | 'clock' | 'name' | 'pillarenv' | 'updated_at' | 'updated_by'>;
+
+function fromPillar({ pid, clock, name, pillarenv, updated_at: at, updated_by: user }: Written): Entry {
   const [link, place] = [linkTo(['pillars', pid]), describeScope(pillarenv).name];
   return {
-    id: etag,
+    id: `${pid} ${clock}`,
     at,
     kind: 'change',
     user,
@@ -111,7 +137,7 @@ function fromPillar({ pid, etag, name, pillarenv, updated_at: at, updated_by: us
 }
 
 function fromAudit(record: AuditEntry): Entry {
-  const { audit_id: id, at, kind, user, verb, name, namespace, uid, uri } = record;
+  const { audit_id: id, at, kind, user, verb, name, namespace, uid, uri, notes } = record;
   const [resource = '', part = ''] = record.resource.split('/');
   const isDeed = Object.hasOwn(DEEDS, part);
   const word = isDeed ? part : record.status === 201 ? 'create' : verb;
@@ -119,15 +145,18 @@ function fromAudit(record: AuditEntry): Entry {
   const deed =
     kind === 'refused' ? `was not allowed to ${attempt}` : kind === 'failed' ? `failed to ${attempt}` : done;
   const noun = name === '' || resource === 'pillars' ? '' : resource.replace(/s$/u, '');
+  const isUnnamed = name === '' && kind === 'change' && Boolean(notes?.summary);
   return {
     id: `${id} ${at} ${uri}`,
     at,
     kind,
     user,
-    deed: [deed, part && !isDeed && `${part} of`, noun].filter(Boolean).join(' '),
-    object: name || resource || uri,
+    deed: [deed, part && !isDeed && `the ${PARTS[part] ?? part} of`, noun].filter(Boolean).join(' '),
+    object: isUnnamed ? '' : name || resource || uri,
     link: linkOf(resource, record),
-    place: resource === 'pillars' ? placeOfPillar(namespace) : namespace,
+    place: resource === 'pillars' ? notes?.minion || placeOfPillar(namespace) : namespace,
+    summary: notes?.summary,
+    reason: notes?.reason,
     pid: resource === 'pillars' && kind === 'change' ? uid : undefined,
     details: {
       Request: `${verb} ${uri}`,

@@ -2,9 +2,10 @@ import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { useLoad } from '../../api/load.ts';
 import { readVersions } from '../../api/pillars.ts';
+import { contrast } from '../../lib/changes.ts';
 import { formatClock, formatExact } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { contrast, showBriefly } from '../../lib/values.ts';
+import { showBriefly } from '../../lib/values.ts';
 import { Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import type { Entry } from './entries.ts';
@@ -14,11 +15,12 @@ const SAME_REQUEST_MS = 5000;
 
 /** One entry, which opens to its details. */
 export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boolean }) {
-  const { at, kind, user, deed, object, link, details } = entry;
+  const { at, kind, user, deed, object, link, summary, details } = entry;
   const [isOpen, setOpen] = useState(false);
   const { version, before } = useVersion(entry, hasValues || isOpen);
   // A record does not say which minion or environment a pillar belongs to. Its version does.
   const place = version ? describeScope(version.pillarenv).name : entry.place;
+  const reason = entry.reason || version?.reason;
   const rows = Object.entries({ Time: formatExact(at), ...details }).filter(([, text]) => text !== '');
   return (
     <li class={`event ${kind}`}>
@@ -34,6 +36,8 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
           <span class="mono">{showName(object)}</span>
         )}
         {place && <span class="faint"> in {place}</span>}
+        {summary && (object === '' ? summary : ` (${summary})`)}
+        {reason && <q>{reason}</q>}
       </p>
       <span class="value mono">
         {version && version.op !== 'move' && (

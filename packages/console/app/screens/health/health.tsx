@@ -1,18 +1,20 @@
 import type { HealthProblem, HealthReport } from '@colonnade/contracts';
 import { useState } from 'preact/hooks';
-import { call, may } from '../../api/client.ts';
+import { call } from '../../api/client.ts';
 import { type Loaded, useAction, useLoad } from '../../api/load.ts';
+import { mayEverywhere } from '../../api/rights.ts';
 import { formatAgo, formatClock, formatNumber } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Sheet } from '../../parts/sheet.tsx';
 import { ActionError, Await } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
+import { Figures } from './figures.tsx';
 import { RunHooks } from './run-hooks.tsx';
 import { Subscriptions } from './subscriptions.tsx';
 import { Timeline } from './timeline.tsx';
 
-/** What needs somebody, then the last day and the next 90 days on one line. */
+/** The numbers, what needs somebody, then the last day and the next 90 days on one line. */
 export function Health({ report }: { report: Loaded<HealthReport> }) {
   const count = report.data?.problems.length;
   return (
@@ -37,6 +39,7 @@ function Report({ report }: { report: HealthReport }) {
   const keys = useLoad((signal) => call('GET /keys', { signal }), []).data?.items;
   return (
     <>
+      <Figures report={report} />
       <ul class="needs">
         {problems.map((problem) => (
           <Need key={`${problem.title} ${problem.run?.event}`} {...problem} />
@@ -95,10 +98,10 @@ function Need({ kind, urgency, title, detail, run }: HealthProblem) {
         <h2>{title}</h2>
         <p>{detail}</p>
       </div>
-      {isOfGeneration && may('pillar:write') && (
+      {isOfGeneration && mayEverywhere('pillar:write') && (
         <Button onClick={() => action.run(generate)}>Generate all policies again</Button>
       )}
-      {!isOfGeneration && run && may('hook:run') && (
+      {!isOfGeneration && run && mayEverywhere('hook:run') && (
         <Button onClick={() => setAsking(true)}>Run the hooks again</Button>
       )}
       {isAsking && run && <RunHooks key={run.subject} {...run} onClose={() => setAsking(false)} />}

@@ -1,6 +1,6 @@
 import { call } from '../../api/client.ts';
 import { readPages, useLoad } from '../../api/load.ts';
-import { formatNumber } from '../../lib/format.ts';
+import { formatAgo, formatNumber } from '../../lib/format.ts';
 import { Sheet } from '../../parts/sheet.tsx';
 
 const EVERY_MS = 30_000;
@@ -26,6 +26,8 @@ export function Subscriptions() {
             ),
           'Dead letters': (one) =>
             one.dead_letters > 0 ? <b class="urgent">{formatNumber(one.dead_letters)}</b> : 'none',
+          'Last error': (one) =>
+            one.last_error_at ? `${one.last_error} (${formatAgo(one.last_error_at)})` : 'none',
         }}
       />
     </div>

@@ -42,7 +42,9 @@ export function GenerationLine({ generation }: { generation: NonNullable<Generat
   return (
     <p class={`generation ${reason ? 'failed' : ''}`} role="status">
       <b>
-        {waiting.length > 0 ? `${formatCount(waiting.length, 'key')} not accepted yet.` : 'No key waits.'}
+        {waiting.length > 0
+          ? `${formatCount(waiting.length, 'pillar')} not accepted yet.`
+          : 'No pillar waits.'}
       </b>{' '}
       The minion {waiting.length > 0 && id !== null && 'still '}gets{' '}
       {id === null ? 'no pillar before its first ' : 'the '}

@@ -1,15 +1,16 @@
 import { showName } from '@colonnade/value/json';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
 import { refresh } from '../../api/load.ts';
 import { address, linkTo } from '../../lib/address.ts';
 import { describeScope, hostOf } from '../../lib/scopes.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
+import { choose } from './choice.ts';
 import { type Drafts, Tray, useDrafts } from './drafts.tsx';
 import { GenerationLine } from './generation.tsx';
 import { Policies } from './policies.tsx';
 import { Rail } from './rail.tsx';
-import type { KeyRow, Pillars } from './rows.ts';
+import { type KeyRow, missingRow, type Pillars } from './rows.ts';
 import { KeyTable } from './table.tsx';
 import { useMinion } from './use-minion.ts';
 import { Why } from './why.tsx';
@@ -22,7 +23,7 @@ const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
   { id: 'waiting', label: 'Waiting', has: ({ isWaiting }) => isWaiting === true },
 ];
 
-/** Each key of a minion, its value, and which scope won over which. */
+/** Each pillar of a minion, its value, and which scope won over which. */
 export function Minion({ master, id }: { master: string; id: string }) {
   const drafts = useDrafts();
   const minion = useMinion(master, id, drafts.all);
@@ -54,9 +55,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
 
 function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts: Drafts }) {
   const { rows, now, span, notice } = minion;
-  const { key, q = '', show } = address.value.query;
-  /** On a narrow screen, the reasons cover the table. */
-  const [isOpen, setOpen] = useState(key !== undefined);
+  const { key, q = '', show, front } = address.value.query;
   const visible = useMemo(() => {
     const view = VIEWS.find((one) => one.id === show);
     return (
@@ -65,7 +64,8 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
       ) ?? []
     );
   }, [rows.data, q, show]);
-  const selected = visible.find(({ name }) => name === key) ?? visible[0];
+  const isLacking = key !== undefined && rows.data?.every(({ name }) => name !== key);
+  const selected = isLacking ? missingRow(key) : (visible.find(({ name }) => name === key) ?? visible[0]);
   const scopes = useMemo(() => foldScopes(now?.scopes ?? [], rows.data ?? []), [now, rows.data]);
   return (
     <>
@@ -76,7 +76,6 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
         selected={selected}
         span={span.label}
         notice={notice}
-        onOpen={() => setOpen(true)}
       />
       {selected && !rows.error && (
         <Why
@@ -84,8 +83,8 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
           row={selected}
           scopes={scopes}
           drafts={drafts}
-          isOpen={isOpen}
-          onClose={() => setOpen(false)}
+          isOpen={key !== undefined && front !== 'list'}
+          onClose={() => choose(selected.name)}
         />
       )}
     </>
@@ -140,7 +139,7 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
       </p>
       <div class="tools">
         <Filter
-          label="Filter keys"
+          label="Filter pillars"
           isOff={policies !== undefined && address.value.query.show === 'policies'}
         />
         {VIEWS.filter((view) => view.id !== 'waiting' || now?.generation).map((view) => (

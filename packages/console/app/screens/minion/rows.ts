@@ -2,8 +2,9 @@ import type { Explained } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
 import { isGeneratedName } from '@colonnade/value/outline';
 import type { Item } from '../../api/client.ts';
+import { contrast, showChange } from '../../lib/changes.ts';
 import { definitionOf } from '../../lib/policies.ts';
-import { contrast, type Holder, isSame } from '../../lib/values.ts';
+import { type Holder, isSame } from '../../lib/values.ts';
 
 type Key = Explained['keys'][number];
 type Layer = Key['winner'];
@@ -60,12 +61,16 @@ export function rowsBesideNow(other: Pillars, now: Pillars, tone: 'past' | 'draf
   const [theirs, ours] = [rowsByName(other), rowsByName(now)];
   const rows = [...new Set([...theirs.keys(), ...ours.keys()])].map((name): KeyRow => {
     const [row, present] = [theirs.get(name) ?? missingRow(name), ours.get(name)];
-    if (present?.shown === undefined) return { ...row, tone, note: 'is now not set' };
+    if (present?.shown === undefined) return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
     const isPlainAndSame = !row.shown?.is_secret && isSame(row.shown?.value, present.shown.value);
     // A reference changes with its target, though its own version stays.
     const resolvesAlike = isSame(resolvedOf(row), resolvedOf(present));
     if (isPlainAndSame || (resolvesAlike && versionOf(row) === versionOf(present))) return row;
-    return { ...row, tone, note: contrast(row.shown ?? {}, 'is now', present.shown) };
+    const isDraft = tone === 'draft' && row.shown !== undefined;
+    const note = isDraft
+      ? showChange(present.shown, row.shown ?? {})
+      : contrast(row.shown ?? {}, 'is now', present.shown);
+    return { ...row, tone, note };
   });
   return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
 }
@@ -106,7 +111,8 @@ export function isDefinition({ name, shown }: KeyRow): boolean {
   return definitionOf(name, shown) !== undefined;
 }
 
-function missingRow(name: string): KeyRow {
+/** The row of a pillar that the minion does not get. */
+export function missingRow(name: string): KeyRow {
   return { name, shown: undefined, layers: [] };
 }
 

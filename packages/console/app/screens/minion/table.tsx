@@ -1,6 +1,5 @@
 import { useMemo } from 'preact/hooks';
 import type { Loaded } from '../../api/load.ts';
-import { setQuery } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { definitionOf } from '../../lib/policies.ts';
@@ -10,6 +9,7 @@ import { KeyName, Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await, Instead } from '../../parts/states.tsx';
+import { choose, open } from './choice.ts';
 import { isDefinition, type KeyRow, roleOf } from './rows.ts';
 
 type Heading = { heading: string; count: number };
@@ -21,29 +21,27 @@ type TableProps = {
   selected: KeyRow | undefined;
   span: string;
   notice: string | null | undefined;
-  onOpen: () => void;
 };
 
 const DEFINITIONS = 'Policy definitions';
 
 const isHeading = (row: KeyRow | Heading): row is Heading => 'heading' in row;
 
-/** The colonnade: a row for each key, and a column for each scope in the order applied. */
-export function KeyTable({ all, rows, scopes, selected, span, notice, onOpen }: TableProps) {
+/** The colonnade: a row for each pillar, and a column for each scope in the order applied. */
+export function KeyTable({ all, rows, scopes, selected, span, notice }: TableProps) {
   const lines = useMemo(() => withHeadings(rows, span), [rows, span]);
-  const select = (row: KeyRow | Heading) => isHeading(row) || setQuery({ key: row.name });
-  const open = (row: KeyRow | Heading, byKeyboard: boolean) => {
-    select(row);
-    onOpen();
+  const select = (row: KeyRow | Heading) => isHeading(row) || choose(row.name);
+  const onOpen = (row: KeyRow | Heading, byKeyboard: boolean) => {
+    if (!isHeading(row)) open(row.name);
     if (byKeyboard) setTimeout(() => ['.why', '.why .actions button'].forEach(focusOn));
   };
-  const list = selected && (
+  const list = selected && rows.length > 0 && (
     <List
       isPrimary
-      label="Keys"
+      label="Pillars"
       rows={lines}
       isHeading={isHeading}
-      onOpen={open}
+      onOpen={onOpen}
       selection={{ index: lines.indexOf(selected), set: select }}
     >
       {(row) =>
@@ -54,7 +52,7 @@ export function KeyTable({ all, rows, scopes, selected, span, notice, onOpen }: 
   return (
     <div class="table keys" style={{ '--scopes': scopes.length || 3 }}>
       <div class="cols">
-        <span>Key</span>
+        <span>Pillar</span>
         <span class="layers">
           {scopes.map(describeScope).map(({ name, short, link }) => (
             <a key={link} href={link} title={name}>
@@ -66,7 +64,7 @@ export function KeyTable({ all, rows, scopes, selected, span, notice, onOpen }: 
         <span>Last change</span>
       </div>
       <Await loaded={all} what="this minion">
-        {({ length }) => list ?? (length > 0 ? <p class="none">No key fits this filter.</p> : <NoKeys />)}
+        {({ length }) => list ?? (length > 0 ? <p class="none">No pillar fits this filter.</p> : <NoKeys />)}
       </Await>
       {notice && <p class="notice">{notice}</p>}
     </div>
@@ -76,24 +74,23 @@ export function KeyTable({ all, rows, scopes, selected, span, notice, onOpen }: 
 function NoKeys() {
   return (
     <Instead title="This minion gets no pillar">
-      <p>Create one for all minions, for one of its collections, or for this minion.</p>
-      <code>colonnade pillar create --help</code>
+      <p>Create one in base, in one of its collections, or for this minion.</p>
     </Instead>
   );
 }
 
-/** Groups the rows: what differs, the other keys, then rules, directives and techniques. */
+/** Groups the rows: what differs, the other pillars, then rules, directives and techniques. */
 function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
   const [marked, others] = (
     {
-      none: ['', 'Keys'],
+      none: ['', 'Pillars'],
       fresh: [`Changed in ${span}`, 'As before'],
       past: ['Differs from now', 'Same as now'],
       draft: ['Would change', 'Would stay'],
     } as const
   )[rows[0]?.tone ?? 'none'];
   const groups = Map.groupBy(rows, (row) => (row.tone ? marked : isDefinition(row) ? DEFINITIONS : others));
-  if (groups.size === 1 && groups.has('Keys')) return rows;
+  if (groups.size === 1 && groups.has('Pillars')) return rows;
   return [...groups].flatMap(([heading, group]) => [{ heading, count: group.length }, ...group]);
 }
 

@@ -2,20 +2,20 @@ import { showName } from '@colonnade/value/json';
 import { useLoad } from '../../api/load.ts';
 import { readVersions, type Version } from '../../api/pillars.ts';
 import { address, linkTo } from '../../lib/address.ts';
+import { showVersion } from '../../lib/changes.ts';
 import { formatAgo } from '../../lib/format.ts';
 import { focusOn, onEscape } from '../../lib/keyboard.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { showBriefly, showFully, showVersion } from '../../lib/values.ts';
+import { showBriefly } from '../../lib/values.ts';
 import { Button, ScopeLink, Time } from '../../parts/controls.tsx';
-import { Fields } from '../../parts/fields.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Secret } from '../../parts/secret.tsx';
+import { WholeValue } from '../../parts/whole-value.tsx';
 import { Actions } from './actions.tsx';
 import type { Drafts } from './drafts.tsx';
 import { type KeyRow, roleOf } from './rows.ts';
 
 const VERSIONS_SHOWN = 6;
-const LINES_SHOWN = 14;
 const ROLE_WORDS = {
   won: 'in force',
   merged: 'merged',
@@ -33,12 +33,15 @@ const VERBS: Partial<Record<Version['op'], string>> = {
 
 type WhyProps = { row: KeyRow; scopes: string[]; drafts: Drafts; isOpen: boolean; onClose: () => void };
 
-/** Why a key has its value: who set it, the layers one upon the other, and its history. */
+/** Why a pillar has its value: who set it, the layers one upon the other, and its history. */
 export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
   const cause = row.change ?? row.layers[0];
   const pid = cause?.pid;
   const loaded = useLoad((signal) => (pid ? readVersions(pid, undefined, signal) : undefined), [pid]);
   const versions = loaded.isStale ? [] : (loaded.data?.items ?? []);
+  const reason = versions.find(
+    ({ clock }) => clock === (row.change?.clock ?? row.layers[0]?.version),
+  )?.reason;
   const close = () => {
     onClose();
     focusOn('.list.primary');
@@ -61,7 +64,7 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
         <p class="by">
           {(row.change && VERBS[row.change.op]) ?? 'Set for'} <ScopeLink pillarenv={cause.pillarenv} /> by{' '}
           <a href={linkTo(['activity'], { user: cause.by })}>{cause.by}</a>,{' '}
-          <Time at={cause.at} format={formatAgo} />.
+          <Time at={cause.at} format={formatAgo} />.{reason && <q>{reason}</q>}
         </p>
       )}
       <Actions key={address.value.query.at} row={row} versions={versions} drafts={drafts} />
@@ -71,7 +74,6 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
           <Stratum key={scope} row={row} scope={scope} />
         ))}
       </ol>
-      {row.paths && <Paths paths={row.paths} />}
       {pid && (
         <h3>
           History in {describeScope(cause.pillarenv).short}{' '}
@@ -85,51 +87,47 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
 }
 
 function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
-  const { shown, tone = '' } = row;
-  const [winner] = row.layers;
-  if (shown === undefined) return <p class="big faint">not set</p>;
-  if (
-    shown.fields !== undefined &&
-    (shown.fields.length > 1 || shown.fields[0]?.marker !== undefined || !shown.is_secret)
-  ) {
-    const [, master = '', id = ''] = address.value.path;
-    const linkTarget = ({ name, path, from }: { name: string; path: string; from: string[] }) => (
-      <>
-        <a class="mono" href={linkTo(['minions', master, id], { at: address.value.query.at, key: name })}>
-          {showName(path)}
-        </a>
-        {from.length > 0 && ` in ${from.map((scope) => describeScope(scope).short).join(' + ')}`}
-      </>
-    );
+  const { name, shown, tone, layers, paths } = row;
+  const [winner] = layers;
+  const [, master = '', id = ''] = address.value.path;
+  const { at } = address.value.query;
+  if (shown === undefined || winner === undefined) {
     return (
-      <Fields
-        fields={shown.fields}
-        minion={`${master}/${id}`}
-        isPresent={address.value.query.at === undefined}
-        linkTarget={linkTarget}
-      />
+      <p class="big faint">
+        {id} has no pillar {showName(name)}.
+      </p>
     );
   }
-  if (row.isMerged && (shown.is_secret || shown.value === undefined))
+  const [only, ...others] = shown.fields ?? [];
+  const isSecret = shown.is_secret && others.length === 0 && only?.marker === undefined && !only?.path;
+  const isOmitted = shown.value === undefined && shown.fields === undefined;
+  if (row.isMerged && (isSecret || isOmitted))
     return <p class="faint">Open a layer to see its part of the value.</p>;
   // Only the present value of a secret can be revealed.
-  if (shown.is_secret && winner?.pid && tone !== 'past')
-    return <Secret key={winner.version} pid={winner.pid} />;
-  const stored =
-    shown.value === undefined ? versions.find(({ clock }) => clock === winner?.version) : undefined;
-  const text = showFully(stored ?? shown);
-  const start = text
-    .slice(0, 40 * LINES_SHOWN)
-    .split('\n', LINES_SHOWN)
-    .join('\n');
-  if (start === text) return <p class={`big mono ${tone} ${text.includes('\n') ? 'block' : ''}`}>{text}</p>;
+  if (isSecret && winner.pid && tone !== 'past')
+    return <Secret key={winner.version} pid={winner.pid} place={{ pillarenv: winner.pillarenv, name }} />;
+  const placeOf = (pid: string) => {
+    const layer = layers.find((one) => one.pid === pid);
+    return layer && { pillarenv: layer.pillarenv, name };
+  };
+  const stored = isOmitted ? versions.find(({ clock }) => clock === winner.version) : undefined;
   return (
-    <details class={`big mono block ${tone}`}>
-      <summary>
-        <span>{start}…</span>The whole value
-      </summary>
-      {text}
-    </details>
+    <WholeValue
+      holder={stored ?? shown}
+      origins={paths ?? [{ path: [], from: [winner.pillarenv] }]}
+      tone={tone}
+      minion={`${master}/${id}`}
+      placeOf={at === undefined ? placeOf : undefined}
+      linkTarget={(target) => (
+        <>
+          <a class="mono" href={linkTo(['minions', master, id], { at, key: target.name })}>
+            {showName(target.path)}
+          </a>
+          {target.from.length > 0 &&
+            ` in ${target.from.map((scope) => describeScope(scope).short).join(' + ')}`}
+        </>
+      )}
+    />
   );
 }
 
@@ -167,21 +165,5 @@ function History({ versions, shown }: { versions: Version[]; shown: number | und
         </li>
       ))}
     </ol>
-  );
-}
-
-function Paths({ paths }: { paths: NonNullable<KeyRow['paths']> }) {
-  return (
-    <>
-      <h3>Nested keys</h3>
-      <ul class="paths">
-        {paths.map(({ path, from }) => (
-          <li key={JSON.stringify(path)}>
-            <span class="mono">{path.join(':') || '(the whole value)'}</span>
-            <b>{from.map((scope) => describeScope(scope).short).join(' + ')}</b>
-          </li>
-        ))}
-      </ul>
-    </>
   );
 }

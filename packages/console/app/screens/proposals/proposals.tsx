@@ -1,8 +1,9 @@
-import type { ProposalState, ProposalView } from '@colonnade/contracts';
+import type { ProposalView } from '@colonnade/contracts';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { call, hasStatus, seesEstate } from '../../api/client.ts';
-import { PAGE_ROWS, readPages, useLoad, usePages } from '../../api/load.ts';
+import { useLoad, usePages } from '../../api/load.ts';
+import { readWaiting } from '../../api/proposals.ts';
 import { go, linkTo } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
 import { Time } from '../../parts/controls.tsx';
@@ -48,13 +49,6 @@ export function Proposals() {
       </div>
     </div>
   );
-}
-
-/** A waiting one may be older than many pages of others. */
-async function readWaiting(signal: AbortSignal): Promise<ProposalView[]> {
-  const read = (state: ProposalState) =>
-    readPages((cursor) => call('GET /proposals', { query: { state, cursor, limit: PAGE_ROWS }, signal }));
-  return (await Promise.all([read('overridden'), read('open')])).flat().filter(({ waiting }) => waiting);
 }
 
 function Rows({ proposals, more }: { proposals: ProposalView[]; more?: () => void }) {

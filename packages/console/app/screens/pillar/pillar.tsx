@@ -1,21 +1,21 @@
 import { showName } from '@colonnade/value/json';
-import { useEffect, useState } from 'preact/hooks';
-import { call, may } from '../api/client.ts';
-import { PAGE_ROWS, useLoad, usePages } from '../api/load.ts';
-import { readVersions, useImpact, type Version } from '../api/pillars.ts';
-import { address, go, linkTo, setQuery } from '../lib/address.ts';
-import { formatAgo, formatCount, formatExact, formatNumber } from '../lib/format.ts';
-import { definitionOf } from '../lib/policies.ts';
-import { describeScope } from '../lib/scopes.ts';
-import { isWholeSecret, showFully, showVersion } from '../lib/values.ts';
-import { Button, ScopeLink, Time } from '../parts/controls.tsx';
-import { Difference } from '../parts/difference.tsx';
-import { Editor } from '../parts/editor.tsx';
-import { Fields, fieldsOfOutline } from '../parts/fields.tsx';
-import { List } from '../parts/list.tsx';
-import { canRestore, PutBack } from '../parts/put-back.tsx';
-import { Secret } from '../parts/secret.tsx';
-import { Await } from '../parts/states.tsx';
+import { useEffect } from 'preact/hooks';
+import { call } from '../../api/client.ts';
+import { useLoad, usePages } from '../../api/load.ts';
+import { readVersions, type Version } from '../../api/pillars.ts';
+import { address, linkTo, setQuery } from '../../lib/address.ts';
+import { showVersion } from '../../lib/changes.ts';
+import { formatAgo, formatCount, formatExact } from '../../lib/format.ts';
+import { definitionOf } from '../../lib/policies.ts';
+import { describeScope } from '../../lib/scopes.ts';
+import { isWholeSecret } from '../../lib/values.ts';
+import { Button, ScopeLink, Time } from '../../parts/controls.tsx';
+import { Difference } from '../../parts/difference.tsx';
+import { Secret } from '../../parts/secret.tsx';
+import { Await } from '../../parts/states.tsx';
+import { WholeValue } from '../../parts/whole-value.tsx';
+import { Actions } from './actions.tsx';
+import { Reach } from './reach.tsx';
 
 const DEEDS = {
   create: 'created it',
@@ -106,49 +106,35 @@ function VersionDetail({
   shown: Version;
   before?: Version;
 }) {
-  const [task, setTask] = useState<'edit' | 'restore'>();
   const isInForce = shown === now && now.op !== 'delete';
-  const wanted = shown === now ? before : shown;
-  const close = (isSaved?: boolean) => {
-    setTask(undefined);
-    if (isSaved) setQuery({ version: undefined });
-  };
   return (
-    <section class="version">
+    <section class="version" tabIndex={-1}>
       <h2>
         {shown.by} {DEEDS[shown.op]}{' '}
         <small>
           {formatExact(shown.at)}, {formatAgo(shown.at)}
         </small>
+        {shown.reason && <q>{shown.reason}</q>}
       </h2>
-      {task === 'edit' && <Editor pid={pid} onClose={close} />}
-      {task === 'restore' && <PutBack reversal={{ pid, seen: now, wanted }} onClose={close} />}
-      {task === undefined && before && <Difference before={before} after={shown} />}
-      {task === undefined && may('pillar:write') && (
-        <div class="row">
-          {isInForce && (
-            <Button class="main" onClick={() => setTask('edit')}>
-              Change
-            </Button>
-          )}
-          {wanted && canRestore(now, wanted) && (
-            <Button onClick={() => setTask('restore')}>
-              Put back {shown === now ? 'the version before' : 'this version'}
-            </Button>
-          )}
-        </div>
-      )}
+      <Actions pid={pid} now={now} shown={shown} before={before}>
+        {before && shown.op === 'move' ? (
+          <p>
+            Before, it was <b class="mono">{showName(before.name)}</b> in{' '}
+            <ScopeLink pillarenv={before.pillarenv} />.
+          </p>
+        ) : (
+          before && <Difference before={before} after={shown} />
+        )}
+      </Actions>
       <h3>{isInForce ? 'Value in force' : 'Value of this version'}</h3>
       {isInForce && isWholeSecret(now) ? (
-        <Secret key={now.clock} pid={pid} />
+        <Secret key={now.clock} pid={pid} place={now} />
       ) : (
-        <p class="big mono block">{showFully(shown)}</p>
-      )}
-      {isInForce && now.outline !== undefined && (
-        <Fields
-          key={now.clock}
-          fields={fieldsOfOutline(pid, now.outline)}
-          isPresent
+        <WholeValue
+          key={shown.clock}
+          holder={shown}
+          pid={pid}
+          placeOf={isInForce ? () => now : undefined}
           linkTarget={(target) => <Targets {...target} />}
         />
       )}
@@ -177,60 +163,5 @@ function Targets({ name, path }: { name: string; path: string }) {
         </>
       ))}
     </>
-  );
-}
-
-function Reach({ pid, name }: { pid: string; name: string }) {
-  const impact = useImpact(pid).data;
-  const loaded = usePages(
-    (cursor, signal) =>
-      call('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_ROWS }, signal }),
-    [pid],
-  );
-  const linkOf = (one: { master: string; minion_id: string }) =>
-    linkTo(['minions', one.master, one.minion_id], { key: name });
-  const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
-  /** Only the first overridden minions are named. When there are more, the unnamed ones get no mark. */
-  const otherMark = impact?.overridden === winners.size ? 'won' : 'unknown';
-  return (
-    <section class="reach">
-      <h2>
-        Reaches <small>{impact && formatCount(impact.reached, 'minion')}</small>
-      </h2>
-      {impact && (
-        <dl class="parts">
-          <dt>
-            <i class="won" />
-            Get this value
-          </dt>
-          <dd>{formatNumber(impact.reached - impact.overridden)}</dd>
-          <dt>
-            <i />
-            Have a value over it
-          </dt>
-          <dd>{formatNumber(impact.overridden)}</dd>
-        </dl>
-      )}
-      <Await loaded={loaded} what="the minions">
-        {(minions) => (
-          <List
-            onPhone="oneLine"
-            isPrimary
-            label="Minions"
-            rows={minions}
-            more={loaded.more}
-            onOpen={(one) => go(linkOf(one))}
-          >
-            {(one) => (
-              <div class="member">
-                <i class={winners.has(linkOf(one)) ? '' : otherMark} />
-                <span>{one.minion_id}</span>
-                <em>{winners.get(linkOf(one))}</em>
-              </div>
-            )}
-          </List>
-        )}
-      </Await>
-    </section>
   );
 }

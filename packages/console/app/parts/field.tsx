@@ -1,0 +1,83 @@
+import type { ExplainedField } from '@colonnade/contracts';
+import type { ValueObject } from '@colonnade/value/json';
+import { plainOf, recipeOf, tagOf } from '@colonnade/value/outline';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { mayOn } from '../api/rights.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { holderOf, showBriefly, showField, showFully, toCopied } from '../lib/values.ts';
+import { Button } from './controls.tsx';
+import { CopyButton } from './copy.tsx';
+import { ReplaceField, RotateField } from './field-actions.tsx';
+import { Icon } from './icon.tsx';
+import { Secret } from './secret.tsx';
+
+type Target = NonNullable<ExplainedField['refers_to']>[number];
+export type FieldContext = {
+  /** The link to the target of a reference. */
+  linkTarget: (target: Target) => ComponentChildren;
+  /** `MASTER/ID`, if the fields are resolved for a minion. */
+  minion?: string;
+  /** Where the pillar of a secret field stands. Undefined in the past, whose secrets cannot be revealed or changed. */
+  placeOf?: (pid: string) => { pillarenv: string; name: string } | undefined;
+};
+
+/** One innermost field: a lock and its actions on a secret, and a link on a reference. */
+export function Field({
+  name,
+  field: row,
+  linkTarget,
+  minion,
+  placeOf,
+}: FieldContext & { name: string; field: ExplainedField }) {
+  const [isChanging, setChanging] = useState(false);
+  const { path, pid = '', field = '', from, fault, refers_to: targets = [] } = row;
+  const marker = row.marker as ValueObject;
+  const tag = tagOf(row.marker);
+  const place = tag === '!sealed' || tag === '!generate' ? placeOf?.(pid) : undefined;
+  const isPerMinion = tag === '!generate' && recipeOf(marker).per === 'minion';
+  const revealed = isPerMinion ? row.generated_pid && { pid: row.generated_pid, field: '' } : { pid, field };
+  const isOnlySecret = place && revealed && (tag === '!sealed' || typeof row.value === 'string');
+  const plain = row.is_secret || fault !== undefined ? undefined : plainOf(row.value);
+  const onClose = () => setChanging(false);
+  return (
+    <li class="field">
+      <span class="mono">
+        {name || '(the whole value)'} {row.is_secret && <Icon name="lock" />}
+      </span>
+      {!isOnlySecret && (
+        <span class="mono content">
+          {plain === undefined ? showField(row) : showFully(holderOf(row.value))}
+        </span>
+      )}
+      <Origins from={from} />
+      {plain !== undefined && (
+        <CopyButton isBare label={`Copy ${path || 'the value'}`} text={() => toCopied(plain)} />
+      )}
+      {place && revealed && !isChanging && (
+        <Secret key={showBriefly({ outline: marker })} place={place} {...revealed}>
+          {mayOn('pillar:write', place) && (
+            <Button onClick={() => setChanging(true)}>{tag === '!sealed' ? 'Replace' : 'Rotate'}</Button>
+          )}
+        </Secret>
+      )}
+      {place && !revealed && !isChanging && mayOn('pillar:write', place) && (
+        <Button onClick={() => setChanging(true)}>Rotate</Button>
+      )}
+      {targets.map((target) => (
+        <p class="faint">from {target.name === 'colonnade' ? target.path : linkTarget(target)}</p>
+      ))}
+      {fault !== undefined && <p class="alarm">Broken: {fault}.</p>}
+      {isChanging && tag === '!sealed' && (
+        <ReplaceField pid={pid} field={field} marker={marker} onClose={onClose} />
+      )}
+      {isChanging && tag === '!generate' && (
+        <RotateField pid={pid} field={field} marker={marker} minion={minion} onClose={onClose} />
+      )}
+    </li>
+  );
+}
+
+export function Origins({ from }: { from: readonly string[] }) {
+  return <b class="origin">{from.map((scope) => describeScope(scope).short).join(' + ')}</b>;
+}

@@ -1,0 +1,68 @@
+import { type Step, writePath } from '@colonnade/value/outline';
+import { useMemo, useState } from 'preact/hooks';
+import { branchesOf, type Leaf } from '../lib/fields.ts';
+import { formatCount, formatNumber } from '../lib/format.ts';
+import { Button } from './controls.tsx';
+import { Field, type FieldContext, Origins } from './field.tsx';
+import { Icon } from './icon.tsx';
+
+/** A part with no more fields than this begins unfolded. */
+const UNFOLDED_FIELDS = 12;
+const MEMBERS_SHOWN = 20;
+
+type TreeProps = FieldContext & { leaves: readonly Leaf[]; depth?: number };
+
+/** A value as a tree that folds, with the origin of each field. Folded parts have no elements. */
+export function Tree({ leaves, depth = 0, ...context }: TreeProps) {
+  const [limit, setLimit] = useState(MEMBERS_SHOWN);
+  const branches = useMemo(() => branchesOf(leaves, depth), [leaves]);
+  const isUnfolded = leaves.length <= UNFOLDED_FIELDS || branches.length === 1;
+  return (
+    <ul class="fields" aria-label={depth === 0 ? 'Fields' : undefined}>
+      {branches.slice(0, limit).map(([step, below]) => {
+        const [first] = below;
+        return first && first.steps.length <= depth + 1 ? (
+          <Field
+            key={step}
+            name={first.steps.length === 0 ? '' : writePath([step])}
+            field={first.field}
+            {...context}
+          />
+        ) : (
+          <Branch
+            key={step}
+            step={step}
+            leaves={below}
+            depth={depth + 1}
+            isUnfolded={isUnfolded}
+            {...context}
+          />
+        );
+      })}
+      {branches.length > limit && (
+        <li>
+          <Button class="link" onClick={() => setLimit(10 * limit)}>
+            Show more of the {formatNumber(branches.length)}
+          </Button>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+function Branch({ step, isUnfolded, ...tree }: TreeProps & { step: Step; isUnfolded: boolean }) {
+  const fields = tree.leaves.map(({ field }) => field);
+  const [isOpen, setOpen] = useState(isUnfolded || fields.some(({ fault }) => fault !== undefined));
+  return (
+    <li class="branching">
+      <button type="button" class="fold" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        <Icon name="next" />
+        <span class="mono">{writePath([step])}</span>
+        {!isOpen && <small>{formatCount(fields.length, 'field')}</small>}
+        {!isOpen && fields.some(({ is_secret }) => is_secret) && <Icon name="lock" />}
+        {!isOpen && <Origins from={[...new Set(fields.flatMap(({ from }) => from))]} />}
+      </button>
+      {isOpen && <Tree {...tree} />}
+    </li>
+  );
+}

@@ -1,0 +1,65 @@
+import { outlineOf } from '@colonnade/value/outline';
+import { useMemo } from 'preact/hooks';
+import { leavesOfFields, leavesOfOutline, type Origin } from '../lib/fields.ts';
+import { type Holder, showFully, toCopied } from '../lib/values.ts';
+import { CopyButton } from './copy.tsx';
+import type { FieldContext } from './field.tsx';
+import { Tree } from './tree.tsx';
+
+const LINES_SHOWN = 14;
+
+type WholeValueProps = FieldContext & {
+  holder: Holder;
+  /** The pillar of an outline. */
+  pid?: string;
+  origins?: readonly Origin[];
+  /** Colours a text. */
+  tone?: string;
+};
+
+/** A value that is no whole secret: a tree if it has fields, and else its text. */
+export function WholeValue({ holder, pid, origins = [], tone = '', ...context }: WholeValueProps) {
+  const leaves = useMemo(() => leavesOf(holder, origins, pid), [holder]);
+  const isPlain =
+    !holder.is_secret && !holder.purged && holder.fields === undefined && holder.op !== 'delete';
+  const plain = isPlain ? holder.value : undefined;
+  const isTree = leaves.some(({ steps, field }) => steps.length > 0 || field.marker !== undefined);
+  const text = isTree
+    ? ''
+    : showFully(leaves[0] && !leaves[0].field.is_secret ? { value: leaves[0].field.value } : holder);
+  return (
+    <div class={isTree ? 'whole' : 'whole text'}>
+      {isTree ? <Tree leaves={leaves} {...context} /> : <Text text={text} tone={tone} />}
+      {plain !== undefined && (
+        <CopyButton isBare={!isTree} label="Copy the value" text={() => toCopied(plain)} />
+      )}
+    </div>
+  );
+}
+
+function leavesOf(
+  { fields, outline, value, is_secret, purged, op }: Holder,
+  origins: readonly Origin[],
+  pid?: string,
+) {
+  if (purged || op === 'delete') return [];
+  if (fields !== undefined) return leavesOfFields(fields);
+  if (outline !== undefined) return leavesOfOutline(outline, origins, pid);
+  return value === undefined || is_secret ? [] : leavesOfOutline(outlineOf(value), origins);
+}
+
+function Text({ text, tone }: { text: string; tone: string }) {
+  const start = text
+    .slice(0, 40 * LINES_SHOWN)
+    .split('\n', LINES_SHOWN)
+    .join('\n');
+  if (start === text) return <p class={`big mono ${tone} ${text.includes('\n') ? 'block' : ''}`}>{text}</p>;
+  return (
+    <details class={`big mono block ${tone}`}>
+      <summary>
+        <span>{start}…</span>The whole value
+      </summary>
+      {text}
+    </details>
+  );
+}

@@ -1,0 +1,31 @@
+import type { ComponentChildren } from 'preact';
+import type { Loaded } from '../../api/load.ts';
+
+const ROWS_SHOWN = 8;
+
+type CardProps<T> = {
+  title: string;
+  /** The screen that has all rows. */
+  link: string;
+  /** Undefined: the user's role does not cover them. */
+  loaded: Loaded<readonly T[]> | undefined;
+  empty: string;
+  children: (row: T) => ComponentChildren;
+};
+
+/** The first rows of a list. A card that fails leaves the others in place. */
+export function Card<T>({ title, link, loaded, empty, children }: CardProps<T>) {
+  const { data: rows, error } = loaded ?? {};
+  return (
+    <section class="sheet card" aria-label={title} aria-busy={loaded !== undefined && !rows && !error}>
+      <h2>
+        {title} {loaded && <a href={link}>Show all</a>}
+      </h2>
+      {loaded === undefined && <p class="faint">Your role does not cover this.</p>}
+      {error && <p class="alarm">Could not load this: {error.message}.</p>}
+      {rows?.length === 0 && <p class="faint">{empty}</p>}
+      <ul>{rows?.slice(0, ROWS_SHOWN).map(children)}</ul>
+      {rows !== undefined && rows.length > ROWS_SHOWN && <p class="faint">There are more.</p>}
+    </section>
+  );
+}

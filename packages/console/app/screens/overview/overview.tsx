@@ -1,0 +1,137 @@
+import type { HealthReport } from '@colonnade/contracts';
+import { plural } from '@colonnade/contracts/words';
+import { useMemo } from 'preact/hooks';
+import { call, hasStatus, seesEstate, user } from '../../api/client.ts';
+import { latestClock } from '../../api/live.ts';
+import { type Loaded, PAGE_ROWS, readPages, refresh, useLoad } from '../../api/load.ts';
+import { readOwnTurns } from '../../api/proposals.ts';
+import { mayEverywhere } from '../../api/rights.ts';
+import { linkTo } from '../../lib/address.ts';
+import { DAY_MS, formatCount, formatDate, formatExact } from '../../lib/format.ts';
+import { CollectionLinks, News, Time } from '../../parts/controls.tsx';
+import { type Entry, readEntries } from '../activity/entries.ts';
+import { EntryLine } from '../activity/entry-line.tsx';
+import { Card } from './card.tsx';
+
+const EVERY_MS = 60_000;
+const AHEAD_DAYS = 30;
+
+type Turn = { text: string; link: string; note: string };
+
+/** The first screen: what waits for the user, what is unhealthy, what expires, and what changed. */
+export function Overview({ health }: { health: Loaded<HealthReport> }) {
+  const turns = useLoad(readTurns, [], EVERY_MS);
+  const changes = useLoad(readChanges, []);
+  const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
+  const problems = seesEstate() ? { ...health, data: health.data?.problems } : undefined;
+  const ends = useEnds(health);
+  const own = [...new Set(user.value?.scoped_roles.flatMap(({ collections }) => collections ?? []))];
+  return (
+    <div class="page flowing">
+      <div class="title">
+        <h1>Overview</h1>
+        <p class="facts">
+          <span>{formatDate(Date.now())}</span>
+          {own.length > 0 && (
+            <span>
+              Your {plural(own.length, 'collection')}: <CollectionLinks ids={own} />
+            </span>
+          )}
+        </p>
+      </div>
+      <div class="sheets">
+        <Card
+          title="Waits for you"
+          link={linkTo(['proposals'])}
+          loaded={turns}
+          empty="Nothing waits for you."
+        >
+          {({ text, link, note }) => (
+            <li key={link}>
+              <a href={link}>{text}</a> <small>{note}</small>
+            </li>
+          )}
+        </Card>
+        <Card title="Unhealthy" link={linkTo(['health'])} loaded={problems} empty="Everything works.">
+          {({ title, urgency }) => (
+            <li>
+              <a href={linkTo(['health'])}>{title}</a> <small class="urgent">{urgency}</small>
+            </li>
+          )}
+        </Card>
+        <Card
+          title="Expires"
+          link={linkTo(['health'])}
+          loaded={ends}
+          empty={`No certificate or token expires in ${AHEAD_DAYS} days.`}
+        >
+          {({ text, at }) => (
+            <li>
+              <span>{text}</span> <Time at={at} format={formatExact} />
+            </li>
+          )}
+        </Card>
+      </div>
+      <div class="sheets changed">
+        <Card
+          title="Changed in the last day"
+          link={linkTo(['activity'])}
+          loaded={changes}
+          empty="Nothing that you may see has changed."
+        >
+          {(entry) => <EntryLine key={entry.id} entry={entry} hasValues />}
+        </Card>
+        <News
+          text={latestClock.value > shownClock && !changes.isStale && 'Something changed. Show it'}
+          onShow={refresh}
+        />
+      </div>
+    </div>
+  );
+}
+
+async function readTurns(signal: AbortSignal): Promise<Turn[]> {
+  const [proposals, pending] = await Promise.all([readOwnTurns(signal), readPending(signal)]);
+  const turns = proposals.map(({ proposal, turn }) => ({
+    text: `${turn}: ${proposal.reason}`,
+    link: linkTo(['proposals', proposal.id]),
+    note: proposal.author,
+  }));
+  return [...pending, ...turns];
+}
+
+async function readPending(signal: AbortSignal): Promise<Turn[]> {
+  if (!mayEverywhere('minion:write')) return [];
+  const { items, next_cursor } = await call('GET /inventories', { query: { state: 'pending' }, signal });
+  if (items.length === 0) return [];
+  const text = `Accept or refuse ${next_cursor ? 'more than ' : ''}${formatCount(items.length, 'pending minion')}`;
+  return [{ text, link: linkTo(['minions'], { show: 'pending' }), note: '' }];
+}
+
+async function readChanges(signal: AbortSignal): Promise<Entry[]> {
+  const since = new Date(Date.now() - DAY_MS).toISOString();
+  const read = async (show: string) => (await readEntries({ show, since }, undefined, signal)).items;
+  if (!mayEverywhere('audit:read')) return await read('pillars');
+  // Only an audit log in a JSON file can be searched.
+  return await read('change').catch((thrown) =>
+    hasStatus(thrown, 409) ? read('pillars') : Promise.reject(thrown),
+  );
+}
+
+/** Health names a token by its id. A user who may list tokens gets its user. */
+function useEnds(health: Loaded<HealthReport>) {
+  const near = health.data?.ends.filter(({ at }) => Date.parse(at) < Date.now() + AHEAD_DAYS * DAY_MS);
+  const hasTokens = mayEverywhere('token:read') && near?.some(({ kind }) => kind === 'token');
+  const tokens = useLoad(
+    (signal) =>
+      hasTokens
+        ? readPages((cursor) => call('GET /tokens', { query: { cursor, limit: PAGE_ROWS }, signal }))
+        : undefined,
+    [hasTokens],
+  );
+  const data = near?.map(({ kind, name, at }) => {
+    const holder = kind === 'token' && tokens.data?.find(({ id }) => id === name)?.sub;
+    return { at, text: holder ? `The token of ${holder}` : `The ${kind} ${name}` };
+  });
+  return seesEstate() ? { ...health, data } : undefined;
+}

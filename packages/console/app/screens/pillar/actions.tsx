@@ -1,0 +1,82 @@
+import { markersIn } from '@colonnade/value/outline';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Version } from '../../api/pillars.ts';
+import { mayOn } from '../../api/rights.ts';
+import { setQuery } from '../../lib/address.ts';
+import { focusOn } from '../../lib/keyboard.ts';
+import { definitionOf } from '../../lib/policies.ts';
+import { Button } from '../../parts/controls.tsx';
+import { Editor } from '../../parts/editor.tsx';
+import { canRestore, PutBack } from '../../parts/put-back.tsx';
+import { Delete, Move, Rename, Seal } from './forms.tsx';
+
+const FORMS = { Rename, Move, Seal, Delete };
+
+type Task = keyof typeof FORMS | 'Change' | 'restore';
+type ActionsProps = {
+  pid: string;
+  now: Version;
+  shown: Version;
+  before: Version | undefined;
+  /** Stands above the buttons while no form is open. */
+  children: ComponentChildren;
+};
+
+/** What a user may do with the pillar on the screen. */
+export function Actions({ pid, now, shown, before, children }: ActionsProps) {
+  const [task, setTask] = useState<Task>();
+  const wanted = shown === now ? before : shown;
+  const close = (isSaved?: boolean) => {
+    setTask(undefined);
+    if (isSaved) setQuery({ version: undefined });
+    focusOn('.version');
+  };
+  if (task === 'Change') return <Editor pid={pid} onClose={close} />;
+  if (task === 'restore') return <PutBack reversal={{ pid, seen: now, wanted }} onClose={close} />;
+  if (task !== undefined) {
+    const Form = FORMS[task];
+    return <Form pillar={{ ...now, pid }} onClose={close} />;
+  }
+  return (
+    <>
+      {children}
+      {mayOn('pillar:write', now) && (
+        <div class="row">
+          {(shown === now ? tasksOf(now) : []).map((one) => (
+            <Button key={one} class={one === 'Change' ? 'main' : undefined} onClick={() => setTask(one)}>
+              {one}
+            </Button>
+          ))}
+          {wanted && canRestore(now, wanted) && (now.op !== 'move' || shown !== now) && (
+            <Button onClick={() => setTask('restore')}>
+              {shown !== now
+                ? 'Put back this version'
+                : now.op === 'delete'
+                  ? 'Restore'
+                  : 'Put back the version before'}
+            </Button>
+          )}
+        </div>
+      )}
+    </>
+  );
+}
+
+function tasksOf(pillar: Version): Task[] {
+  if (pillar.op === 'delete') return [];
+  // In another place, a secret may reach readers who could not see it.
+  const hasSecret =
+    pillar.outline === undefined
+      ? pillar.is_secret
+      : markersIn(pillar.outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
+  const mayRelocate = !hasSecret || mayOn('secret:reveal', pillar);
+  const isOfTask = pillar.tgt_type === 'task' || pillar.tgt_type === 'task_tpl';
+  const isSealable = !pillar.is_secret && definitionOf(pillar.name, pillar) === undefined;
+  return [
+    'Change',
+    ...(mayRelocate && !isOfTask ? (['Rename', 'Move'] as const) : []),
+    ...(isSealable ? (['Seal'] as const) : []),
+    'Delete',
+  ];
+}

@@ -1,0 +1,146 @@
+// The forms that change a pillar's name, place or secrecy, or delete it.
+import { doubtName, showName } from '@colonnade/value/json';
+import { useState } from 'preact/hooks';
+import { relocate, restore, seal, useImpact, type Version } from '../../api/pillars.ts';
+import { mayOn } from '../../api/rights.ts';
+import { linkTo } from '../../lib/address.ts';
+import { formatCount } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { useScopeChoice } from '../../parts/scope-choice.tsx';
+import { announce } from '../../parts/toast.tsx';
+
+type FormProps = { pillar: Version & { pid: string }; onClose: () => void };
+type Place = Pick<Version, 'pillarenv' | 'name'>;
+
+export function Rename({ pillar: opened, onClose }: FormProps) {
+  const [pillar] = useState(opened);
+  const [name, setName] = useState(pillar.name);
+  const place = { pillarenv: pillar.pillarenv, name };
+  const isNew = name !== '' && name !== pillar.name;
+  const doubt = doubtName(name);
+  const isCovered = mayOn('pillar:write', place);
+  const done = `${showName(pillar.name)} is renamed to ${showName(name)}.`;
+  return (
+    <Confirm
+      title={`Rename ${showName(pillar.name)}`}
+      action="Rename"
+      onConfirm={isNew && isCovered ? (reason) => put(pillar, place, reason, done).then(onClose) : undefined}
+      onCancel={onClose}
+    >
+      <label class="reason">
+        New name
+        <input
+          class="mono"
+          autocomplete="off"
+          spellcheck={false}
+          value={name}
+          onFocus={({ currentTarget }) => currentTarget.select()}
+          onInput={({ currentTarget }) => setName(currentTarget.value)}
+        />
+      </label>
+      {doubt && <p class="alarm">Take care: {doubt}.</p>}
+      {isNew && !isCovered && <p class="alarm">Your role does not cover this name.</p>}
+      <Consequence pid={pillar.pid} text="Their states must read the new name." />
+    </Confirm>
+  );
+}
+
+export function Move({ pillar: opened, onClose }: FormProps) {
+  const [pillar] = useState(opened);
+  const { pillarenv, field } = useScopeChoice('Move it to');
+  const place = pillarenv && pillarenv !== pillar.pillarenv ? { pillarenv, name: pillar.name } : undefined;
+  const isCovered = place !== undefined && mayOn('pillar:write', place);
+  const done = `${showName(pillar.name)} is moved to ${describeScope(pillarenv ?? '').name}.`;
+  return (
+    <Confirm
+      title={`Move ${showName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
+      action="Move"
+      onConfirm={isCovered ? (reason) => put(pillar, place, reason, done).then(onClose) : undefined}
+      onCancel={onClose}
+    >
+      {field}
+      {place && !isCovered && <p class="alarm">Your role does not cover this scope.</p>}
+      <Consequence pid={pillar.pid} text="Those outside the new scope lose it." />
+    </Confirm>
+  );
+}
+
+async function put(pillar: FormProps['pillar'], place: Place, reason: string, done: string): Promise<void> {
+  const moved = await relocate(pillar, place, reason);
+  announce(done, () => relocate(moved, pillar));
+}
+
+export function Seal({ pillar: opened, onClose }: FormProps) {
+  const [pillar] = useState(opened);
+  const save = async (reason: string) => {
+    await seal(pillar, reason);
+    announce(`${showName(pillar.name)} is a secret now.`);
+    onClose();
+  };
+  return (
+    <Confirm
+      title={`Make ${showName(pillar.name)} a secret`}
+      action="Seal"
+      onConfirm={save}
+      onCancel={onClose}
+    >
+      <p>Minions get the same value. Only those who may reveal secrets can read it here.</p>
+      <p class="alarm">This removes the plain values from its history for good. There is no Undo.</p>
+    </Confirm>
+  );
+}
+
+export function Delete({ pillar: opened, onClose }: FormProps) {
+  const [pillar] = useState(opened);
+  const scope = describeScope(pillar.pillarenv).name;
+  const save = async (reason: string) => {
+    await restore(pillar, pillar.clock, 'deleted', reason);
+    announce(`${showName(pillar.name)} is deleted from ${scope}.`, () =>
+      restore(pillar, 'deleted', pillar.clock),
+    );
+    onClose();
+  };
+  return (
+    <Confirm
+      title={`Delete ${showName(pillar.name)} from ${scope}`}
+      action="Delete"
+      onConfirm={save}
+      onCancel={onClose}
+    >
+      <Consequence pid={pillar.pid} text="They get the value of an earlier scope, or none." />
+      <p>Its history stays, so you can restore it.</p>
+    </Confirm>
+  );
+}
+
+const REFERRERS_SHOWN = 10;
+
+/** Says how many minions get the pillar, what follows for them, and which pillars refer to its name. */
+function Consequence({ pid, text }: { pid: string; text: string }) {
+  const { data } = useImpact(pid);
+  if (data === undefined) return null;
+  const { reached, overridden, used_by: referrers = [] } = data;
+  return (
+    <>
+      <p>
+        {reached === overridden
+          ? 'No minion gets this value.'
+          : `It is in force on ${formatCount(reached - overridden, 'minion')}. ${text}`}
+      </p>
+      {referrers.length > 0 && (
+        <p class="alarm">
+          These pillars refer to its name:{' '}
+          {referrers.slice(0, REFERRERS_SHOWN).map((one) => (
+            <>
+              <a href={linkTo(['pillars', one.pid])}>
+                {showName(one.name)} in {describeScope(one.pillarenv).short}
+              </a>{' '}
+            </>
+          ))}
+          {referrers.length > REFERRERS_SHOWN && 'and more'}
+        </p>
+      )}
+    </>
+  );
+}

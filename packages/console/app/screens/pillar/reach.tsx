@@ -1,0 +1,68 @@
+import { call, seesEstate } from '../../api/client.ts';
+import { PAGE_ROWS, usePages } from '../../api/load.ts';
+import { useImpact } from '../../api/pillars.ts';
+import { go, linkTo } from '../../lib/address.ts';
+import { formatCount, formatNumber } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
+import { List } from '../../parts/list.tsx';
+import { Await } from '../../parts/states.tsx';
+
+/** The minions that a pillar reaches, and those for which another scope wins. */
+export function Reach({ pid, name }: { pid: string; name: string }) {
+  const impact = useImpact(pid).data;
+  const loaded = usePages(
+    (cursor, signal) =>
+      call('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_ROWS }, signal }),
+    [pid],
+  );
+  const linkOf = (one: { master: string; minion_id: string }) =>
+    linkTo(['minions', one.master, one.minion_id], { key: name });
+  const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
+  /** Only the first overridden minions are named. When there are more, the unnamed ones get no mark. */
+  const otherMark = impact?.overridden === winners.size ? 'won' : 'unknown';
+  return (
+    <section class="reach">
+      <h2>
+        Reaches <small>{impact && formatCount(impact.reached, 'minion')}</small>
+      </h2>
+      {impact && (
+        <dl class="parts">
+          <dt>
+            <i class="won" />
+            Get this value
+          </dt>
+          <dd>{formatNumber(impact.reached - impact.overridden)}</dd>
+          <dt>
+            <i />
+            Get another scope's value
+          </dt>
+          <dd>{formatNumber(impact.overridden)}</dd>
+        </dl>
+      )}
+      {!seesEstate() && <p class="faint">Your role does not cover all minions that it reaches.</p>}
+      {seesEstate() && loaded.data?.length === 0 && <p class="faint">No minion.</p>}
+      <Await loaded={loaded} what="the minions">
+        {(minions) =>
+          minions.length > 0 && (
+            <List
+              onPhone="oneLine"
+              isPrimary
+              label="Minions"
+              rows={minions}
+              more={loaded.more}
+              onOpen={(one) => seesEstate() && go(linkOf(one))}
+            >
+              {(one) => (
+                <div class="member">
+                  <i class={winners.has(linkOf(one)) ? '' : otherMark} />
+                  <span>{one.minion_id}</span>
+                  <em>{winners.get(linkOf(one))}</em>
+                </div>
+              )}
+            </List>
+          )
+        }
+      </Await>
+    </section>
+  );
+}

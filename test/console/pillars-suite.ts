@@ -1,0 +1,285 @@
+import assert from 'node:assert/strict';
+import { before, describe, test } from 'node:test';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { makeExactTexts } from '../support/exact-texts.ts';
+import { type TestStack, writeEstate } from '../support/stack.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { DESKTOP, findFlaws, PHONE, settle, type Tab } from './browser.ts';
+import { addUser, MASTER } from './estate.ts';
+
+const ROOT = { tgt_type: 'root' };
+const SITES = { tgt_type: 'collection', collection_id: 'sites' };
+const WWW = `minions/${MASTER}/www-1`;
+const PATIENT = { limitMs: 45_000, everyMs: 100 };
+
+type Row = Record<string, unknown>;
+
+const sitesWith = (ninth: string) =>
+  Object.fromEntries(
+    Array.from({ length: 40 }, (_, n) => [
+      `site${n}`,
+      { listen: 443n, root: n === 9 ? ninth : `/srv/site${n}` },
+    ]),
+  );
+
+/** A pillar's own actions, large values, the activity and the first screen. It needs the master MASTER. */
+export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
+  describe('pillars in daily work', () => {
+    let world: TestStack;
+    let tab: Tab;
+    let write: ReturnType<typeof writeEstate>;
+
+    before(async () => {
+      ({ world, tab } = get());
+      write = writeEstate(world.api);
+      await write.collection('sites');
+      await write.minion(MASTER, 'www-1', ['sites']);
+      await tab.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+      await tab.signIn(world.stack.secrets.adminToken);
+      await settle(tab.page);
+    });
+
+    async function ask(method: string, url: string, body?: object, headers?: Record<string, string>) {
+      const { value } = await world.api.call(method, url, body && fromPlain(body), headers);
+      return toPlain(value ?? null) as Row;
+    }
+    const versions = async (pid: string) =>
+      (await ask('GET', `/pillars/${pid}/versions?order=newest`)).items as Row[];
+    const newest = async (pid: string, ...fields: string[]) => {
+      const [version] = await versions(pid);
+      return fields.map((field) => version?.[field]);
+    };
+    const form = () => tab.page.locator('form.confirm');
+    async function confirm(action: string, reason: string, told: string): Promise<void> {
+      await form().getByLabel('Reason').fill(reason);
+      await form().getByRole('button', { name: action, exact: true }).click();
+      await tab.sees(told);
+    }
+    async function undo(): Promise<void> {
+      await tab.button('Undo').click();
+      await tab.sees('Undone');
+    }
+    async function copy(label: string): Promise<string> {
+      await tab.button(label).click();
+      await tab.button(label).getByText('Copied').waitFor({ state: 'attached' });
+      return await tab.page.evaluate<string>('navigator.clipboard.readText()');
+    }
+    const recorded = (query: string) =>
+      waitFor(
+        `a record of ${query}`,
+        async () => ((await ask('GET', `/audit?${query}`)).items as Row[]).length > 0,
+        PATIENT,
+      );
+
+    test('a pillar is renamed, moved, deleted and restored, each with a reason, and Undo reverses it', async () => {
+      const { pid } = await write.pillar(SITES, 'banner', 'hello');
+      await write.pillar(SITES, 'taken', 'x');
+      await tab.go(`pillars/${pid}`);
+      await tab.button('Rename').click();
+      await tab.page.getByLabel('New name').fill('taken');
+      await confirm('Rename', '', 'Not done');
+      await tab.page.getByLabel('New name').fill('greeting');
+      await confirm('Rename', 'clearer', 'banner is renamed to greeting');
+      assert.deepEqual(await newest(pid, 'name', 'reason'), ['greeting', 'clearer']);
+      await tab.page.locator('.version q', { hasText: 'clearer' }).waitFor();
+      await undo();
+      assert.deepEqual(await newest(pid, 'name'), ['banner']);
+
+      await tab.go(`pillars/${pid}`);
+      await tab.button('Move').click();
+      await tab.page.getByLabel('Move it to').fill('www');
+      await tab.sees(`Choose a whole name, such as ${MASTER}/www-1`);
+      assert.deepEqual(await findFlaws(tab.page), []);
+      await tab.page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
+      await confirm('Move', 'only here', 'banner is moved to www-1');
+      assert.deepEqual(await newest(pid, 'tgt_id', 'reason'), ['www-1', 'only here']);
+      await undo();
+      assert.deepEqual(await newest(pid, 'tgt_id'), ['sites']);
+
+      await tab.go(`pillars/${pid}`);
+      await tab.button('Delete').click();
+      await tab.sees('It is in force on 1 minion');
+      await confirm('Delete', 'unused', 'banner is deleted from sites');
+      assert.deepEqual(await newest(pid, 'op', 'reason'), ['delete', 'unused']);
+      await tab.go('activity?show=deleted');
+      await tab.page.getByRole('link', { name: 'banner' }).click();
+      await tab.button('Restore').click();
+      await confirm('Save', 'used after all', 'banner is put back');
+      assert.deepEqual(await newest(pid, 'op', 'value', 'reason'), ['restore', 'hello', 'used after all']);
+    });
+
+    test('a form does not act on a version that it has not shown', async () => {
+      const { pid } = await write.pillar(SITES, 'raced', 'one');
+      for (const action of ['Delete', 'Seal']) {
+        await tab.go(`pillars/${pid}`);
+        await tab.button(action).click();
+        await write.update(pid, action);
+        await confirm(action, '', 'changed raced meanwhile');
+        assert.deepEqual(await newest(pid, 'op', 'value'), ['update', action]);
+      }
+    });
+
+    test('a sealed text is copied exactly, and never enters the page', async () => {
+      const { ssh_key, crlf_file } = await makeExactTexts();
+      const text = ssh_key + crlf_file;
+      const { pid } = await write.pillar(SITES, 'deploy_key', text);
+      await tab.go(`pillars/${pid}`);
+      assert.equal(await copy('Copy the value'), text);
+      await tab.button('Seal').click();
+      await confirm('Seal', 'it is a key', 'deploy_key is a secret now');
+      assert.deepEqual(await newest(pid, 'is_secret', 'reason'), [true, 'it is a key']);
+      await tab.page.evaluate("navigator.clipboard.writeText('')");
+      assert.equal(await copy('Copy the secret'), text);
+      assert.doesNotMatch(await tab.page.content(), /OPENSSH/u);
+    });
+
+    test('a large value is a tree that folds, with the origin of each field, and changes by path', async () => {
+      const { page } = tab;
+      await write.pillar(ROOT, 'colonnade_merge', { vhosts: 'deep' });
+      const { pid } = await write.pillar(SITES, 'vhosts', sitesWith('/srv/old'));
+      await write.pillar({ tgt_type: 'minion', master: MASTER, minion_id: 'www-1' }, 'vhosts', {
+        site9: { listen: 8443n },
+      });
+      await write.update(pid, sitesWith('/srv/new'));
+      await tab.go(`${WWW}?key=vhosts`);
+      await tab.row('site9:root was /srv/old').waitFor();
+      const site = page.getByRole('button', { name: /^site9 2 fields/u });
+      assert.match((await site.textContent()) ?? '', /www-1 \+ sites$/u);
+      assert.equal(await page.locator('.field').count(), 0);
+      await site.click();
+      assert.deepEqual(await page.locator('.field > :not(button)').allInnerTexts(), [
+        ...['listen', '8443', 'www-1'],
+        ...['root', '/srv/new', 'sites'],
+      ]);
+      assert.equal(await copy('Copy site9:root'), '/srv/new');
+      await tab.button('Show more of the 40').click();
+      await page.getByRole('button', { name: /^site39/u }).waitFor();
+      assert.deepEqual(await findFlaws(page), []);
+      await tab.go(`pillars/${pid}`);
+      assert.equal(
+        await page.getByRole('list', { name: 'Changes' }).textContent(),
+        'site9:root: /srv/old → /srv/new',
+      );
+      await page.keyboard.press('Control+k');
+      await page.keyboard.insertText('=srv/site37');
+      await tab.sees('site37:root: "/srv/site37"');
+      await page.keyboard.press('Escape');
+    });
+
+    test('a link to a pillar that the minion lacks says so, and Back on a phone leads to the list', async () => {
+      const { page } = tab;
+      await tab.go(`${WWW}?key=nope`);
+      await tab.sees('www-1 has no pillar nope');
+      assert.equal(await tab.button(/^Put back/u).count(), 0);
+      await page.setViewportSize(PHONE);
+      await tab.go(WWW);
+      await tab.row('vhosts').click();
+      await page.locator('.why').waitFor();
+      await page.goBack();
+      await page.locator('.why').waitFor({ state: 'hidden' });
+      await tab.row('vhosts').waitFor();
+      await page.setViewportSize(DESKTOP);
+    });
+
+    test('the activity names the scope, the count, the collections, the user and the reason', async () => {
+      const { pid } = await write.pillar(SITES, 'ttl', 1n);
+      const [at] = await newest(pid, 'clock');
+      await write.update(pid, 2n);
+      const restore = { pillarenv: (await newest(pid, 'pillarenv'))[0], at };
+      const { etag } = await ask('POST', '/scopes/restore', { ...restore, dry_run: true });
+      await ask('POST', '/scopes/restore', restore, {
+        'if-match': String(etag),
+        'colonnade-reason': 'Ticket%201',
+      });
+      await fetch(`${world.stack.api.url}/import`, {
+        method: 'POST',
+        headers: {
+          authorization: `Bearer ${world.stack.secrets.adminToken}`,
+          'content-type': 'application/x-ndjson',
+        },
+        body: '{"kind":"pillar","tgt_type":"root","name":"shell","value":"sh"}\n',
+      });
+      await write.minion(MASTER, 'www-2', ['sites']);
+      await ask('PUT', `/masters/${MASTER}/minions/www-2`, { collections: [] }, { 'if-match': '*' });
+      await ask('DELETE', `/tokens/${(await addUser(world, { sub: 'leaver', roles: ['viewer'] })).id}`);
+      await recorded('resource=tokens&verb=delete');
+      await tab.go('activity');
+      for (const text of [
+        /put back 1 pillar of collection sites.*Ticket 1/u,
+        'imported pillars: 1 created, 0 updated',
+        /changed minion www-2.*\(collections: sites → none\)/u,
+        /deleted token \w+ \(user: leaver\)/u,
+      ])
+        await tab.sees(text);
+    });
+
+    test('no text reaches a screen with markup, an invisible character or a change of direction', async () => {
+      const { api } = await addUser(world, { sub: 'eve\u202e', roles: ['editor'] });
+      const [collection, minion] = ['<i>c\u200b', 'm\u202etxt'];
+      await writeEstate(api).collection(collection);
+      await writeEstate(api).minion(MASTER, minion, [collection]);
+      const target = { tgt_type: 'collection', collection_id: collection };
+      const { pid } = await writeEstate(api).pillar(target, '<b>n\u200b', { 'k\u202e': '<img src=x>\u009b' });
+      await recorded(`name=${encodeURIComponent('<b>n\u200b')}`);
+      for (const screen of [
+        `minions/${MASTER}/${encodeURIComponent(minion)}`,
+        `pillars/${pid}`,
+        `collections/${encodeURIComponent(collection)}`,
+        'activity',
+        'overview',
+      ]) {
+        await tab.go(screen);
+        await tab.sees('<b>n\\u200b');
+        await tab.sees('m\\u202etxt');
+        if (screen === 'activity') await tab.sees('created collection <i>c\\u200b');
+        assert.doesNotMatch((await tab.page.textContent('#app')) ?? '', /[\u200b\u202e\u009b]/u, screen);
+      }
+    });
+
+    test('the first screen says what waits, what expires and what changed, and health leads with numbers', async () => {
+      await addUser(world, { sub: 'intern', roles: ['viewer'], expires_in_s: 20 * 86_400 + 3600 });
+      await ask('POST', '/inventories', { master: MASTER, minion_id: 'new-1', hostname: 'new-1' });
+      await write.pillar(ROOT, 'fresh', 'today');
+      await recorded('name=fresh');
+      await tab.signIn(world.stack.secrets.adminToken);
+      const card = (name: string, text: string | RegExp) =>
+        tab.page.getByRole('region', { name }).getByText(text).first().waitFor();
+      await card('Waits for you', 'Accept or refuse 1 pending minion');
+      await card('Expires', 'The token of intern');
+      await card('Unhealthy', 'Everything works');
+      await card('Changed in the last day', 'created fresh in base');
+      await tab.go('health');
+      await tab.sees('20 days to the next expiry');
+    });
+
+    test('a narrow role begins at its collections, and gets only buttons that work', async () => {
+      const { page } = tab;
+      const { pid } = await write.pillar(SITES, 'pin', '1234', true);
+      const roles = [
+        { role: 'editor', collections: ['sites'] },
+        { role: 'viewer', tgt_types: ['root'] },
+      ];
+      const { token } = await addUser(world, { sub: 'web-team', scoped_roles: roles });
+      const refused: string[] = [];
+      const note = (response: { status(): number; url(): string }) =>
+        response.status() === 403 && refused.push(response.url());
+      page.on('response', note);
+      await tab.signIn(token);
+      await tab.sees('Your collection: sites');
+      await tab.sees('set pin in sites');
+      for (const screen of ['overview', WWW, 'health', 'activity']) {
+        await tab.go(screen);
+        await tab.sees('Your role does not cover');
+      }
+      const buttons = async (id: string) => {
+        await tab.go(`pillars/${id}`);
+        await tab.sees('Your role does not cover all minions');
+        return await page.locator('.version :is(.row, .secret) > button').allInnerTexts();
+      };
+      assert.deepEqual(await buttons(pid), ['Change', 'Delete']);
+      assert.deepEqual(await buttons((await write.pillar(ROOT, 'others', 1n)).pid), []);
+      page.off('response', note);
+      assert.deepEqual(refused, []);
+    });
+  });
+}
