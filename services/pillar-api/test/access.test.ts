@@ -81,6 +81,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /audit': ['auditor', 'admin'],
   'GET /exposure': ['auditor', 'admin'],
   'POST /explain/preview': ROLES,
+  'POST /collections/:id/rule/preview': ROLES,
   // The rights depend on the repository that the body names: test/review checks them.
   'POST /estate-files/plan': ROLES,
   'POST /estate-files/apply': ROLES,

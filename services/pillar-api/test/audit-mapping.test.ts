@@ -21,6 +21,7 @@ const QUESTIONS = [
   'POST /pillars/list',
   'POST /pillars/search',
   'POST /explain/preview',
+  'POST /collections/:id/rule/preview',
   'POST /estate-files/plan',
 ];
 /** A subscriber reads its own inbox. */

@@ -76,6 +76,33 @@ describe('collections with a rule', () => {
     assert.deepEqual(await members('debian'), []);
   });
 
+  test('a preview names who matches, joins and leaves, and writes nothing', async () => {
+    const preview = async (rule: object | null, id = 'debian') =>
+      await sendPlain(world.admin, 'POST', `/collections/${id}/rule/preview`, { rule });
+    const some = (...ids: string[]) => ({ count: ids.length, minions: ids.map((id) => `m1/${id}`) });
+    await setRule('debian', DEBIAN);
+    await register('mute-1', ['debian']);
+    const other = {
+      any: [
+        { ...DEBIAN, op: 'ne' },
+        { field: 'minion_id', op: 'eq', value: 'mute-1' },
+      ],
+    };
+    assert.deepEqual(plain(await preview(other)), {
+      matching: some('db-1', 'mute-1'),
+      joining: some('db-1'),
+      leaving: some('web-1'),
+    });
+    assert.deepEqual(plain(await preview(null)), {
+      matching: some(),
+      joining: some(),
+      leaving: some('web-1'),
+    });
+    assert.deepEqual(await members('debian'), ['mute-1', 'web-1']);
+    assertProblem(await preview(DEBIAN, 'nothing'), 404, 'not_found');
+    await register('mute-1');
+  });
+
   test('an inventory, a registration and a membership by name change it at once', async () => {
     await setRule('debian', DEBIAN);
     await setRule('edge', { field: 'roles', op: 'eq', value: 'edge' });

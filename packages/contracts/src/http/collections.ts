@@ -131,6 +131,22 @@ function countConditions(rule: CollectionRule): number {
   return 1;
 }
 
+const zSomeMinions = z.strictObject({
+  count: int(),
+  /** The first hundred, as `master/id`. */
+  minions: z.array(z.string()),
+});
+
+/** `POST /collections/{id}/rule/preview` */
+const zRulePreview = z.strictObject({
+  matching: zSomeMinions,
+  /** They match, and are no members yet. */
+  joining: zSomeMinions,
+  /** They are members only by the present rule, and do not match. */
+  leaving: zSomeMinions,
+});
+export type RulePreview = z.infer<typeof zRulePreview>;
+
 export const COLLECTION_OPERATIONS = [
   operation('POST /collections', {
     summary: 'Creates a collection',
@@ -200,6 +216,17 @@ export const COLLECTION_OPERATIONS = [
         ],
       },
     },
+  }),
+  operation('POST /collections/:id/rule/preview', {
+    summary: 'Shows which minions a membership rule matches, and which would join or leave. Writes nothing',
+    permission: 'estate:read',
+    scope: 'estate',
+    audited: { verb: 'get', resource: 'collections', subresource: 'rule' },
+    floor: false,
+    body: z.strictObject({ rule: zCollectionRule.nullable() }),
+    answer: zRulePreview,
+    fields: { rule: 'As in `PUT /collections/:id/rule`. `null`: no rule.' },
+    example: { params: { id: 'web' }, body: { rule: { field: 'minion_id', op: 'glob', pattern: 'web-*' } } },
   }),
   operation('DELETE /collections/:id/rule', {
     summary:

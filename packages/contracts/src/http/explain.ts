@@ -125,6 +125,7 @@ export const zExplainPreview = z.strictObject({
     .max(LIMITS.previewChanges, `more than ${LIMITS.previewChanges} changes`)
     .optional(),
   collections: zSupposedCollections.optional(),
+  with_rules: z.boolean('must be true or false').optional(),
 });
 
 export const EXPLAIN_OPERATIONS = [
@@ -157,6 +158,8 @@ export const EXPLAIN_OPERATIONS = [
       minion_id: 'The minion to explain.',
       pillarenv: 'As in `GET /explain`.',
       collections: 'Collections of the minion, instead of its present ones.',
+      with_rules:
+        'Membership rules add their collections to `collections`, as after a `PUT` of the minion. The minion need not be registered.',
     },
     example: {
       body: {

@@ -84,7 +84,7 @@ function createScopeFinder(pillarenv: string, tree: CollectionTree): (minion: Mi
 }
 
 /** Other requests get their turn between two pages. */
-async function visitAll<T>(
+export async function visitAll<T>(
   read: (page: { after: string | undefined; limit: number }) => Promise<Filled<T, string>>,
   visit: (row: T) => void,
 ): Promise<void> {

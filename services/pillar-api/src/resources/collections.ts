@@ -10,6 +10,7 @@ import { asFailedCreate } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';
+import { previewRule } from '../minions/membership/preview.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { settleAll } from '../minions/membership/settle.ts';
 import type { Parts } from './parts.ts';
@@ -124,6 +125,10 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     implement('PUT /collections/:id/rule', (input) =>
       setRule({ ...input, body: undefined }, ruleText(input.body)),
     ),
+    implement('POST /collections/:id/rule/preview', async (input) => {
+      const { id } = await collections.find(input);
+      return { body: await previewRule(estate.store, id, input.body.rule) };
+    }),
     implement('DELETE /collections/:id/rule', (input) => setRule(input, undefined)),
   ];
 }

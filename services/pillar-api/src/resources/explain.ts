@@ -1,10 +1,14 @@
-import type { Call, Explained } from '@colonnade/contracts';
+import type { Call, Explained, FormerPlace } from '@colonnade/contracts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
 import { requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
 import { implement, type Route } from '../http/route.ts';
+import { previewMemberships } from '../minions/membership/preview.ts';
 import { withGeneration, withPolicies } from '../policies/explain.ts';
 import type { Parts } from './parts.ts';
+
+/** With a former place, a merger also explains a minion that is not registered. */
+const ANY_PLACE: FormerPlace = { collections: [], tree: [] };
 
 /** Which scope each key of a minion's pillar comes from; secrets masked. Answered by a merger. */
 export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
@@ -29,13 +33,22 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
     }),
     // The same with changes that are not saved, and memberships the minion does not have.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
-      const { at, changes = [], collections, ...rest } = body;
+      const { at, changes = [], collections, with_rules: withRules, ...rest } = body;
       if (collections !== undefined) await requireCollections(estate.store, collections);
       const suppose = (find: Parameters<typeof supposeChanges>[1]) =>
         supposeChanges(estate.store, find, changes, principal.sub);
-      const asked = { ...askOf(rest), ...(collections === undefined ? {} : { collections }) };
-      if (at === undefined) return answer(rest, await explainNow(depsOf(call), asked, suppose));
-      return answer(rest, await explainPast(depsOf(call), asked, suppose, at));
+      const ruled = withRules
+        ? await previewMemberships(estate.store, rest.master, rest.minion_id, collections)
+        : undefined;
+      const asked = {
+        ...askOf(rest),
+        ...(collections && { collections }),
+        ...(ruled && { collections: [...ruled.collections], former: ANY_PLACE }),
+      };
+      const found = await (at === undefined
+        ? explainNow(depsOf(call), asked, suppose)
+        : explainPast(depsOf(call), asked, suppose, at));
+      return answer(rest, { ...found, ...(ruled?.byRule && { rule_collections: [...ruled.byRule] }) });
     }),
   ];
 }

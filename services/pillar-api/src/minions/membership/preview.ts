@@ -1,0 +1,77 @@
+// What a rule or a registration would do to memberships. Nothing here writes.
+import {
+  type CollectionRule,
+  decodeTree,
+  LIMITS,
+  type RulePreview,
+  zInventoryFacts,
+} from '@colonnade/contracts';
+import { joinMemberships, type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import type { Estate } from '../../estate/estate.ts';
+import { visitAll } from '../counts.ts';
+import { keyOf } from '../reach.ts';
+import { ruleHolds } from './rule.ts';
+import { findRuled } from './settle.ts';
+
+type Store = Estate['store'];
+
+const MINIONS_NAMED = 100;
+
+/** The registered minions that a rule of a collection matches, and those that would join or leave. Null: no rule. */
+export async function previewRule(
+  store: Store,
+  collection: string,
+  rule: CollectionRule | null,
+): Promise<RulePreview> {
+  const matches = rule === null ? () => false : await createMatcher(store, rule);
+  const preview: RulePreview = {
+    matching: { count: 0, minions: [] },
+    joining: { count: 0, minions: [] },
+    leaving: { count: 0, minions: [] },
+  };
+  const add = (group: keyof RulePreview, minion: MinionRecord) => {
+    preview[group].count += 1;
+    if (preview[group].count <= MINIONS_NAMED) preview[group].minions.push(keyOf(minion));
+  };
+  await visitAll(
+    (page) => store.listMinions({}, page),
+    (minion) => {
+      const isMatch = matches(minion);
+      if (isMatch) add('matching', minion);
+      if (isMatch && !minion.collections.includes(collection)) add('joining', minion);
+      if (!isMatch && minion.byRule?.includes(collection)) add('leaving', minion);
+    },
+  );
+  return preview;
+}
+
+/** Judges each inventory as it is read, so that only the verdicts stay in memory. */
+async function createMatcher(store: Store, rule: CollectionRule): Promise<(minion: MinionRecord) => boolean> {
+  const verdicts = new Map<string, boolean>();
+  await visitAll(
+    (page) => store.listInventories({ accepted: true }, page),
+    ({ master, id, facts }) => {
+      const candidate = { master, id, facts: decodeTree(zInventoryFacts, facts) };
+      verdicts.set(keyOf(candidate), ruleHolds(rule, candidate));
+    },
+  );
+  return ({ master, id }) =>
+    verdicts.get(keyOf({ master, id })) ?? ruleHolds(rule, { master, id, facts: undefined });
+}
+
+/**
+ * All memberships that a minion would have, be it registered or not.
+ * @param wanted its memberships by name; undefined: the present ones
+ */
+export async function previewMemberships(
+  store: Store,
+  master: string,
+  id: string,
+  wanted: readonly string[] | undefined,
+): Promise<Pick<MinionRecord, 'collections' | 'byRule'>> {
+  const named = wanted ?? namedCollections((await store.getMinion(master, id)) ?? { collections: [] });
+  const inventory = await store.getInventory(master, id);
+  const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
+  const ruled = (await findRuled(store, { master, id, facts })).filter((one) => !named.includes(one));
+  return joinMemberships(named, ruled.slice(0, LIMITS.collectionsPerMinion - named.length));
+}
