@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { z } from 'zod';
+import { isSaltControlName } from './http/roles.ts';
 import {
-  isSaltControlName,
   zCollectionId,
   zEnvName,
   zMasterId,

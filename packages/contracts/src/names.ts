@@ -50,18 +50,8 @@ export const zMasterId = z
     'master id must be 1–128 of A–Z a–z 0–9 . _ - and begin with a letter or digit',
   );
 
-/** Names Salt itself acts on: refused, or only with the permission `pillar:salt-control`. */
+/** Names that Salt itself acts on, and that nobody may write. */
 const REFUSED_NAMES: ReadonlySet<string> = new Set(['_errors']);
-const CONTROL_NAMES: ReadonlySet<string> = new Set([
-  'schedule',
-  'beacons',
-  'mine_functions',
-  'mine_interval',
-  'minion_blackout',
-  'minion_blackout_whitelist',
-  'master',
-  'proxy',
-]);
 
 /** The key of a minion's pillar that holds its ordered policies. */
 export const POLICIES_KEY = 'colonnade_policies';
@@ -75,11 +65,6 @@ export const zPillarName = z
   .refine((s) => !REFUSED_NAMES.has(s), 'pillar name is reserved: Salt reads "_errors" as a failed pillar')
   .refine((s) => s !== POLICIES_KEY, `pillar name is reserved: "${POLICIES_KEY}" is made from rules`)
   .refine((s) => s !== 'colonnade', 'pillar name is reserved: "colonnade" is the marker of the Salt module');
-
-/** True for names by which a pillar changes how Salt itself behaves (scheduler, beacons, mine, master options), or admits code. */
-export function isSaltControlName(name: string): boolean {
-  return CONTROL_NAMES.has(name) || name.startsWith('master_') || name.startsWith('technique/');
-}
 
 export const TGT_TYPES = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
 export const zTgtType = z.enum(TGT_TYPES);

@@ -108,7 +108,7 @@ function throwNoAnswer(): never {
 }
 
 /** Fields that hold a user's value, whose integers, floats and order of keys must stay exact. */
-const EXACT = new Set(['value', 'outline', 'marker', 'before', 'after', 'rule', 'parameters']);
+const EXACT = new Set(['value', 'outline', 'marker', 'before', 'after', 'rule', 'parameters', 'properties']);
 
 /** Turns the API's own integers, such as clocks and counts, into numbers. */
 function withNumbers(tree: Value): unknown {

@@ -1,7 +1,8 @@
+import { escapeInvisible } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { ApiError, hasStatus, user } from '../api/client.ts';
 import { isPassing, type Loaded, RETRY_S } from '../api/load.ts';
-import { TARGET_WORDS } from '../lib/scopes.ts';
+import { listRoles } from '../lib/roles.ts';
 import { Button } from './controls.tsx';
 
 const SKELETON_WIDTHS = [62, 48, 71, 40, 55, 66, 44, 58];
@@ -52,19 +53,28 @@ export function Instead({
   );
 }
 
+/** Stands in place of a screen that the user's roles do not cover. */
+export function NotCovered({ what, children }: { what: string; children?: ComponentChildren }) {
+  return (
+    <Instead kind="denied" title={`Your role does not cover ${what}`}>
+      <p>{describeRoles()}. Ask an admin for a role that covers this.</p>
+      {children}
+    </Instead>
+  );
+}
+
 function Failure({ error, what, retry }: { error: Error; what: string; retry: () => void }) {
   if (hasStatus(error, 403)) {
     return (
-      <Instead kind="denied" title={`You may not see ${what}`}>
-        <p>The API says: {error.message}.</p>
-        <p class="faint">{describeRoles()}. Ask an admin for a role that covers this, or the whole estate.</p>
+      <NotCovered what={what}>
+        <p class="faint">The cause: {causeOf(error)}.</p>
         <RequestId error={error} />
-      </Instead>
+      </NotCovered>
     );
   }
   return (
     <Instead kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
-      <p>The cause: {error.message}.</p>
+      <p>The cause: {causeOf(error)}.</p>
       <p class="faint">
         Nothing was changed. {isPassing(error) && `The console tries again every ${RETRY_S} seconds.`}
       </p>
@@ -80,11 +90,19 @@ export function ActionError({ error }: { error: Error | undefined }) {
   return (
     <div class="alarm" role="alert">
       <p>
-        <b>{isPassing(error) ? 'Not confirmed' : 'Not done'}:</b> {error.message}.
+        <b>{isPassing(error) ? 'Not confirmed' : 'Not done'}:</b> {causeOf(error)}.
       </p>
       <RequestId error={error} />
     </div>
   );
+}
+
+/** The API lists the roles that have a permission. To an editor of one collection, that reads as if they had it. */
+function causeOf(error: Error): string {
+  const [, permission, here] =
+    /^this needs the permission (\S+)( here)? \(roles: /u.exec(error.message) ?? [];
+  if (permission === undefined) return escapeInvisible(error.message);
+  return `you lack the permission ${permission} ${here ? 'here' : 'for the whole estate'}`;
 }
 
 function RequestId({ error }: { error: Error }) {
@@ -93,15 +111,7 @@ function RequestId({ error }: { error: Error }) {
   ) : null;
 }
 
-/** `You are viewer; editor for web, limited to keys that begin with app_` */
+/** `You are viewer; editor for web, limited to pillars that begin with app_` */
 export function describeRoles(): string {
-  const scoped = user.value?.scoped_roles.map(({ role, tgt_types, collections, name_prefixes }) => {
-    const limits = [
-      tgt_types?.map((type) => TARGET_WORDS[type]).join(', '),
-      collections?.join(', '),
-      name_prefixes && `keys that begin with ${name_prefixes.join(' or ')}`,
-    ];
-    return `${role} for ${limits.filter(Boolean).join(', limited to ')}`;
-  });
-  return `You are ${[...(user.value?.roles ?? []), ...(scoped ?? [])].join('; ')}`;
+  return `You are ${user.value ? listRoles(user.value) : 'not signed in'}`;
 }

@@ -52,6 +52,23 @@ export function permissionsOf(roles: readonly Role[]): ReadonlySet<Permission> {
   return new Set(roles.flatMap((role) => ROLE_PERMISSIONS[role]));
 }
 
+/** Names that Salt itself acts on. Writing them needs `pillar:salt-control`. */
+const CONTROL_NAMES: ReadonlySet<string> = new Set([
+  'schedule',
+  'beacons',
+  'mine_functions',
+  'mine_interval',
+  'minion_blackout',
+  'minion_blackout_whitelist',
+  'master',
+  'proxy',
+]);
+
+/** True for names by which a pillar changes how Salt itself behaves (scheduler, beacons, mine, master options), or admits code. */
+export function isSaltControlName(name: string): boolean {
+  return CONTROL_NAMES.has(name) || name.startsWith('master_') || name.startsWith('technique/');
+}
+
 /** What may be in a scope. A pillar has a name; a collection, a minion or a template itself has none. */
 export type ScopeTarget = { tgtType: TgtType; tgtId: string; name?: string };
 

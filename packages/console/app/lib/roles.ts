@@ -1,0 +1,19 @@
+import type { Role, ScopedRole } from '@colonnade/contracts';
+import { showName } from '@colonnade/value/json';
+import { TARGET_WORDS } from './scopes.ts';
+
+type Holder = { roles: readonly Role[]; scoped_roles: readonly ScopedRole[] };
+
+/** `viewer; editor for web, limited to pillars that begin with app_` */
+export function listRoles({ roles, scoped_roles }: Holder): string {
+  return [...roles, ...scoped_roles.map(describeScopedRole)].join('; ');
+}
+
+function describeScopedRole({ role, tgt_types, collections, name_prefixes }: ScopedRole): string {
+  const limits = [
+    tgt_types?.map((type) => TARGET_WORDS[type]).join(', '),
+    collections?.map(showName).join(', '),
+    name_prefixes && `pillars that begin with ${name_prefixes.map(showName).join(' or ')}`,
+  ];
+  return `${role} for ${limits.filter(Boolean).join(', limited to ')}`;
+}
