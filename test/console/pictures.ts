@@ -44,7 +44,7 @@ const scenes = {
   pillar: open(`pillars/${pids.get('shops/payment_host')}`, 'Get this value'),
   shops: open('collections/shops', 'payment_host'),
   generations: open('activity?show=generations', 'failed'),
-  empty: open('collections/fleet', 'No keys here'),
+  empty: open('collections/fleet', 'No pillars here'),
   async preview() {
     await tab.go(`${SHOP}?key=motd`);
     await tab.button('Change').click();
@@ -55,7 +55,7 @@ const scenes = {
   ...scenesOf(tab, pids),
   async denied() {
     await tab.signIn(scoped.token, SHOP);
-    await tab.sees('You may not see');
+    await tab.sees('Your role does not cover');
   },
   async loading() {
     await page.route(/\/explain/u, () => {});

@@ -22,7 +22,7 @@ describe('the console on an estate that begins empty', { skip: withoutBrowser },
     for (const [screen, text] of Object.entries({
       minions: 'Register a Salt master',
       'minions?q=web': 'No minion fits this filter',
-      collections: 'No keys here. Add one with',
+      collections: 'No pillars here',
       proposals: 'No proposals yet',
       'activity?user=nobody': 'Try fewer filters',
       health: 'Nothing needs you',

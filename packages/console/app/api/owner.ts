@@ -1,6 +1,6 @@
 import type { RepositoryScope } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { call, seesEstate } from './client.ts';
+import { call, hasStatus, seesEstate } from './client.ts';
 import { PAGE_ROWS, readPages } from './load.ts';
 
 /** The repository whose files hold a scope. Undefined: there is none, or the user may not know. @throws ApiError */
@@ -19,8 +19,10 @@ export async function findOwner(pillarenv: string): Promise<string | undefined> 
   return all.find(({ owns }) => owns.some(covers))?.id;
 }
 
-/** A collection and all above it. */
+/** A collection and all above it. A repository can own a collection that does not exist yet. */
 async function readBranch(id: string): Promise<string[]> {
-  const { parent_id } = await call('GET /collections/:id', { params: { id } });
+  const { parent_id } = await call('GET /collections/:id', { params: { id } }).catch((thrown) =>
+    hasStatus(thrown, 404) ? { parent_id: null } : Promise.reject(thrown),
+  );
   return [id, ...(parent_id === null ? [] : await readBranch(parent_id))];
 }

@@ -6,8 +6,8 @@ import { type Answer, ApiError, call, withReason } from './client.ts';
 import { findOwner } from './owner.ts';
 import { mayOverride } from './protections.ts';
 
-/** What a write changes: a pillar, or without a name a whole scope. */
-export type Subject = { pillarenv: string; name?: string };
+/** What a write changes: a pillar, or without a name a whole scope. `what` names anything else: `the collection web`. */
+export type Subject = { pillarenv: string; name?: string; what?: string };
 export type Reply = { way: 'write' | 'propose' | 'emergency'; reason: string };
 export type Question = {
   subject: Subject;

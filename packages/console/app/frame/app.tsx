@@ -12,10 +12,11 @@ import { Activity } from '../screens/activity/activity.tsx';
 import { Collections } from '../screens/collections/collections.tsx';
 import { Health } from '../screens/health/health.tsx';
 import { Minion } from '../screens/minion/minion.tsx';
-import { Minions } from '../screens/minions.tsx';
+import { Minions } from '../screens/minions/minions.tsx';
 import { Pillar } from '../screens/pillar.tsx';
 import { Proposal } from '../screens/proposals/proposal.tsx';
 import { Proposals } from '../screens/proposals/proposals.tsx';
+import { Tokens } from '../screens/tokens/tokens.tsx';
 import { SCREENS } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
@@ -70,6 +71,7 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
   if (screen === 'pillars' && first) return <Pillar key={first} pid={first} />;
   if (screen === 'collections') return <Collections id={first} />;
   if (screen === 'proposals') return first ? <Proposal key={first} id={first} /> : <Proposals />;
+  if (screen === 'tokens') return <Tokens />;
   if (screen === 'activity') return <Activity />;
   if (screen === 'health') return <Health report={health} />;
   return (

@@ -5,4 +5,5 @@ export const SCREENS = [
   { id: 'proposals', title: 'Proposals' },
   { id: 'activity', title: 'Activity' },
   { id: 'health', title: 'Health' },
+  { id: 'tokens', title: 'Tokens' },
 ] as const;

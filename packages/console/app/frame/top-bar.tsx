@@ -1,4 +1,4 @@
-import { user } from '../api/client.ts';
+import { may, user } from '../api/client.ts';
 import { cutSince } from '../api/live.ts';
 import { signOut } from '../api/session.ts';
 import { linkTo } from '../lib/address.ts';
@@ -30,7 +30,7 @@ export function TopBar({ screen, problems }: { screen: string; problems: number 
         Colonnade
       </a>
       <nav id="nav" aria-label="Screens">
-        {SCREENS.map(({ id, title }) => (
+        {SCREENS.filter(({ id }) => id !== 'tokens' || may('token:read')).map(({ id, title }) => (
           <a key={id} href={linkTo([id])} aria-current={id === screen ? 'page' : undefined}>
             <Icon name={id} />
             {title} {id === 'health' && problems > 0 && <em>{problems}</em>}

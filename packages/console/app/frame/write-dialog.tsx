@@ -1,7 +1,7 @@
 import { plural } from '@colonnade/contracts/words';
 import { showName } from '@colonnade/value/json';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { type Question, questions, type Reply } from '../api/write.ts';
+import { type Question, questions, type Reply, type Subject } from '../api/write.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
@@ -52,8 +52,7 @@ function Dialog({ question }: { question: Question }) {
       >
         <div id="asked">
           <p>
-            Your change of <b>{subject.name === undefined ? 'the keys' : showName(subject.name)}</b> for{' '}
-            <b>{describeScope(subject.pillarenv).name}</b> is not saved yet.
+            Your change of <SubjectName {...subject} /> is not saved yet.
           </p>
           {repository && (
             <p>
@@ -67,5 +66,15 @@ function Dialog({ question }: { question: Question }) {
         {field}
       </Confirm>
     </dialog>
+  );
+}
+
+function SubjectName({ pillarenv, name, what }: Subject) {
+  if (what !== undefined) return <b>{what}</b>;
+  return (
+    <>
+      <b>{name === undefined ? 'the pillars' : showName(name)}</b> for{' '}
+      <b>{showName(describeScope(pillarenv).name)}</b>
+    </>
   );
 }

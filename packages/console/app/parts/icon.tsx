@@ -20,6 +20,7 @@ const PATHS = {
   change: 'M3 13l.7-3L11 2.7 13.3 5 6 12.3 3 13Z',
   minions: 'M2.5 3h11v7h-11zM5.5 13h5M8 10v3',
   collections: 'M2 3h5v4H2zM9 9h5v4H9zM4.5 7v4H9',
+  tokens: 'M5 13.5a2.8 2.8 0 1 0 0-5.6 2.8 2.8 0 0 0 0 5.6ZM7 8.7 13 2.7M11 4.7l2 2',
   proposals: 'M2.5 2.5h11v9h-6l-3 2.5v-2.5h-2zM5.5 7l2 2 3-4',
   activity: 'M1.5 8h3l2-5 3 10 2-5h3',
   health: 'M8 13.5S2 10 2 5.8A3 3 0 0 1 8 5a3 3 0 0 1 6 .8C14 10 8 13.5 8 13.5Z',

@@ -16,7 +16,7 @@ const GROUPS = [
   ['conflicts', 'Cannot be put back'],
 ] as const;
 
-/** Puts all keys of a scope back as they were at a time, after showing which change. */
+/** Puts all pillars of a scope back as they were at a time, after showing which change. */
 export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClose: () => void }) {
   const [at, setAt] = useState<string>();
   const { data, error, isStale } = useLoad(
@@ -33,11 +33,11 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
       const request = { body: { pillarenv, at: BigInt(plan.at) }, headers: { 'if-match': plan.etag } };
       await write('POST /scopes/restore', request, { pillarenv }, reason);
       onClose();
-      announce(`${formatCount(count, 'key')} put back.`);
+      announce(`${formatCount(count, 'pillar')} put back.`);
     });
   return (
     <Confirm
-      title={`Put all keys of ${describeScope(pillarenv).name} back`}
+      title={`Put all pillars of ${showName(describeScope(pillarenv).name)} back`}
       action={`Save ${formatCount(count, 'change')}`}
       onConfirm={count > 0 && !isBlocked ? save : undefined}
       onCancel={onClose}

@@ -5,6 +5,7 @@ import { refresh } from '../../api/load.ts';
 import { address, linkTo } from '../../lib/address.ts';
 import { describeScope, hostOf } from '../../lib/scopes.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
+import { Memberships } from '../minions/memberships.tsx';
 import { type Drafts, Tray, useDrafts } from './drafts.tsx';
 import { GenerationLine } from './generation.tsx';
 import { Policies } from './policies.tsx';
@@ -147,6 +148,7 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
           <Chip key={view.label} id={view.id} label={view.label} count={rows?.filter(view.has).length} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
+        <Memberships master={master} id={id} />
       </div>
     </div>
   );

@@ -1,0 +1,106 @@
+// Writes of collections and memberships. Each holds only for the version that the user saw.
+import type { CollectionRule } from '@colonnade/contracts';
+import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
+import { showName } from '@colonnade/value/json';
+import { ApiError, call, hasStatus, type Item, withReason } from './client.ts';
+import { refresh } from './load.ts';
+import { type Subject, write } from './write.ts';
+
+export type Collection = Item<'GET /collections'>;
+export type Minion = Item<'GET /minions'>;
+export type Inventory = Item<'GET /inventories'>;
+/** The fields of a collection that a user sets. Without a parent, it stands at the top. */
+export type Placement = Pick<Collection, 'name' | 'parent_id'>;
+
+/** @throws as `write` */
+export function createCollection(body: Placement & { id: string }, reason: string): Promise<Collection> {
+  // The repository of the parent owns the new collection.
+  const subject = { ...subjectOf(body), pillarenv: collectionEnv(body.parent_id ?? body.id) };
+  return write('POST /collections', { body }, subject, reason);
+}
+
+/** @throws as `write`, 412 if there is a newer version */
+export function changeCollection(
+  seen: Collection,
+  body: Partial<Placement>,
+  reason = '',
+): Promise<Collection> {
+  const subject = subjectOf(seen);
+  return write('PATCH /collections/:id', { ...exactly(seen), body }, subject, reason).catch(
+    ifChanged(subject),
+  );
+}
+
+/** @throws as `write`, 412 if there is a newer version */
+export async function deleteCollection(seen: Collection, reason = ''): Promise<void> {
+  const subject = subjectOf(seen);
+  await write('DELETE /collections/:id', exactly(seen), subject, reason).catch(ifChanged(subject));
+}
+
+/** Sets the membership rule, or removes it. @throws as `write`, 412 if there is a newer version */
+export function saveRule(
+  seen: Collection,
+  rule: CollectionRule | undefined,
+  reason = '',
+): Promise<Collection> {
+  const subject = subjectOf(seen);
+  const saving =
+    rule === undefined
+      ? write('DELETE /collections/:id/rule', exactly(seen), subject, reason)
+      : write('PUT /collections/:id/rule', { ...exactly(seen), body: rule }, subject, reason);
+  return saving.catch(ifChanged(subject));
+}
+
+/**
+ * Sets the memberships by name. Without an ETag, it registers the minion.
+ * @throws as `write`, 412 if there is a newer version, or if the minion is registered already
+ */
+export function saveMemberships(
+  { master, id, etag }: { master: string; id: string; etag?: string },
+  collections: readonly string[],
+  reason = '',
+): Promise<Minion> {
+  const subject = { pillarenv: minionEnv(id, master), what: `the minion ${showName(id)}` };
+  const headers: Record<string, string> = etag ? { 'if-match': etag } : { 'if-none-match': '*' };
+  const request = { params: { master, id }, headers, body: { collections: [...collections] } };
+  return write('PUT /masters/:master/minions/:id', request, subject, reason).catch(
+    etag ? ifChanged(subject) : ifOutdated(`${subject.what} is registered already`),
+  );
+}
+
+/** Deletes the inventory of a pending minion. @throws ApiError, 412 if there is a newer version */
+export async function refusePending(seen: Inventory, reason: string): Promise<void> {
+  const params = { master: seen.master, id: seen.minion_id };
+  // Accepting a minion leaves the ETag of its inventory as it is.
+  const { state } = await call('GET /masters/:master/minions/:id/inventory', { params });
+  if (state === 'accepted') throw outdated(`somebody else accepted ${showName(params.id)} meanwhile`);
+  const headers = withReason(reason, { 'if-match': seen.etag });
+  await call('DELETE /masters/:master/minions/:id/inventory', { params, headers }).catch(
+    ifOutdated(`${showName(params.id)} sent another inventory meanwhile`),
+  );
+}
+
+function subjectOf({ id }: { id: string }): Subject {
+  return { pillarenv: collectionEnv(id), what: `the collection ${showName(id)}` };
+}
+
+function exactly({ id, etag }: Collection) {
+  return { params: { id }, headers: { 'if-match': etag } };
+}
+
+function ifChanged({ what }: Subject): (thrown: unknown) => never {
+  return ifOutdated(`somebody else changed ${what} meanwhile. Check what you see now, and try again`);
+}
+
+/** A handler for `catch` that gives a failed condition plain words. */
+function ifOutdated(message: string): (thrown: unknown) => never {
+  return (thrown) => {
+    throw hasStatus(thrown, 412) ? outdated(message) : thrown;
+  };
+}
+
+/** Reads the screen again, so that the next try begins with the present version. */
+function outdated(message: string): ApiError {
+  refresh();
+  return new ApiError(412, message);
+}

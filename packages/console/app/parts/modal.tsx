@@ -1,0 +1,61 @@
+import { showName } from '@colonnade/value/json';
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { Button } from './controls.tsx';
+
+type ModalProps = { label: string; onClose: () => void; children: ComponentChildren };
+
+/** A dialog that is open as long as it is drawn. Its first field takes the focus. */
+export function Modal({ label, onClose, children }: ModalProps) {
+  const ref = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const dialog = ref.current as HTMLDialogElement;
+    dialog.showModal();
+    dialog.querySelector<HTMLElement>('input, select, .main:enabled')?.focus();
+    // Closing gives the focus back.
+    return () => dialog.close();
+  }, []);
+  return (
+    <dialog ref={ref} class="question modal" aria-label={label} onCancel={() => onClose()}>
+      {children}
+    </dialog>
+  );
+}
+
+type NoticeProps = {
+  title: string;
+  onClose: () => void;
+  otherButton?: ComponentChildren;
+  children: ComponentChildren;
+};
+
+/** The content of a dialog that changes nothing. */
+export function Notice({ title, onClose, otherButton, children }: NoticeProps) {
+  return (
+    <div class="confirm notice">
+      <h3>{title}</h3>
+      {children}
+      <div class="row">
+        <Button onClick={onClose}>Close</Button>
+        {otherButton}
+      </div>
+    </div>
+  );
+}
+
+/** The fields of a record. Empty ones are left out. */
+export function Details({ rows }: { rows: Record<string, string | undefined> }) {
+  return (
+    <dl class="details">
+      {Object.entries(rows).map(
+        ([name, text]) =>
+          text && (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{showName(text)}</dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}

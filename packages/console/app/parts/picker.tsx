@@ -1,0 +1,94 @@
+import { useId, useLayoutEffect, useState } from 'preact/hooks';
+
+/** The most options that a picker shows. */
+const PICKER_ROWS = 6;
+
+const STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1 };
+
+type PickerProps<T> = {
+  label: string;
+  text: string;
+  onText: (text: string) => void;
+  /** What fits the text. Undefined while that is not known. */
+  options: readonly T[] | undefined;
+  describe: (option: T) => { name: string; note?: string };
+  onPick: (option: T) => void;
+  /** Stands in place of no options. */
+  empty: string;
+  opensAtOnce?: boolean;
+};
+
+/** A search field with the best options below it. Typing or an arrow key shows them, and Enter picks one. */
+export function Picker<T>(props: PickerProps<T>) {
+  const { label, text, onText, options, describe, onPick, empty, opensAtOnce = false } = props;
+  const id = useId();
+  const [isOpen, setOpen] = useState(opensAtOnce);
+  const [active, setActive] = useState(0);
+  /** Enter came before the options. */
+  const [isWaiting, setWaiting] = useState(false);
+  const shown = isOpen ? (options?.slice(0, PICKER_ROWS) ?? []) : [];
+  const pick = (option: T | undefined) => {
+    setWaiting(false);
+    if (option === undefined) return;
+    setOpen(false);
+    setActive(0);
+    onPick(option);
+  };
+  useLayoutEffect(() => {
+    if (isWaiting && options !== undefined) pick(shown[active]);
+  }, [isWaiting, options]);
+  const onKeyDown = (event: KeyboardEvent) => {
+    const step = STEPS[event.key];
+    if (step === undefined && !(event.key === 'Enter' && isOpen)) return;
+    event.preventDefault();
+    if (step === undefined) setWaiting(true);
+    else if (isOpen) setActive(Math.max(0, Math.min(shown.length - 1, active + step)));
+    else setOpen(true);
+  };
+  const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) => {
+    setOpen(true);
+    setActive(0);
+    setWaiting(false);
+    onText(currentTarget.value);
+  };
+  return (
+    <div class="labelled picker">
+      <label for={id}>{label}</label>
+      <input
+        id={id}
+        role="combobox"
+        aria-expanded={shown.length > 0}
+        aria-controls={`${id}-options`}
+        aria-activedescendant={active < shown.length ? `${id}-${active}` : undefined}
+        placeholder="Search by name"
+        autocomplete="off"
+        autocapitalize="off"
+        spellcheck={false}
+        value={text}
+        onClick={() => setOpen(true)}
+        onInput={onInput}
+        onKeyDown={onKeyDown}
+      />
+      <div id={`${id}-options`} role="listbox" aria-label="Matches" hidden={shown.length === 0}>
+        {shown.map((option, index) => {
+          const { name, note } = describe(option);
+          return (
+            <button
+              type="button"
+              id={`${id}-${index}`}
+              role="option"
+              tabIndex={-1}
+              aria-selected={index === active}
+              // The field keeps the focus.
+              onMouseDown={(event) => event.preventDefault()}
+              onClick={() => pick(option)}
+            >
+              <b>{name}</b> <span>{note}</span>
+            </button>
+          );
+        })}
+      </div>
+      <small role="status">{isOpen && options?.length === 0 && empty}</small>
+    </div>
+  );
+}

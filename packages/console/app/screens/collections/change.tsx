@@ -1,0 +1,79 @@
+import { showName } from '@colonnade/value/json';
+import { useMemo, useState } from 'preact/hooks';
+import { type Collection, changeCollection, type Placement } from '../../api/fleet.ts';
+import { mayEverywhere } from '../../api/rights.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { TextField } from '../../parts/labelled.tsx';
+import { Modal } from '../../parts/modal.tsx';
+import { announce } from '../../parts/toast.tsx';
+import { findParents, ParentChoice } from './parent-choice.tsx';
+import { branchOf, type Tree } from './tree.ts';
+
+type Props = { tree: Tree; collection: Collection; onClose: () => void };
+
+/** Gives a collection another display name or another parent. */
+export function ChangeCollection({ tree, collection, onClose }: Props) {
+  // Only what the user touched, so that the other field follows a newer version.
+  const [draft, setDraft] = useState<Partial<Placement>>({});
+  const { name, parent_id: parent } = { ...collection, ...draft };
+  const parents = useMemo(() => findPlaces(tree, collection), [tree, collection]);
+  const isMoved = parent !== collection.parent_id;
+  const isReady = name.trim() !== '' && (isMoved || name !== collection.name);
+  const shown = showName(collection.id);
+  const save = async (reason: string) => {
+    // Naming a parent needs the right on it, also if it stays the same.
+    const fieldsOf = (one: Placement) => ({ name: one.name, parent_id: isMoved ? one.parent_id : undefined });
+    const saved = await changeCollection(
+      collection,
+      fieldsOf({ name: name.trim(), parent_id: parent }),
+      reason,
+    );
+    announce(`The collection ${shown} is ${isMoved ? 'moved' : 'renamed'}.`, () =>
+      changeCollection(saved, fieldsOf(collection)),
+    );
+    onClose();
+  };
+  const title = `Rename or move ${shown}`;
+  return (
+    <Modal label={title} onClose={onClose}>
+      <Confirm title={title} action="Save" onConfirm={isReady ? save : undefined} onCancel={onClose}>
+        <TextField
+          label="Display name"
+          value={name}
+          onChange={(text) => setDraft({ ...draft, name: text })}
+          hint={`The id ${shown} stays.`}
+        />
+        <ParentChoice
+          parents={parents}
+          value={parent}
+          onChange={(id) => setDraft({ ...draft, parent_id: id })}
+        />
+        {isMoved && <Move from={branchOf(tree, collection.parent_id)} to={branchOf(tree, parent)} />}
+      </Confirm>
+    </Modal>
+  );
+}
+
+/** A tree has one owner, and no collection stands below itself. A move to the top leaves every scoped role. */
+function findPlaces(tree: Tree, { id, owner, parent_id }: Collection): (string | null)[] {
+  const others = findParents(tree).filter(
+    (one) => tree.get(one)?.owner === owner && !branchOf(tree, one).includes(id),
+  );
+  const all = [...(mayEverywhere('collection:write') ? [null] : []), ...others];
+  return all.includes(parent_id) ? all : [parent_id, ...all];
+}
+
+function Move({ from, to }: { from: string[]; to: string[] }) {
+  const only = (ours: string[], theirs: string[]) =>
+    ours
+      .filter((id) => !theirs.includes(id))
+      .map(showName)
+      .join(', ');
+  const [lost, gained] = [only(from, to), only(to, from)];
+  return (
+    <div role="status">
+      {lost && <p class="was">Its minions no longer get the pillars of {lost} through it.</p>}
+      {gained && <p class="is">Its minions get the pillars of {gained}, also the secrets.</p>}
+    </div>
+  );
+}

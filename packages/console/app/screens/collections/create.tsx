@@ -1,0 +1,72 @@
+import { showName } from '@colonnade/value/json';
+import { useMemo, useState } from 'preact/hooks';
+import { createCollection, deleteCollection } from '../../api/fleet.ts';
+import { mayOnCollection, ownCollections } from '../../api/rights.ts';
+import { go, linkTo } from '../../lib/address.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { TextField } from '../../parts/labelled.tsx';
+import { Modal } from '../../parts/modal.tsx';
+import { announce } from '../../parts/toast.tsx';
+import { findParents, ParentChoice } from './parent-choice.tsx';
+import type { Tree } from './tree.ts';
+
+const TITLE = 'New collection';
+
+export function mayCreate(tree: Tree): boolean {
+  return mayCreateAtTop(tree) || findParents(tree).length > 0;
+}
+
+/** A role may name a collection that does not exist yet. Its user may create that one. */
+function mayCreateAtTop(tree: Tree): boolean {
+  const missing = ownCollections().filter((id) => !tree.has(id));
+  return [undefined, ...missing].some((id) => mayOnCollection('collection:write', id));
+}
+
+type Props = { tree: Tree; below: string | undefined; onClose: () => void };
+
+/** Creates a collection and opens it. `below` is the parent that the form begins with. */
+export function CreateCollection({ tree, below, onClose }: Props) {
+  const parents = useMemo(() => [...(mayCreateAtTop(tree) ? [null] : []), ...findParents(tree)], [tree]);
+  const [typed, setTyped] = useState('');
+  const [name, setName] = useState('');
+  const [parent, setParent] = useState(parents.find((one) => one === below) ?? parents[0] ?? null);
+  const id = typed.trim();
+  const fault = findFault(tree, id, parent);
+  const save = async (reason: string) => {
+    const created = await createCollection({ id, name: name.trim() || id, parent_id: parent }, reason);
+    announce(`The collection ${showName(id)} is created.`, async () => {
+      await deleteCollection(created);
+      if (location.hash === linkTo(['collections', id])) go(linkTo(['collections']));
+    });
+    go(linkTo(['collections', id]));
+    onClose();
+  };
+  return (
+    <Modal label={TITLE} onClose={onClose}>
+      <Confirm title={TITLE} action="Create" onConfirm={id && !fault ? save : undefined} onCancel={onClose}>
+        <TextField
+          label="Id"
+          value={typed}
+          onChange={setTyped}
+          hint="Such as web-eu. It cannot be changed."
+        />
+        {id && fault && (
+          <p class="alarm" role="alert">
+            {fault}
+          </p>
+        )}
+        <TextField label="Display name (optional)" value={name} onChange={setName} />
+        <ParentChoice parents={parents} value={parent} onChange={setParent} />
+      </Confirm>
+    </Modal>
+  );
+}
+
+function findFault(tree: Tree, id: string, parent: string | null): string | undefined {
+  if (tree.has(id)) return `The collection ${showName(id)} exists already.`;
+  if (/[:;,]/u.test(id)) return 'An id cannot have a colon, a semicolon or a comma.';
+  if (showName(id) !== id) return `This id has an invisible character: ${showName(id)}`;
+  if (!mayOnCollection('collection:write', parent ?? id))
+    return 'Your role does not cover this id at the top.';
+  return undefined;
+}

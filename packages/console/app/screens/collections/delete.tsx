@@ -1,0 +1,91 @@
+import { showName } from '@colonnade/value/json';
+import { ApiError, call, hasStatus } from '../../api/client.ts';
+import { type Collection, deleteCollection } from '../../api/fleet.ts';
+import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
+import { mayOnMinions } from '../../api/rights.ts';
+import { go, linkTo } from '../../lib/address.ts';
+import { focusOn } from '../../lib/keyboard.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { Modal } from '../../parts/modal.tsx';
+import { ActionError } from '../../parts/states.tsx';
+import { announce } from '../../parts/toast.tsx';
+import type { Tree } from './tree.ts';
+
+const NAMED = 5;
+
+type Props = { tree: Tree; collection: Collection; onClose: () => void };
+/** Something that keeps a collection from being deleted. */
+type Obstacle = { what: string; names: string[]; remedy: string };
+
+/** Deletes a collection, or says what keeps it. */
+export function DeleteCollection({ tree, collection, onClose }: Props) {
+  const { id, parent_id: parent } = collection;
+  const { data: obstacles, error, isStale } = useLoad((signal) => findObstacles(tree, id, signal), [tree]);
+  const remove = async (reason: string) => {
+    await deleteCollection(collection, reason).catch(withoutRequests);
+    announce(`The collection ${showName(id)} is deleted.`);
+    go(linkTo(parent !== null && tree.has(parent) ? ['collections', parent] : ['collections']));
+    onClose();
+    // The button that had the focus goes with the collection.
+    requestAnimationFrame(() => focusOn('.tree .list'));
+  };
+  const isFree = obstacles?.length === 0 && !isStale;
+  const title = `Delete ${showName(id)}`;
+  return (
+    <Modal label={title} onClose={onClose}>
+      <Confirm title={title} action="Delete" onConfirm={isFree ? remove : undefined} onCancel={onClose}>
+        <div role="status">
+          {isFree && <p>Its membership rule and its schemas go with it. There is no Undo.</p>}
+          {isFree && !mayOnMinions('estate:read') && (
+            <p class="faint">Your role does not cover its members. If it has any, it stays.</p>
+          )}
+          {obstacles?.map(({ what, names, remedy }) => (
+            <p key={what} class="alarm">
+              <b>It still has {what}:</b> {names.slice(0, NAMED).map(showName).join(', ')}
+              {names.length > NAMED && ' and more'}. {remedy}
+            </p>
+          ))}
+        </div>
+        <ActionError error={error} />
+      </Confirm>
+    </Modal>
+  );
+}
+
+async function findObstacles(tree: Tree, id: string, signal: AbortSignal): Promise<Obstacle[]> {
+  const [{ pillars }, members, protections] = await Promise.all([
+    call('GET /collections/:id', { params: { id }, signal }),
+    mayOnMinions('estate:read')
+      ? call('GET /minions', { query: { collection: id, limit: String(NAMED + 1) }, signal })
+      : { items: [] },
+    readPages((cursor) => call('GET /protections', { query: { cursor, limit: PAGE_ROWS }, signal })),
+  ]);
+  const idsOf = (records: readonly { id: string }[]) => records.map((one) => one.id);
+  const hasRule = tree.get(id)?.rule !== undefined;
+  const all: Obstacle[] = [
+    {
+      what: 'collections below it',
+      names: idsOf([...tree.values()].filter(({ parent_id }) => parent_id === id)),
+      remedy: 'Move or delete them first.',
+    },
+    {
+      what: 'members',
+      names: idsOf(members.items),
+      remedy: hasRule ? 'Remove them and the membership rule first.' : 'Remove them first.',
+    },
+    { what: 'pillars', names: pillars.map(({ name }) => name), remedy: 'Move or delete them first.' },
+    {
+      what: 'a protection',
+      names: idsOf(protections.filter(({ collection }) => collection === id)),
+      remedy: 'An admin must delete it first.',
+    },
+  ];
+  return all.filter(({ names }) => names.length > 0);
+}
+
+/** The API ends such a refusal with a request that would list the obstacles. */
+function withoutRequests(thrown: unknown): never {
+  if (!hasStatus(thrown, 409)) throw thrown;
+  const { message, requestId } = thrown as ApiError;
+  throw new ApiError(409, message.replace(/: GET .*$/su, ''), requestId);
+}

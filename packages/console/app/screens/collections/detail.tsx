@@ -1,0 +1,85 @@
+import type { CollectionRule } from '@colonnade/contracts';
+import { showName } from '@colonnade/value/json';
+import { useState } from 'preact/hooks';
+import type { Collection } from '../../api/fleet.ts';
+import { mayEverywhere, mayOnCollection } from '../../api/rights.ts';
+import { linkTo } from '../../lib/address.ts';
+import { formatCount } from '../../lib/format.ts';
+import { Button } from '../../parts/controls.tsx';
+import { ChangeCollection } from './change.tsx';
+import { DeleteCollection } from './delete.tsx';
+import { Members } from './members.tsx';
+import { Pillars } from './pillars.tsx';
+import { EditRule } from './rule-dialog.tsx';
+import { describeRule } from './rules.ts';
+import { ScopeRestore } from './scope-restore.tsx';
+import type { Tree } from './tree.ts';
+
+type Props = { tree: Tree; collection?: Collection; count?: number };
+
+/** One collection, or `base`. */
+export function Detail({ tree, collection, count }: Props) {
+  const {
+    id,
+    name = 'Every minion gets these pillars',
+    parent_id: parent,
+    owner,
+    rule,
+    pillarenv = 'base',
+  } = collection ?? {};
+  const [isRestoring, setRestoring] = useState(false);
+  return (
+    <div class="detail">
+      <div class="title">
+        <h2>
+          {parent && (
+            <small>
+              {tree.has(parent) ? (
+                <a href={linkTo(['collections', parent])}>{showName(parent)}</a>
+              ) : (
+                showName(parent)
+              )}{' '}
+              /{' '}
+            </small>
+          )}
+          {showName(id ?? 'base')}
+        </h2>
+        <p class="facts">
+          {name !== id && <span>{showName(name)}</span>}
+          {count !== undefined && <span>{formatCount(count, 'minion')}</span>}
+          {owner && <span>owned by {showName(owner)}</span>}
+        </p>
+        <div class="tools spaced">
+          {collection && mayOnCollection('collection:write', id) && (
+            <Actions tree={tree} collection={collection} />
+          )}
+          {mayEverywhere('pillar:write') && (
+            <Button onClick={() => setRestoring(true)}>Put all pillars back…</Button>
+          )}
+        </div>
+        {rule !== undefined && <p class="rule">Members by rule: {describeRule(rule as CollectionRule)}</p>}
+        {isRestoring && <ScopeRestore pillarenv={pillarenv} onClose={() => setRestoring(false)} />}
+      </div>
+      <div class="duo">
+        <Pillars id={id} pillarenv={pillarenv} />
+        <Members collection={id} />
+      </div>
+    </div>
+  );
+}
+
+function Actions({ tree, collection }: { tree: Tree; collection: Collection }) {
+  const [dialog, setDialog] = useState<'change' | 'rule' | 'delete'>();
+  const props = { tree, collection, onClose: () => setDialog(undefined) };
+  return (
+    <>
+      <Button onClick={() => setDialog('change')}>Rename or move…</Button>
+      {/* A rule chooses among all minions. */}
+      {mayEverywhere('minion:write') && <Button onClick={() => setDialog('rule')}>Membership rule…</Button>}
+      <Button onClick={() => setDialog('delete')}>Delete…</Button>
+      {dialog === 'change' && <ChangeCollection {...props} />}
+      {dialog === 'rule' && <EditRule {...props} />}
+      {dialog === 'delete' && <DeleteCollection {...props} />}
+    </>
+  );
+}

@@ -1,0 +1,79 @@
+import { useMemo } from 'preact/hooks';
+import { call, type Item } from '../../api/client.ts';
+import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
+import { mayOn } from '../../api/rights.ts';
+import { go, linkTo } from '../../lib/address.ts';
+import { formatNumber } from '../../lib/format.ts';
+import { definitionOf } from '../../lib/policies.ts';
+import { showBriefly } from '../../lib/values.ts';
+import { KeyName } from '../../parts/controls.tsx';
+import { List } from '../../parts/list.tsx';
+import { Await, describeRoles } from '../../parts/states.tsx';
+
+/** The pillars of a collection, or without an id those of `base`. */
+export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
+  const target = { tgt_type: id ? 'collection' : 'root', tgt_id: id ?? 'root', pillarenv } as const;
+  // The API lists by pid. Sorting by name needs all pages.
+  const loaded = useLoad(
+    async (signal) => {
+      const all = await readPages((cursor) =>
+        call('GET /pillars/for-target', { query: { ...target, cursor, limit: PAGE_ROWS }, signal }),
+      );
+      return all.sort((a, b) => (a.name < b.name ? -1 : 1));
+    },
+    [pillarenv],
+  );
+  const { plain = [], policies } = useMemo(
+    () => Object.groupBy(loaded.data ?? [], (one) => (definitionOf(one.name, one) ? 'policies' : 'plain')),
+    [loaded.data],
+  );
+  // No prefix fits the empty name.
+  const coversAll = mayOn('estate:read', { pillarenv, name: '' });
+  return (
+    <section>
+      {policies && (
+        <>
+          <header>
+            <h3>
+              Policy definitions <em class="faint">{formatNumber(policies.length)}</em>
+            </h3>
+          </header>
+          <PillarList label="Policy definitions" pillars={policies} />
+        </>
+      )}
+      <header>
+        <h3>
+          Pillars <em class="faint">{coversAll && loaded.data && formatNumber(plain.length)}</em>
+        </h3>
+      </header>
+      {!coversAll && <p class="partial">Your role does not cover all pillars here. {describeRoles()}.</p>}
+      <Await loaded={loaded} what="the pillars">
+        {() =>
+          plain.length > 0 ? (
+            <PillarList label="Pillars" pillars={plain} />
+          ) : (
+            coversAll && <p class="none">No pillars here.</p>
+          )
+        }
+      </Await>
+    </section>
+  );
+}
+
+function PillarList({ label, pillars }: { label: string; pillars: Item<'GET /pillars/for-target'>[] }) {
+  return (
+    <List label={label} rows={pillars} onOpen={({ pid }) => go(linkTo(['pillars', pid]))}>
+      {(pillar) => {
+        const definition = definitionOf(pillar.name, pillar);
+        return (
+          <div class="pair">
+            <b class="mono">
+              <KeyName name={pillar.name} definition={definition} />
+            </b>
+            <span class={definition ? undefined : 'mono'}>{definition?.summary ?? showBriefly(pillar)}</span>
+          </div>
+        );
+      }}
+    </List>
+  );
+}

@@ -1,0 +1,105 @@
+import type { CollectionRule, RulePreview } from '@colonnade/contracts';
+import { showName } from '@colonnade/value/json';
+import { useMemo, useState } from 'preact/hooks';
+import { call } from '../../api/client.ts';
+import { type Collection, saveRule } from '../../api/fleet.ts';
+import { useLoad } from '../../api/load.ts';
+import { formatCount, formatNumber } from '../../lib/format.ts';
+import { useRested } from '../../lib/rested.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { Button } from '../../parts/controls.tsx';
+import { Modal } from '../../parts/modal.tsx';
+import { announce } from '../../parts/toast.tsx';
+import { RuleGroup } from './rule-form.tsx';
+import { describeRule, readDraft, toDraft, usesInventory } from './rules.ts';
+
+const NAMED = 12;
+
+/** Edits the membership rule of a collection. It can be saved once the minions that it matches are shown. */
+export function EditRule({ collection, onClose }: { collection: Collection; onClose: () => void }) {
+  const { id } = collection;
+  const stored = collection.rule as CollectionRule | undefined;
+  const [draft, setDraft] = useState(() => toDraft(stored));
+  const read = useMemo(() => readDraft(draft), [draft]);
+  const { rule, fault } = read;
+  const rested = useRested(read);
+  const preview = useLoad(
+    (signal) => {
+      if (rested.fault !== undefined) return undefined;
+      const body = { rule: rested.rule ?? null };
+      return call('POST /collections/:id/rule/preview', { params: { id }, body, signal });
+    },
+    [rested],
+  );
+  const isCurrent = rested === read && !preview.isStale;
+  const isChanged = (rule && describeRule(rule)) !== (stored && describeRule(stored));
+  const save = async (reason: string) => {
+    const saved = await saveRule(collection, rule, reason);
+    announce(`The rule of ${showName(id)} is ${rule ? 'saved' : 'removed'}.`, () => saveRule(saved, stored));
+    onClose();
+  };
+  const title = `Membership rule of ${showName(id)}`;
+  const clear = stored && draft.parts.length > 0 && (
+    <Button onClick={() => setDraft({ ...draft, parts: [] })}>Remove all conditions</Button>
+  );
+  return (
+    <Modal label={title} onClose={onClose}>
+      <Confirm
+        title={title}
+        action={stored && draft.parts.length === 0 ? 'Remove the rule' : 'Save'}
+        onConfirm={isChanged && isCurrent && preview.data ? save : undefined}
+        onCancel={onClose}
+        otherButton={clear}
+      >
+        <p class="faint">
+          {stored ? `Now: ${describeRule(stored)}` : 'Every minion that satisfies the rule is a member.'}
+        </p>
+        <RuleGroup draft={draft} onChange={setDraft} />
+        <small class="faint">
+          In a pattern, * stands for any characters and ? for one.{' '}
+          {usesInventory(draft) &&
+            'Whoever sends inventories decides who joins, and so who gets the secrets.'}
+        </small>
+        <div class="outlook" role="status" aria-busy={!isCurrent}>
+          {fault !== undefined ? (
+            <p>{fault}</p>
+          ) : preview.error ? (
+            <p class="alarm">This rule could not be tried: {preview.error.message}.</p>
+          ) : (
+            preview.data && <Matches {...preview.data} />
+          )}
+        </div>
+      </Confirm>
+    </Modal>
+  );
+}
+
+function Matches({ matching, joining, leaving }: RulePreview) {
+  return (
+    <>
+      <h4>Matches {formatCount(matching.count, 'minion')}</h4>
+      {matching.count > joining.count && <Some class="faint" words="Match" {...matching} />}
+      <Some class="is" words="Would join" {...joining} />
+      <Some class="was" words="Would leave" {...leaving} />
+      {joining.count + leaving.count === 0 && <p>No minion would join or leave.</p>}
+    </>
+  );
+}
+
+function Some({
+  words,
+  count,
+  minions,
+  ...rest
+}: RulePreview['matching'] & { words: string; class: string }) {
+  if (count === 0) return null;
+  return (
+    <p {...rest}>
+      <b>
+        {words} ({formatNumber(count)}):
+      </b>{' '}
+      {minions.slice(0, NAMED).map(showName).join(', ')}
+      {count > NAMED && ` and ${formatNumber(count - NAMED)} more`}
+    </p>
+  );
+}

@@ -1,0 +1,140 @@
+import { useRef } from 'preact/hooks';
+import { Button } from '../../parts/controls.tsx';
+import { Icon } from '../../parts/icon.tsx';
+import {
+  type ConditionDraft,
+  FIELDS,
+  type Field,
+  type GroupDraft,
+  MAX_DEPTH,
+  NEW_CONDITION,
+  OPS,
+  type Op,
+  type RuleDraft,
+  takesValue,
+} from './rules.ts';
+
+const MAX_LINES = 6;
+
+type GroupProps = { draft: GroupDraft; onChange: (draft: GroupDraft) => void; depth?: number };
+
+/** Conditions and groups, of which all or any must hold. An inner group goes with its last condition. */
+export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
+  const { join, parts } = draft;
+  const list = useRef<HTMLUListElement>(null);
+  const setParts = (next: readonly RuleDraft[]) => {
+    const isGrown = next.length > parts.length;
+    const form = list.current?.closest('form');
+    onChange({ join, parts: next });
+    if (next.length === parts.length) return;
+    // A new part takes the focus. After a removal, it stays in the group, or in the form if the group is gone.
+    requestAnimationFrame(() => {
+      const place = isGrown ? list.current?.lastElementChild : (list.current?.parentElement ?? form);
+      place?.querySelector('select')?.focus();
+    });
+  };
+  const replace = (index: number, part?: RuleDraft) => {
+    const isGone = part === undefined || ('join' in part && part.parts.length === 0);
+    setParts(isGone ? parts.toSpliced(index, 1) : parts.with(index, part));
+  };
+  return (
+    <fieldset class="group" aria-label={depth === 1 ? 'Rule' : 'Group'}>
+      <select
+        aria-label="Which conditions must hold"
+        value={join}
+        onChange={({ currentTarget }) => onChange({ join: currentTarget.value as typeof join, parts })}
+      >
+        <option value="all">All of these hold</option>
+        <option value="any">Any of these holds</option>
+      </select>
+      <ul ref={list}>
+        {parts.map((part, index) => (
+          <li>
+            {'join' in part ? (
+              <RuleGroup draft={part} depth={depth + 1} onChange={(next) => replace(index, next)} />
+            ) : (
+              <Condition draft={part} onChange={(next) => replace(index, next)} />
+            )}
+          </li>
+        ))}
+      </ul>
+      <div class="row">
+        <Button class="link" onClick={() => setParts([...parts, NEW_CONDITION])}>
+          Add a condition
+        </Button>
+        {/* The conditions of a group are a level of their own. */}
+        {depth + 1 < MAX_DEPTH && (
+          <Button
+            class="link"
+            onClick={() =>
+              setParts([...parts, { join: join === 'all' ? 'any' : 'all', parts: [NEW_CONDITION] }])
+            }
+          >
+            Add a group
+          </Button>
+        )}
+      </div>
+    </fieldset>
+  );
+}
+
+/** `onChange` without a draft removes the condition. */
+function Condition({
+  draft,
+  onChange,
+}: {
+  draft: ConditionDraft;
+  onChange: (draft?: ConditionDraft) => void;
+}) {
+  const { field, path, op, text } = draft;
+  const change = (fields: Partial<ConditionDraft>) => onChange({ field, path, op, text, ...fields });
+  const typing = (name: 'path' | 'text') => ({
+    autocomplete: 'off',
+    autocapitalize: 'off' as const,
+    spellcheck: false,
+    value: draft[name],
+    onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
+      change({ [name]: currentTarget.value }),
+  });
+  const setOp = (next: Op) => change({ op: next, text: next === 'in' ? text : (text.split('\n')[0] ?? '') });
+  return (
+    <fieldset class="condition" aria-label="Condition">
+      <select
+        aria-label="Field"
+        value={field}
+        onChange={({ currentTarget }) => change({ field: currentTarget.value as Field })}
+      >
+        {Object.keys(FIELDS).map((name) => (
+          <option key={name}>{name}</option>
+        ))}
+      </select>
+      {field === 'properties' && <input aria-label="Property" placeholder="rack.row" {...typing('path')} />}
+      <select aria-label="Test" value={op} onChange={({ currentTarget }) => setOp(currentTarget.value as Op)}>
+        {Object.entries(OPS).map(([name, words]) => (
+          <option key={name} value={name}>
+            {words}
+          </option>
+        ))}
+      </select>
+      {op === 'in' ? (
+        <textarea
+          aria-label="Values"
+          placeholder="One on each line"
+          rows={Math.min(MAX_LINES, text.split('\n').length + 1)}
+          {...typing('text')}
+        />
+      ) : (
+        takesValue(op) && (
+          <input
+            aria-label={op === 'glob' ? 'Pattern' : 'Value'}
+            placeholder={FIELDS[field]}
+            {...typing('text')}
+          />
+        )
+      )}
+      <Button class="bare" label="Remove this condition" onClick={onChange}>
+        <Icon name="close" />
+      </Button>
+    </fieldset>
+  );
+}

@@ -1,0 +1,145 @@
+// Membership rules in words, and as the drafts of a form.
+import type { CollectionRule, LIMITS, RULE_FIELDS, RuleCondition, RuleValue } from '@colonnade/contracts';
+import { escapeInvisible, orderedText, showName, tryJson } from '@colonnade/value/json';
+
+export const MAX_DEPTH: typeof LIMITS.ruleDepth = 4;
+const MAX_CONDITIONS: typeof LIMITS.ruleConditions = 64;
+
+/** `properties` is followed by a path. */
+export type Field = (typeof RULE_FIELDS)[number] | 'properties';
+export type Op = RuleCondition['op'];
+
+/** The fields, each with an example of its values. */
+export const FIELDS: Record<Field, string> = {
+  minion_id: 'web-*',
+  master: 'salt-east',
+  hostname: 'db-*.example',
+  'os.name': 'Debian',
+  'os.version': '13',
+  'os.service_pack': '',
+  'os.string': '',
+  ips: '192.0.2.*',
+  agent_type: 'salt',
+  roles: 'database',
+  properties: '4, true or a text',
+};
+
+export const OPS: Record<Op, string> = {
+  glob: 'matches',
+  eq: 'is',
+  ne: 'is not',
+  in: 'is one of',
+  exists: 'has a value',
+  absent: 'has no value',
+};
+
+/** `stored` is kept until the user edits the condition, so that a rule is saved exactly as it was read. */
+export type ConditionDraft = { field: Field; path: string; op: Op; text: string; stored?: RuleCondition };
+export type GroupDraft = { join: 'all' | 'any'; parts: readonly RuleDraft[] };
+export type RuleDraft = ConditionDraft | GroupDraft;
+
+export const NEW_CONDITION: ConditionDraft = { field: 'minion_id', path: '', op: 'glob', text: '' };
+
+/** `os.name is Debian and (hostname matches db-* or roles is database)` */
+export function describeRule(rule: CollectionRule, isInner = false): string {
+  if ('field' in rule) {
+    const values = valuesOf(rule).map((value) => showName(writeValue(value)));
+    return `${escapeInvisible(rule.field)} ${OPS[rule.op]} ${values.join(', ')}`.trimEnd();
+  }
+  const [parts, word] = 'all' in rule ? [rule.all, ' and '] : [rule.any, ' or '];
+  const text = parts.map((part) => describeRule(part, true)).join(word);
+  return isInner && parts.length > 1 ? `(${text})` : text;
+}
+
+/** The form begins with a group, also for a single condition or none. */
+export function toDraft(rule: CollectionRule | undefined): GroupDraft {
+  const draft = rule === undefined ? NEW_CONDITION : draftOf(rule);
+  return 'join' in draft ? draft : { join: 'all', parts: [draft] };
+}
+
+function draftOf(rule: CollectionRule): RuleDraft {
+  if ('all' in rule) return { join: 'all', parts: rule.all.map(draftOf) };
+  if ('any' in rule) return { join: 'any', parts: rule.any.map(draftOf) };
+  const [, path] = /^properties\.(.*)$/su.exec(rule.field) ?? [];
+  const field = path === undefined ? (rule.field as Field) : 'properties';
+  const text = valuesOf(rule).map(isTyped({ field, op: rule.op }) ? writeValue : String);
+  return { field, path: path ?? '', op: rule.op, text: text.join('\n'), stored: rule };
+}
+
+/** The rule of a draft, or the first thing that keeps it from being one. Without conditions there is neither. */
+export function readDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: string } {
+  const conditions = conditionsIn(draft);
+  if (conditions.length > MAX_CONDITIONS)
+    return { fault: `A rule has at most ${MAX_CONDITIONS} conditions.` };
+  const fault = conditions.map(findFault).find((one) => one !== undefined);
+  if (fault !== undefined) return { fault };
+  return conditions.length === 0 ? {} : { rule: ruleOf(draft) };
+}
+
+export function takesValue(op: Op): boolean {
+  return op !== 'exists' && op !== 'absent';
+}
+
+/** Whether a rule trusts what minions say of themselves. */
+export function usesInventory(draft: GroupDraft): boolean {
+  return conditionsIn(draft).some(({ field }) => field !== 'minion_id' && field !== 'master');
+}
+
+function conditionsIn(draft: RuleDraft): ConditionDraft[] {
+  return 'join' in draft ? draft.parts.flatMap(conditionsIn) : [draft];
+}
+
+function findFault({ field, path, op, text, stored }: ConditionDraft): string | undefined {
+  if (stored !== undefined) return undefined;
+  if (field === 'properties' && !/^[^.]{1,128}(?:\.[^.]{1,128}){0,7}$/u.test(path.trim()))
+    return 'Name the property, such as rack.row. Its path has at most eight parts.';
+  const count = linesOf(text).length;
+  if (takesValue(op) && count === 0) return `Give ${op === 'glob' ? 'a pattern' : 'a value'} for ${field}.`;
+  if (op === 'in' && count > MAX_CONDITIONS) return `A condition has at most ${MAX_CONDITIONS} values.`;
+  return undefined;
+}
+
+/** A group of one part is that part. */
+function ruleOf(draft: RuleDraft): CollectionRule {
+  if (!('join' in draft)) return draft.stored ?? conditionOf(draft);
+  const parts = draft.parts.map(ruleOf);
+  if (parts.length === 1) return parts[0] as CollectionRule;
+  return draft.join === 'all' ? { all: parts } : { any: parts };
+}
+
+function conditionOf(draft: ConditionDraft): RuleCondition {
+  const { op, text } = draft;
+  const field = draft.field === 'properties' ? `properties.${draft.path.trim()}` : draft.field;
+  const read = (line: string) => (isTyped(draft) ? readValue(line) : line);
+  if (op === 'glob') return { field, op, pattern: text.trim() };
+  if (op === 'in') return { field, op, values: linesOf(text).map(read) };
+  return op === 'eq' || op === 'ne' ? { field, op, value: read(text.trim()) } : { field, op };
+}
+
+/** Only a property can be a number or a boolean. The version `13` of a system is a text. */
+function isTyped({ field, op }: Pick<ConditionDraft, 'field' | 'op'>): boolean {
+  return field === 'properties' && op !== 'glob';
+}
+
+function linesOf(text: string): string[] {
+  return text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter(Boolean);
+}
+
+function valuesOf(condition: RuleCondition): readonly RuleValue[] {
+  if ('values' in condition) return condition.values;
+  if ('pattern' in condition) return [condition.pattern];
+  return 'value' in condition ? [condition.value] : [];
+}
+
+/** A number, a boolean or a quoted text as in JSON. Everything else is the text itself. */
+function readValue(text: string): RuleValue {
+  const value = tryJson(text)?.value;
+  return value === undefined || typeof value === 'object' ? text : value;
+}
+
+function writeValue(value: RuleValue): string {
+  return typeof value === 'string' && value !== '' && readValue(value) === value ? value : orderedText(value);
+}

@@ -1,0 +1,78 @@
+import { showName } from '@colonnade/value/json';
+import { useMemo, useRef, useState } from 'preact/hooks';
+import type { Collection } from '../../api/fleet.ts';
+import { useLoad } from '../../api/load.ts';
+import { mayOnCollection, readCollections } from '../../api/rights.ts';
+import { Button } from '../../parts/controls.tsx';
+import { Picker } from '../../parts/picker.tsx';
+import { ActionError } from '../../parts/states.tsx';
+
+type Props = { ids: readonly string[]; onChange: (ids: string[]) => void };
+
+/** Edits the collections that name a minion, and their order. */
+export function CollectionOrder({ ids, onChange }: Props) {
+  const box = useRef<HTMLDivElement>(null);
+  const [text, setText] = useState('');
+  const { data: all, error } = useLoad(readCollections, []);
+  const options = useMemo(() => all && findAddable(all, ids, text), [all, ids, text]);
+  const add = ({ id }: Collection) => {
+    setText('');
+    onChange([...ids, id]);
+  };
+  const remove = (index: number) => {
+    box.current?.querySelector('input')?.focus();
+    onChange(ids.toSpliced(index, 1));
+  };
+  const move = (from: number, to: number) => {
+    if (to < 0 || to >= ids.length) return;
+    onChange(ids.toSpliced(from, 1).toSpliced(to, 0, ids[from] as string));
+    // A row that moves in the document loses the focus.
+    const pressed = document.activeElement as HTMLElement;
+    requestAnimationFrame(() => pressed.focus());
+  };
+  return (
+    <div class="order" ref={box}>
+      <Picker
+        label="Add a collection"
+        text={text}
+        onText={setText}
+        options={options}
+        describe={({ id, name }) => ({ name: showName(id), note: name === id ? '' : showName(name) })}
+        onPick={add}
+        empty="No other collection that your role covers has this name."
+      />
+      <ActionError error={error} />
+      <ol aria-label="Collections by name">
+        {ids.map((id, index) => (
+          <li key={id}>
+            <b>{showName(id)}</b>
+            <Button label={`Move ${showName(id)} up`} onClick={() => move(index, index - 1)}>
+              ↑
+            </Button>
+            <Button label={`Move ${showName(id)} down`} onClick={() => move(index, index + 1)}>
+              ↓
+            </Button>
+            <Button
+              label={`Remove ${showName(id)}`}
+              disabled={!mayOnCollection('minion:write', id)}
+              onClick={() => remove(index)}
+            >
+              Remove
+            </Button>
+          </li>
+        ))}
+      </ol>
+      <small class="faint">{ids.length === 0 ? 'No collection names it.' : 'A later collection wins.'}</small>
+    </div>
+  );
+}
+
+/** An exact id comes first. */
+function findAddable(all: readonly Collection[], present: readonly string[], text: string): Collection[] {
+  const wanted = text.trim().toLowerCase();
+  const isExact = ({ id }: Collection) => Number(id.toLowerCase() === wanted);
+  return all
+    .filter(({ id, name }) => `${id} ${name}`.toLowerCase().includes(wanted))
+    .filter(({ id }) => !present.includes(id) && mayOnCollection('minion:write', id))
+    .sort((a, b) => isExact(b) - isExact(a));
+}

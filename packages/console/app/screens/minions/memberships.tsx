@@ -1,0 +1,85 @@
+import { showName } from '@colonnade/value/json';
+import { useState } from 'preact/hooks';
+import { call } from '../../api/client.ts';
+import { type Minion, saveMemberships } from '../../api/fleet.ts';
+import { useAction, useLoad } from '../../api/load.ts';
+import { mayOnMinions } from '../../api/rights.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { Button } from '../../parts/controls.tsx';
+import { Modal } from '../../parts/modal.tsx';
+import { ActionError } from '../../parts/states.tsx';
+import { announce } from '../../parts/toast.tsx';
+import { CollectionOrder } from './collection-order.tsx';
+import { OutlookList, useOutlook } from './outlook.tsx';
+
+/** What the user wants, and the memberships that they began with. */
+type Draft = { from: readonly string[]; wanted: readonly string[] };
+
+/** A button that changes the collections of a minion, for a user who may. */
+export function Memberships({ master, id }: { master: string; id: string }) {
+  const [opened, setOpened] = useState<Minion>();
+  const { run, error } = useAction();
+  if (!mayOnMinions('minion:write')) return null;
+  return (
+    <>
+      <Button onClick={() => run(() => readMinion({ master, id }).then(setOpened))}>Collections…</Button>
+      <ActionError error={error} />
+      {opened && <Dialog opened={opened} onClose={() => setOpened(undefined)} />}
+    </>
+  );
+}
+
+/** @throws ApiError */
+export function readMinion({ master, id }: Pick<Minion, 'master' | 'id'>, signal?: AbortSignal) {
+  return call('GET /masters/:master/minions/:id', { params: { master, id }, signal });
+}
+
+/** Saves memberships, says so, and offers to undo it. @throws as `saveMemberships` */
+export async function saveAndAnnounce(
+  minion: Minion,
+  collections: readonly string[],
+  reason: string,
+  text: string,
+): Promise<void> {
+  const saved = await saveMemberships(minion, collections, reason);
+  announce(text, () => saveMemberships(saved, minion.collections));
+}
+
+function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
+  // After a conflict, this is the other user's version.
+  const minion = useLoad((signal) => readMinion(opened, signal), []).data ?? opened;
+  const { master, id } = minion;
+  const [draft, setDraft] = useState<Draft>({ from: opened.collections, wanted: opened.collections });
+  const collections = rebase(draft, minion.collections);
+  const isChanged = collections.join() !== minion.collections.join();
+  const outlook = useOutlook(isChanged ? { master, id, collections } : undefined);
+  const save = async (reason: string) => {
+    await saveAndAnnounce(minion, collections, reason, `The collections of ${showName(id)} are saved.`);
+    onClose();
+  };
+  const title = `Collections of ${showName(id)}`;
+  const byRule = minion.rule_collections?.map(showName).join(', ');
+  return (
+    <Modal label={title} onClose={onClose}>
+      <Confirm
+        title={title}
+        action="Save"
+        onConfirm={isChanged && outlook.isSettled ? save : undefined}
+        onCancel={onClose}
+      >
+        <CollectionOrder
+          ids={collections}
+          onChange={(wanted) => setDraft({ from: minion.collections, wanted })}
+        />
+        {isChanged && <OutlookList outlook={outlook} />}
+        {!isChanged && byRule && <p class="faint">By rule, it is in {byRule}.</p>}
+      </Confirm>
+    </Modal>
+  );
+}
+
+/** The draft, with what others have added and removed since it began. */
+function rebase({ from, wanted }: Draft, present: readonly string[]): string[] {
+  const kept = wanted.filter((id) => present.includes(id) || !from.includes(id));
+  return [...new Set([...kept, ...present.filter((id) => !from.includes(id))])];
+}

@@ -1,0 +1,65 @@
+import { showName } from '@colonnade/value/json';
+import { call, may } from '../../api/client.ts';
+import { PAGE_ROWS, usePages } from '../../api/load.ts';
+import { address, go, linkTo } from '../../lib/address.ts';
+import { List } from '../../parts/list.tsx';
+import { Await, Instead } from '../../parts/states.tsx';
+
+/** The minions that fit the filter of the address: all, or the direct members of a collection. */
+export function MinionList({ collection }: { collection?: string }) {
+  const { q, master } = address.value.query;
+  const search = q?.trim() || undefined;
+  const loaded = usePages(
+    (cursor, signal) =>
+      call('GET /minions', {
+        query: { search, master, collection, cursor, limit: cursor ? PAGE_ROWS : '100' },
+        signal,
+      }),
+    [search, master, collection],
+  );
+  if (loaded.data?.length === 0 && loaded.more === undefined) {
+    if (search || master) return <p class="none">No minion fits this filter.</p>;
+    if (collection) return <p class="none">No minion is a direct member.</p>;
+    return <NoMinions />;
+  }
+  return (
+    <Await loaded={loaded} what="the minions">
+      {(minions) => (
+        <List
+          key={search}
+          isPrimary
+          label="Minions"
+          onPhone={collection ? 'oneLine' : 'twoLines'}
+          rows={minions}
+          more={loaded.more}
+          onOpen={(one) => go(linkTo(['minions', one.master, one.id]))}
+        >
+          {({ id, master, collections, rule_collections: byRule = [] }) => (
+            <div class="machine">
+              <b>{showName(id)}</b>
+              <span>{[...byRule, ...collections].map(showName).join(', ')}</span>
+              <span>
+                {collection && byRule.includes(collection) && <small class="kind">by rule</small>} {master}
+              </span>
+            </div>
+          )}
+        </List>
+      )}
+    </Await>
+  );
+}
+
+function NoMinions() {
+  return (
+    <Instead title="No minions yet">
+      {may('master:write') ? (
+        <>
+          <p>Register a Salt master. Its minions appear when they first ask for their pillar.</p>
+          <code>colonnade master --help</code>
+        </>
+      ) : (
+        <p>The minions of a registered Salt master appear when they first ask for their pillar.</p>
+      )}
+    </Instead>
+  );
+}

@@ -1,0 +1,108 @@
+import { showName } from '@colonnade/value/json';
+import { call, hasStatus, seesEstate } from '../../api/client.ts';
+import { type Loaded, useLoad } from '../../api/load.ts';
+import { formatCount, formatNumber } from '../../lib/format.ts';
+import { describeScope } from '../../lib/scopes.ts';
+import { showBriefly } from '../../lib/values.ts';
+import { comparePillars, findBroken, type Pillar, type PillarChange } from './compare.ts';
+
+const ROWS_SHOWN = 100;
+const BROKEN_SHOWN = 5;
+const GROUPS = [
+  ['lost', 'Loses'],
+  ['changed', 'Gets another value of'],
+  ['gained', 'Gains'],
+] as const;
+
+/** A minion with the memberships by name that it would have. `isNew`: it is not registered yet. */
+type Supposed = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
+type Found = ReturnType<typeof comparePillars> & { broken: string[]; byRule: string[]; hasValues: boolean };
+
+/** `isSettled`: there is nothing more to wait for. A failed preview keeps nobody from saving. */
+export type Outlook = Loaded<Found> & { isSettled: boolean };
+
+/** What a minion would gain and lose with other memberships. */
+export function useOutlook(supposed: Supposed | undefined): Outlook {
+  const loaded = useLoad(
+    (signal) => {
+      if (supposed === undefined || !seesEstate()) return undefined;
+      // The values may not fit one answer.
+      return foresee(supposed, 'show', signal).catch((thrown) =>
+        hasStatus(thrown, 422) ? foresee(supposed, 'omit', signal) : Promise.reject(thrown),
+      );
+    },
+    [JSON.stringify(supposed)],
+  );
+  return { ...loaded, isSettled: !loaded.isStale };
+}
+
+async function foresee(supposed: Supposed, values: 'show' | 'omit', signal: AbortSignal): Promise<Found> {
+  const query = { master: supposed.master, minion_id: supposed.id, values };
+  const body = { ...query, collections: [...supposed.collections], with_rules: true };
+  const [before, after] = await Promise.all([
+    supposed.isNew ? { keys: [] } : call('GET /explain', { query, signal }),
+    call('POST /explain/preview', { body, signal }),
+  ]);
+  const hasValues = values === 'show';
+  return {
+    ...comparePillars(before.keys, after.keys, hasValues),
+    broken: findBroken(after.keys),
+    byRule: after.rule_collections ?? [],
+    hasValues,
+  };
+}
+
+/** The pillars that a minion gains, loses and gets changed. */
+export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Outlook }) {
+  if (!seesEstate()) return <p class="faint">Your role does not cover what this minion gains and loses.</p>;
+  if (error) return <p class="alarm">What the minion gains and loses is not known: {error.message}.</p>;
+  if (data === undefined) return isStale ? <p class="faint">Comparing…</p> : null;
+  const { broken, byRule, hasValues } = data;
+  const groups = GROUPS.filter(([group]) => data[group].length > 0);
+  return (
+    <section class="outlook" aria-label="Effects" aria-busy={isStale}>
+      {byRule.length > 0 && <p class="faint">By rule, it is in {byRule.map(showName).join(', ')}.</p>}
+      {broken.length > 0 && (
+        <p class="alarm" role="alert">
+          <b>The minion would get no pillar.</b> Broken references:{' '}
+          {broken.slice(0, BROKEN_SHOWN).map(showName).join(', ')}
+          {broken.length > BROKEN_SHOWN && ` and ${broken.length - BROKEN_SHOWN} more`}.
+        </p>
+      )}
+      {groups.length === 0 && <p>No pillar of this minion changes.</p>}
+      {groups.map(([group, words]) => (
+        <Group key={group} words={words} changes={data[group]} hasValues={hasValues} />
+      ))}
+    </section>
+  );
+}
+
+function Group({
+  words,
+  changes,
+  hasValues,
+}: {
+  words: string;
+  changes: PillarChange[];
+  hasValues: boolean;
+}) {
+  const title = `${words} ${formatCount(changes.length, 'pillar')}`;
+  const show = (pillar: Pillar) =>
+    hasValues ? showBriefly(pillar) : `from ${showName(describeScope(pillar.winner.pillarenv).name)}`;
+  return (
+    <>
+      <h4>{title}</h4>
+      <ul class="mono" aria-label={title}>
+        {changes.slice(0, ROWS_SHOWN).map(({ name, before, after }) => (
+          <li key={name}>
+            <b>{showName(name)}</b>
+            {before && <span class="was">{show(before)}</span>}
+            {before && after && <i>→</i>}
+            {after && <span class="is">{show(after)}</span>}
+          </li>
+        ))}
+        {changes.length > ROWS_SHOWN && <li>and {formatNumber(changes.length - ROWS_SHOWN)} more</li>}
+      </ul>
+    </>
+  );
+}

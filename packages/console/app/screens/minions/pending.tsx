@@ -1,0 +1,79 @@
+import { showName } from '@colonnade/value/json';
+import { useMemo, useState } from 'preact/hooks';
+import { call } from '../../api/client.ts';
+import type { Inventory } from '../../api/fleet.ts';
+import { PAGE_ROWS, usePages } from '../../api/load.ts';
+import { address } from '../../lib/address.ts';
+import { formatAgo, formatNumber } from '../../lib/format.ts';
+import { Chip } from '../../parts/controls.tsx';
+import { List } from '../../parts/list.tsx';
+import { Await, Instead } from '../../parts/states.tsx';
+import { Decision } from './decision.tsx';
+
+type Pending = ReturnType<typeof usePending>;
+
+/** The minions that have sent an inventory, and that nobody has accepted. */
+export function usePending() {
+  const { master } = address.value.query;
+  return usePages(
+    (cursor, signal) =>
+      call('GET /inventories', { query: { state: 'pending', master, cursor, limit: PAGE_ROWS }, signal }),
+    [master],
+  );
+}
+
+export function PendingChip({ pending: { data, more } }: { pending: Pending }) {
+  if (data && more) return <Chip id="pending" label={`Pending ${formatNumber(data.length)}+`} />;
+  return <Chip id="pending" label="Pending" count={data?.length} />;
+}
+
+export function PendingList({ pending }: { pending: Pending }) {
+  const { q = '', master } = address.value.query;
+  const [chosen, setChosen] = useState<Inventory>();
+  const rows = useMemo(
+    () => pending.data?.filter(({ minion_id }) => minion_id.toLowerCase().includes(q.trim().toLowerCase())),
+    [pending.data, q],
+  );
+  // After a conflict, the list has the newer inventory.
+  const present = chosen && (pending.data?.find((one) => isSameMinion(one, chosen)) ?? chosen);
+  return (
+    <>
+      {rows?.length === 0 && pending.more === undefined ? (
+        <NonePending isFiltered={Boolean(q || master)} />
+      ) : (
+        <Await loaded={{ ...pending, data: rows }} what="the pending minions">
+          {(all) => (
+            <List isPrimary label="Pending minions" rows={all} more={pending.more} onOpen={setChosen}>
+              {(inventory) => <PendingLine {...inventory} />}
+            </List>
+          )}
+        </Await>
+      )}
+      {present && <Decision inventory={present} onClose={() => setChosen(undefined)} />}
+    </>
+  );
+}
+
+function isSameMinion(a: Inventory, b: Inventory): boolean {
+  return a.master === b.master && a.minion_id === b.minion_id;
+}
+
+function PendingLine({ minion_id, master, facts: { os, ips }, received_at }: Inventory) {
+  const system = [os?.name, os?.version].filter(Boolean).join(' ');
+  return (
+    <div class="machine">
+      <b>{showName(minion_id)}</b>
+      <span>{[showName(system), ips?.[0], formatAgo(received_at)].filter(Boolean).join(', ')}</span>
+      <span>{master}</span>
+    </div>
+  );
+}
+
+function NonePending({ isFiltered }: { isFiltered: boolean }) {
+  if (isFiltered) return <p class="none">No pending minion fits this filter.</p>;
+  return (
+    <Instead title="No minion is pending">
+      <p>A minion waits here if it sends an inventory before it is registered.</p>
+    </Instead>
+  );
+}

@@ -1,0 +1,50 @@
+import { showName } from '@colonnade/value/json';
+import { useState } from 'preact/hooks';
+import { saveMemberships } from '../../api/fleet.ts';
+import { address } from '../../lib/address.ts';
+import { useRested } from '../../lib/rested.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { Choice, TextField } from '../../parts/labelled.tsx';
+import { Modal } from '../../parts/modal.tsx';
+import { announce } from '../../parts/toast.tsx';
+import { CollectionOrder } from './collection-order.tsx';
+import { OutlookList, useOutlook } from './outlook.tsx';
+
+const TITLE = 'Register a minion';
+
+/** Registers a minion before it first asks. A user who may not list the `masters` types one. */
+export function Register({ masters, onClose }: { masters?: readonly string[]; onClose: () => void }) {
+  const [typed, setTyped] = useState('');
+  const [master, setMaster] = useState(address.value.query.master ?? masters?.[0] ?? '');
+  const [collections, setCollections] = useState<string[]>([]);
+  const id = typed.trim();
+  const rested = useRested(id);
+  const outlook = useOutlook(rested && master ? { master, id: rested, collections, isNew: true } : undefined);
+  const save = async (reason: string) => {
+    await saveMemberships({ master, id }, collections, reason);
+    announce(`${showName(id)} is registered on ${master}.`);
+    onClose();
+  };
+  const isReady = id !== '' && master !== '' && id === rested && outlook.isSettled;
+  return (
+    <Modal label={TITLE} onClose={onClose}>
+      <Confirm title={TITLE} action="Register" onConfirm={isReady ? save : undefined} onCancel={onClose}>
+        <div class="beside">
+          <TextField label="Minion id" value={typed} onChange={setTyped} hint="As Salt knows it." />
+          {masters ? (
+            <Choice
+              label="Master"
+              value={master}
+              onChange={setMaster}
+              options={masters.map((one) => [one, one])}
+            />
+          ) : (
+            <TextField label="Master" value={master} onChange={setMaster} />
+          )}
+        </div>
+        <CollectionOrder ids={collections} onChange={setCollections} />
+        {rested && <OutlookList outlook={outlook} />}
+      </Confirm>
+    </Modal>
+  );
+}

@@ -1,0 +1,133 @@
+import type { Role } from '@colonnade/contracts';
+import { ROLES } from '@colonnade/contracts/roles';
+import { showName } from '@colonnade/value/json';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { type Answer, call, withReason } from '../../api/client.ts';
+import { refresh, useLoad } from '../../api/load.ts';
+import { readCollections } from '../../api/rights.ts';
+import { DAY_MS, formatExact } from '../../lib/format.ts';
+import { focusOn } from '../../lib/keyboard.ts';
+import { listRoles } from '../../lib/roles.ts';
+import { Confirm } from '../../parts/confirm.tsx';
+import { Button } from '../../parts/controls.tsx';
+import { CopyButton } from '../../parts/copy.tsx';
+import { Checks, TextField } from '../../parts/labelled.tsx';
+import { Details, Modal, Notice } from '../../parts/modal.tsx';
+import { findScopeFault, NEW_SCOPE, readScope, type ScopeDraft, ScopedRoleFields } from './scoped-role.tsx';
+
+const TITLE = 'New token';
+/** The most that pillar-api takes. */
+const MAX_DAYS = 3660;
+
+type Created = Answer<'POST /tokens'>;
+
+/** Creates an API token. Its text lives only in this dialog. */
+export function CreateToken({ onClose }: { onClose: () => void }) {
+  const [created, setCreated] = useState<Created>();
+  return (
+    <Modal label={TITLE} onClose={onClose}>
+      {created ? (
+        <Shown created={created} onClose={onClose} />
+      ) : (
+        <Form onCreated={setCreated} onClose={onClose} />
+      )}
+    </Modal>
+  );
+}
+
+function Form({ onCreated, onClose }: { onCreated: (created: Created) => void; onClose: () => void }) {
+  const [sub, setSub] = useState('');
+  const [roles, setRoles] = useState<Role[]>([]);
+  const [scopes, setScopes] = useState<ScopeDraft[]>([]);
+  const [days, setDays] = useState('30');
+  const granted = { roles, scoped_roles: scopes.map(readScope) };
+  const hasRoles = roles.length + scopes.length > 0 && !scopes.some(findScopeFault);
+  const isLife = /^(?:[1-9]\d*)?$/u.test(days.trim()) && Number(days) <= MAX_DAYS;
+  const create = async (reason: string) => {
+    const expires_in_s = days.trim() ? BigInt((Number(days) * DAY_MS) / 1000) : undefined;
+    const body = { sub: sub.trim(), ...granted, expires_in_s };
+    onCreated(await call('POST /tokens', { body, headers: withReason(reason) }));
+    refresh();
+  };
+  const isReady = sub.trim() !== '' && hasRoles && isLife;
+  return (
+    <Confirm title={TITLE} action="Create" onConfirm={isReady ? create : undefined} onCancel={onClose}>
+      <div class="beside">
+        <TextField
+          label="User"
+          value={sub}
+          onChange={setSub}
+          hint="The name in the history and the audit log."
+        />
+        <TextField
+          label="Expires in days"
+          value={days}
+          onChange={setDays}
+          hint={
+            isLife ? 'Empty: as late as allowed, or never.' : `Give a whole number from 1 to ${MAX_DAYS}.`
+          }
+        />
+      </div>
+      <Checks
+        label="Roles for the whole estate"
+        value={roles}
+        options={ROLES.map((role) => [role, role])}
+        onChange={setRoles}
+      />
+      <ScopedRoles scopes={scopes} onChange={setScopes} />
+      <p role="status">{hasRoles ? `Its user is ${listRoles(granted)}.` : 'A token needs a role.'}</p>
+    </Confirm>
+  );
+}
+
+function ScopedRoles({
+  scopes,
+  onChange,
+}: {
+  scopes: ScopeDraft[];
+  onChange: (scopes: ScopeDraft[]) => void;
+}) {
+  const known = useLoad(async (signal) => new Set((await readCollections(signal)).map(({ id }) => id)), []);
+  const add = () => {
+    onChange([...scopes, NEW_SCOPE]);
+    requestAnimationFrame(() => focusOn('.scoped:last-of-type select'));
+  };
+  const remove = (index: number) => {
+    focusOn('.another');
+    onChange(scopes.toSpliced(index, 1));
+  };
+  return (
+    <>
+      {scopes.map((draft, index) => (
+        <ScopedRoleFields
+          draft={draft}
+          known={known.data}
+          onChange={(next) => onChange(scopes.with(index, next))}
+          onRemove={() => remove(index)}
+        />
+      ))}
+      <Button class="link another" onClick={add}>
+        Add a role for a part of the estate
+      </Button>
+    </>
+  );
+}
+
+function Shown({ created, onClose }: { created: Created; onClose: () => void }) {
+  const { token, sub, expires_at } = created;
+  useLayoutEffect(() => focusOn('dialog .copy'), []);
+  return (
+    <Notice title={`The token of ${showName(sub)}`} onClose={onClose}>
+      <p>Copy it now. Colonnade keeps only its hash, and cannot show it again.</p>
+      <div class="secret">
+        <p class="big block mono" translate={false}>
+          {token}
+        </p>
+        <CopyButton text={() => token} label="Copy the token" />
+      </div>
+      <Details
+        rows={{ Roles: listRoles(created), Expires: expires_at ? formatExact(expires_at) : 'never' }}
+      />
+    </Notice>
+  );
+}

@@ -1,0 +1,92 @@
+import type { ScopedRole, TgtType } from '@colonnade/contracts';
+import { showName } from '@colonnade/value/json';
+import { TARGET_WORDS } from '../../lib/scopes.ts';
+import { Button } from '../../parts/controls.tsx';
+import { Checks, Choice, TextField } from '../../parts/labelled.tsx';
+
+const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [role, role] as const);
+const TARGETS = Object.entries(TARGET_WORDS) as [TgtType, string][];
+
+/** A scoped role as it is typed. */
+export type ScopeDraft = {
+  role: ScopedRole['role'];
+  collections: string;
+  prefixes: string;
+  targets: TgtType[];
+};
+
+export const NEW_SCOPE: ScopeDraft = { role: 'editor', collections: '', prefixes: '', targets: [] };
+
+export function readScope({ role, collections, prefixes, targets }: ScopeDraft): ScopedRole {
+  const lists = { tgt_types: targets, collections: split(collections), name_prefixes: split(prefixes) };
+  return { role, ...Object.fromEntries(Object.entries(lists).filter(([, list]) => list.length > 0)) };
+}
+
+/** Why a scoped role would be refused, or would cover nothing. */
+export function findScopeFault(draft: ScopeDraft): string | undefined {
+  const { tgt_types, collections, name_prefixes } = readScope(draft);
+  if (!tgt_types && !collections && !name_prefixes)
+    return 'Limit this role to collections, names or targets.';
+  if (collections && tgt_types && !tgt_types.includes('collection'))
+    return 'All limits hold at once, so this role would cover nothing. Use two roles.';
+  return undefined;
+}
+
+function split(text: string): string[] {
+  return text
+    .split(',')
+    .map((part) => part.trim())
+    .filter(Boolean);
+}
+
+type Props = {
+  draft: ScopeDraft;
+  /** The ids of the collections that exist, once they are known. */
+  known: ReadonlySet<string> | undefined;
+  onChange: (draft: ScopeDraft) => void;
+  onRemove: () => void;
+};
+
+export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
+  const unknown = split(draft.collections).filter((id) => known?.has(id) === false);
+  return (
+    <fieldset class="group scoped" aria-label="Role for a part of the estate">
+      <div class="beside">
+        <Choice
+          label="Role"
+          value={draft.role}
+          options={ROLES}
+          onChange={(role) => onChange({ ...draft, role })}
+        />
+        <TextField
+          label="Only these collections"
+          value={draft.collections}
+          onChange={(collections) => onChange({ ...draft, collections })}
+          hint={
+            unknown.length > 0 ? `No collection yet: ${unknown.map(showName).join(', ')}` : 'Such as web, db'
+          }
+        />
+        <TextField
+          label="Only names that begin with"
+          value={draft.prefixes}
+          onChange={(prefixes) => onChange({ ...draft, prefixes })}
+          hint="Such as app_, web_"
+        />
+      </div>
+      <Checks
+        label="Only these targets"
+        value={draft.targets}
+        options={TARGETS}
+        onChange={(targets) => onChange({ ...draft, targets })}
+      />
+      <div class="row">
+        <Button class="link" onClick={onRemove}>
+          Remove this role
+        </Button>
+        <span class="faint" role="status">
+          {findScopeFault(draft)}
+        </span>
+      </div>
+    </fieldset>
+  );
+}

@@ -1,0 +1,94 @@
+import { showName } from '@colonnade/value/json';
+import { useMemo, useState } from 'preact/hooks';
+import { call } from '../../api/client.ts';
+import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
+import { mayEverywhere } from '../../api/rights.ts';
+import { address } from '../../lib/address.ts';
+import { DAY_MS, formatAgo, formatCount, formatWhen } from '../../lib/format.ts';
+import { listRoles } from '../../lib/roles.ts';
+import { Button, Filter } from '../../parts/controls.tsx';
+import { List } from '../../parts/list.tsx';
+import { Await } from '../../parts/states.tsx';
+import { CreateToken } from './create.tsx';
+import { isInUse, type Token, TokenDialog } from './token-dialog.tsx';
+
+const SOON_MS = 14 * DAY_MS;
+
+/** API tokens and sign-ins, by user. */
+export function TokenList() {
+  const loaded = useLoad(async (signal) => {
+    const all = await readPages((cursor) =>
+      call('GET /tokens', { query: { cursor, limit: PAGE_ROWS }, signal }),
+    );
+    return all.sort((a, b) => a.sub.localeCompare(b.sub) || a.created_at.localeCompare(b.created_at));
+  }, []);
+  const [chosen, setChosen] = useState<Token>();
+  const [isCreating, setCreating] = useState(false);
+  const wanted = address.value.query.q?.trim().toLowerCase() ?? '';
+  const rows = useMemo(
+    () =>
+      loaded.data?.filter((one) => `${one.id} ${one.sub} ${listRoles(one)}`.toLowerCase().includes(wanted)),
+    [loaded.data, wanted],
+  );
+  return (
+    <div class="page">
+      <div class="title">
+        <h1>Tokens</h1>
+        {loaded.data && <p class="facts">{formatCount(loaded.data.length, 'token')}</p>}
+        <div class="tools spaced">
+          <Filter label="Filter by user or role" />
+          {mayEverywhere('token:write') && <Button onClick={() => setCreating(true)}>New token…</Button>}
+        </div>
+      </div>
+      <div class="table wide">
+        <div class="machine token head">
+          <span>User</span>
+          <span>Roles</span>
+          <span>Made</span>
+          <span>Last used</span>
+          <span>Expiry</span>
+        </div>
+        <Await loaded={{ ...loaded, data: rows }} what="the tokens">
+          {(tokens) =>
+            tokens.length === 0 ? (
+              <p class="none">No token fits this filter.</p>
+            ) : (
+              <List isPrimary label="Tokens" rows={tokens} onOpen={setChosen}>
+                {(token) => <TokenLine token={token} />}
+              </List>
+            )
+          }
+        </Await>
+      </div>
+      {chosen && <TokenDialog token={chosen} onClose={() => setChosen(undefined)} />}
+      {isCreating && <CreateToken onClose={() => setCreating(false)} />}
+    </div>
+  );
+}
+
+function TokenLine({ token }: { token: Token }) {
+  const { sub, identity, made_by, created_at, last_used_at } = token;
+  return (
+    <div class="machine token">
+      <b>
+        {showName(sub)} {identity && <small class="kind">sign-in</small>}{' '}
+        {isInUse(token) && <small class="kind">in use here</small>}
+      </b>
+      <span>{listRoles(token)}</span>
+      <span>
+        {formatWhen(created_at)} {made_by && `by ${showName(made_by.subject)}`}
+      </span>
+      <span>{last_used_at ? formatAgo(last_used_at) : 'never used'}</span>
+      <Expiry {...token} />
+    </div>
+  );
+}
+
+function Expiry({ expires_at, identity }: Token) {
+  if (expires_at === null) return <span>never expires</span>;
+  const leftMs = Date.parse(expires_at) - Date.now();
+  if (leftMs <= 0) return <span class="was">expired {formatWhen(expires_at)}</span>;
+  // A sign-in is meant to end soon.
+  const isSoon = leftMs < SOON_MS && identity === undefined;
+  return <span class={isSoon ? 'urgent' : undefined}>expires {formatWhen(expires_at)}</span>;
+}

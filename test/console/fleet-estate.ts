@@ -1,0 +1,59 @@
+import { fromPlain, toPlain } from '@colonnade/value';
+import { type TestStack, writeEstate } from '../support/stack.ts';
+import { MASTER } from './estate.ts';
+
+export const PASSWORD = 'sample-web-password';
+/** A name with HTML and a change of direction, and how the console shows it. */
+export const ODD = { name: '<img src=x>\u202eodd', shown: '<img src=x>\\u202eodd' };
+
+type Row = Record<string, unknown>;
+
+/** Sends a request as the admin. The answer has plain numbers. */
+export async function ask(
+  { api }: TestStack,
+  method: string,
+  url: string,
+  body?: object,
+  headers?: Record<string, string>,
+): Promise<Row> {
+  return toPlain((await api.call(method, url, body && fromPlain(body), headers)).value ?? null) as Row;
+}
+
+/** A small tree, three registered minions and three pending ones. */
+export async function fillTree(world: TestStack): Promise<void> {
+  const write = writeEstate(world.api);
+  await world.addMaster(MASTER);
+  for (const [id = '', parent] of [['europe'], ['web', 'europe'], ['web-shop', 'web'], ['db'], ['debian']])
+    await write.collection(id, parent);
+  await ask(world, 'POST', '/collections', { id: ODD.name, name: `${ODD.name} name`, owner: ODD.name });
+  const pillars = {
+    europe: { timezone: 'Europe/Berlin' },
+    web: { motd: 'web', app_port: 443, locale: 'C' },
+    db: { motd: 'db', max_connections: 200 },
+    debian: { apt_mirror: 'deb.example' },
+  };
+  for (const [id, values] of Object.entries(pillars))
+    for (const [name, value] of Object.entries(values))
+      await write.pillar({ tgt_type: 'collection', collection_id: id }, name, fromPlain(value));
+  await write.pillar({ tgt_type: 'root' }, 'motd', 'base');
+  await write.pillar({ tgt_type: 'root' }, 'locale', 'C');
+  await write.pillar({ tgt_type: 'root' }, 'password', 'another password', true);
+  await write.pillar({ tgt_type: 'collection', collection_id: 'web' }, 'password', PASSWORD, true);
+  const systems = {
+    'web-1': 'Debian',
+    'db-1': 'AlmaLinux',
+    'db-2': 'Debian',
+    'new-1': 'Debian',
+    'new-2': 'Debian',
+  };
+  for (const [id, name] of Object.entries({ ...systems, [ODD.name]: ODD.name }))
+    await ask(world, 'POST', '/inventories', {
+      master: MASTER,
+      minion_id: id,
+      os: { name },
+      ips: ['192.0.2.7'],
+    });
+  await write.minion(MASTER, 'web-1', ['web-shop']);
+  await write.minion(MASTER, 'db-1', ['db']);
+  await write.minion(MASTER, 'db-2', ['db']);
+}

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { CollectionRule } from '@colonnade/contracts';
+import {
+  type ConditionDraft,
+  describeRule,
+  NEW_CONDITION,
+  type RuleDraft,
+  readDraft,
+  toDraft,
+} from '../../packages/console/app/screens/collections/rules.ts';
+
+const RULE: CollectionRule = {
+  all: [
+    { field: 'os.version', op: 'in', values: ['12', '13'] },
+    {
+      any: [
+        { field: 'hostname', op: 'glob', pattern: 'db-*' },
+        { field: 'properties.rack.row', op: 'in', values: [4n, 4, '4', true, 'true', 'null', '', 'a, b'] },
+      ],
+    },
+    { field: 'roles', op: 'absent' },
+  ],
+};
+
+/** As if the user had typed each condition. */
+function typed(draft: RuleDraft): RuleDraft {
+  return 'join' in draft ? { ...draft, parts: draft.parts.map(typed) } : { ...draft, stored: undefined };
+}
+
+function read(...conditions: Partial<ConditionDraft>[]) {
+  return readDraft({ join: 'all', parts: conditions.map((one) => ({ ...NEW_CONDITION, ...one })) });
+}
+
+test('the form of a rule keeps the type of each value', () => {
+  const draft = toDraft(RULE);
+  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(typed) }), { rule: RULE });
+});
+
+test('a condition that nobody touched stays as it is', () => {
+  const rule: CollectionRule = { field: 'hostname', op: 'in', values: [13n, ' padded '] };
+  assert.deepEqual(readDraft(toDraft(rule)), { rule });
+});
+
+test('a rule is told in words, with invisible characters as escapes', () => {
+  const rule: CollectionRule = {
+    any: [
+      { field: 'master', op: 'ne', value: 'a\u202eb' },
+      { all: [RULE.all[0], RULE.all[2]] as CollectionRule[] },
+    ],
+  };
+  assert.equal(
+    describeRule(rule),
+    'master is not a\\u202eb or (os.version is one of "12", "13" and roles has no value)',
+  );
+});
+
+test('a draft says what it lacks', () => {
+  assert.deepEqual(read(), {});
+  assert.equal(read({}).fault, 'Give a pattern for minion_id.');
+  assert.equal(read({ field: 'roles', op: 'in', text: ' \n' }).fault, 'Give a value for roles.');
+  assert.match(read({ field: 'properties', path: 'rack.', op: 'exists' }).fault ?? '', /^Name the property/u);
+  assert.match(read({ op: 'in', text: 'a\n'.repeat(65) }).fault ?? '', /at most 64 values/u);
+  assert.match(read(...Array(65).fill({ text: '*' })).fault ?? '', /at most 64 conditions/u);
+});

@@ -1,0 +1,395 @@
+import assert from 'node:assert/strict';
+import { after, afterEach, before, describe, test } from 'node:test';
+import { createApiClient } from '@colonnade/embedded';
+import type { Locator } from 'playwright-core';
+import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
+import { addUser, MASTER } from './estate.ts';
+import { ask, fillTree, ODD, PASSWORD } from './fleet-estate.ts';
+
+const MOST_TABS = 60;
+
+// Each test goes on where the last one ended.
+describe('collections, memberships and tokens in the console', { skip: withoutBrowser }, () => {
+  const owned = new AsyncDisposableStack();
+  let world: TestStack;
+  let tab: Tab;
+  const refused: string[] = [];
+
+  before(async () => {
+    world = owned.use(await stackForTests());
+    await fillTree(world);
+    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
+    tab.page.on('response', (response) => response.status() === 403 && refused.push(response.url()));
+    await tab.signIn(world.stack.secrets.adminToken, 'collections');
+    await settle(tab.page);
+  });
+  afterEach(() => assert.deepEqual([...tab.faults.splice(0), ...refused.splice(0)], []));
+  after(() => owned.disposeAsync());
+
+  const get = (url: string) => ask(world, 'GET', url);
+  const statusOf = async (url: string) => (await world.api.send('GET', url)).status;
+  const minion = (id: string) => `/masters/${MASTER}/minions/${encodeURIComponent(id)}`;
+  const collectionsOf = async (id: string) => (await get(minion(id))).collections;
+  const press = (key: string) => tab.page.keyboard.press(key);
+  const type = (text: string) => tab.page.keyboard.insertText(text);
+  const field = (label: string) => tab.page.getByRole('dialog').getByLabel(label, { exact: true }).last();
+  const focused = (target: Locator) => target.and(tab.page.locator(':focus'));
+  const effects = (title: RegExp) =>
+    tab.page.getByRole('list', { name: title }).locator('li').allTextContents();
+  const hasNoFlaws = async () => assert.deepEqual(await findFlaws(tab.page), []);
+
+  /** Presses Tab until something has the focus. */
+  async function tabTo(target: Locator): Promise<void> {
+    await target.and(tab.page.locator(':not(:disabled)')).waitFor();
+    for (let presses = 0; (await focused(target).count()) === 0; presses++) {
+      assert.ok(presses < MOST_TABS, `Tab does not reach ${target}`);
+      await press('Tab');
+    }
+  }
+  async function activate(name: string): Promise<void> {
+    await tabTo(tab.button(name).last());
+    await press('Enter');
+  }
+  async function enter(label: string, text: string): Promise<void> {
+    await tabTo(field(label));
+    await type(text);
+  }
+  async function undo(): Promise<void> {
+    await tab.button('Undo').click();
+    await tab.sees('Undone');
+  }
+
+  test('the keyboard creates a collection and adds a minion, after showing what the minion gets', async () => {
+    await tab.go('collections/web');
+    await activate('New collection');
+    await type('db');
+    await tab.sees('The collection db exists already');
+    await press('Control+a');
+    await type('blog');
+    await enter('Display name (optional)', 'Blogs');
+    await hasNoFlaws();
+    await press('Enter');
+    await tab.sees('No pillars here');
+    await focused(tab.button('New collection')).waitFor();
+    const { name, parent_id } = await get('/collections/blog');
+    assert.deepEqual([name, parent_id], ['Blogs', 'web']);
+
+    await activate('Add a minion');
+    await type('DB-1');
+    await press('Enter');
+    await tab.sees('Gains 2 pillars');
+    assert.deepEqual(await effects(/^Gains/u), ['app_port443', 'timezoneEurope/Berlin']);
+    assert.deepEqual(await effects(/^Gets another/u), ['motddb→web', 'password••••••••→••••••••']);
+    assert.ok(!(await tab.page.content()).includes(PASSWORD));
+    assert.deepEqual(await collectionsOf('db-1'), ['db']);
+    await hasNoFlaws();
+    await enter('Reason (optional)', 'Größer');
+    await press('Enter');
+    await tab.row('db-1').waitFor();
+    await focused(tab.button('Add a minion')).waitFor();
+    assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog']);
+    assert.match(JSON.stringify(await get(`${minion('db-1')}/history`)), /"reason":"Größer"/u);
+  });
+
+  test('a collection says what keeps it from being deleted; a member is removed, and Undo brings it back', async () => {
+    await tab.go('collections/web');
+    await activate('Delete…');
+    await tab.sees('It still has collections below it: blog, web-shop');
+    await tab.sees(/It still has pillars: .*app_port/u);
+    assert.ok(await tab.button('Delete').isDisabled());
+    await press('Escape');
+    await focused(tab.button('Delete…')).waitFor();
+    await tab.go('collections/blog');
+    await activate('Delete…');
+    await tab.sees('It still has members: db-1');
+    await press('Escape');
+    await activate('Remove a minion');
+    await press('Enter');
+    await tab.sees('Loses 2 pillars');
+    await activate('Remove');
+    await tab.sees('db-1 is removed from blog');
+    assert.deepEqual(await collectionsOf('db-1'), ['db']);
+    await undo();
+    assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog']);
+  });
+
+  test("a minion's collections get another order, and a change that came meanwhile stays", async () => {
+    await tab.go(`minions/${MASTER}/db-1`);
+    await activate('Collections…');
+    await activate('Move db down');
+    await focused(tab.button('Move db down')).waitFor();
+    await tab.sees('Gets another value of 1 pillar');
+    assert.deepEqual(await effects(/^Gets another/u), ['motdweb→db']);
+    await hasNoFlaws();
+    await writeEstate(world.api).minion(MASTER, 'db-1', ['db', 'blog', 'europe']);
+    await activate('Save');
+    await tab.sees('somebody else changed the minion db-1 meanwhile');
+    assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog', 'europe']);
+    await tab.button('Remove europe').waitFor();
+    await activate('Remove blog');
+    await tab.sees('Loses 1 pillar');
+    await activate('Save');
+    await tab.sees('The collections of db-1 are saved');
+    assert.deepEqual(await collectionsOf('db-1'), ['db', 'europe']);
+  });
+
+  test("a move keeps another user's new name, Undo reverses it, and an empty collection is deleted", async () => {
+    await tab.go('collections/blog');
+    await activate('Rename or move…');
+    const places = await field('Below').locator('option').allTextContents();
+    assert.deepEqual(places, ['base (the top)', 'db', 'debian', 'europe', 'web', 'web-shop']);
+    await field('Below').selectOption('db');
+    await tab.sees('no longer get the pillars of europe, web');
+    await ask(world, 'PATCH', '/collections/blog', { name: 'Theirs' }, { 'if-match': '*' });
+    await activate('Save');
+    await tab.sees('somebody else changed the collection blog meanwhile');
+    await tab.page.locator('.facts', { hasText: 'Theirs' }).waitFor();
+    await activate('Save');
+    await tab.sees('The collection blog is moved');
+    const { name, parent_id } = await get('/collections/blog');
+    assert.deepEqual([name, parent_id], ['Theirs', 'db']);
+    await undo();
+    assert.equal((await get('/collections/blog')).parent_id, 'web');
+    await tab.page.locator('h2', { hasText: 'web / blog' }).waitFor();
+    await activate('Delete…');
+    await activate('Delete');
+    await focused(tab.page.getByRole('listbox', { name: 'Collections' })).waitFor();
+    assert.equal(await statusOf('/collections/blog'), 404);
+    assert.match(tab.page.url(), /collections\/web$/u);
+  });
+
+  test('a rule shows who would join and leave before it is saved', async () => {
+    const members = async () =>
+      ((await get('/minions?collection=debian')).items as { id: string }[]).map(({ id }) => id);
+    await tab.go('collections/debian');
+    await activate('Membership rule…');
+    await tab.sees('Give a pattern for minion_id');
+    await field('Field').selectOption('os.name');
+    await enter('Pattern', 'Deb*');
+    await tab.sees(`Would join (2): ${MASTER}/db-2, ${MASTER}/web-1`);
+    assert.deepEqual(await members(), []);
+    await activate('Save');
+    await tab.sees('Members by rule: os.name matches Deb*');
+    assert.deepEqual(await members(), ['db-2', 'web-1']);
+
+    await activate('Membership rule…');
+    await activate('Add a group');
+    await focused(field('Which conditions must hold')).waitFor();
+    await enter('Pattern', 'web-*');
+    await tab.sees(`Would leave (1): ${MASTER}/db-2`);
+    await hasNoFlaws();
+    await activate('Remove all conditions');
+    await tab.sees('Would leave (2)');
+    await activate('Remove the rule');
+    await tab.sees('The rule of debian is removed');
+    assert.deepEqual(await members(), []);
+    await undo();
+    assert.deepEqual(await members(), ['db-2', 'web-1']);
+  });
+
+  test('a minion that a rule holds loses nothing with its membership by name', async () => {
+    await writeEstate(world.api).minion(MASTER, 'db-2', ['db', 'debian']);
+    await tab.go('collections/debian');
+    await activate('Remove a minion');
+    await type('web-1');
+    await press('Enter');
+    await tab.sees('is a member by rule');
+    await press('Control+a');
+    await type('db-2');
+    await press('Enter');
+    await tab.sees('By rule, it is in debian');
+    await tab.sees('No pillar of this minion changes');
+    await press('Escape');
+  });
+
+  test('pending minions are accepted with what they will get, or refused; another is registered', async () => {
+    await tab.go('minions?show=pending');
+    await tab.button('Pending 3').waitFor();
+    await tab.row('new-1').click();
+    await tab.sees('By rule, it is in debian');
+    await type('db');
+    await press('Enter');
+    await tab.sees('Gains 5 pillars');
+    assert.ok((await effects(/^Gains/u)).includes('apt_mirrordeb.example'));
+    assert.equal(await statusOf(minion('new-1')), 404);
+    await hasNoFlaws();
+    await activate('Accept');
+    await tab.button('Pending 2').waitFor();
+    const { collections, rule_collections } = await get(minion('new-1'));
+    assert.deepEqual([collections, rule_collections], [['db'], ['debian']]);
+
+    await focused(tab.page.getByRole('listbox')).waitFor();
+    await press('Home');
+    await press('Enter');
+    await activate('Refuse…');
+    await activate('Refuse');
+    await tab.sees(`${ODD.shown} is refused`);
+    assert.equal(await statusOf(`${minion(ODD.name)}/inventory`), 404);
+
+    await activate('Register a minion…');
+    await type('db-1');
+    await activate('Register');
+    await tab.sees('the minion db-1 is registered already');
+    await field('Minion id').fill('db-3');
+    await activate('Register');
+    await tab.sees(`db-3 is registered on ${MASTER}`);
+    assert.deepEqual([await collectionsOf('db-3'), await collectionsOf('db-1')], [[], ['db', 'europe']]);
+  });
+
+  test('ids, names and owners show HTML as text and a change of direction as an escape', async () => {
+    await tab.go(`collections/${encodeURIComponent(ODD.name)}`);
+    await tab.sees(`owned by ${ODD.shown}`);
+    await activate('Delete…');
+    await tab.sees('There is no Undo');
+    assert.doesNotMatch((await tab.page.textContent('main')) ?? '', /\u202e/u);
+    assert.equal(await tab.page.locator('img').count(), 0);
+    await press('Escape');
+  });
+
+  test('a token is created, shown once, copied and deleted; no store or address has it', async () => {
+    const { page } = tab;
+    await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await page.keyboard.type('gt');
+    await tab.row('in use here').click();
+    await tab.sees('an admin token cannot delete itself');
+    assert.equal(await tab.button('Delete…').count(), 0);
+    await press('Escape');
+    await activate('New token…');
+    await type('deploy');
+    await tabTo(field('viewer'));
+    await press('Space');
+    await activate('Add a role for a part of the estate');
+    await focused(field('Role')).waitFor();
+    await enter('Only these collections', 'web, later');
+    await tab.sees('No collection yet: later');
+    await enter('Only names that begin with', 'app_');
+    await hasNoFlaws();
+    await press('Enter');
+    await focused(tab.button('Copy the token')).waitFor();
+    await press('Enter');
+    await tab.sees('Copied');
+    const token = await page.evaluate<string>('navigator.clipboard.readText()');
+    const api = createApiClient(world.stack.api.url, token);
+    assert.equal((await api.send('GET', '/whoami')).status, 200);
+    const listed = (await get('/tokens')).items as Record<string, string>[];
+    const {
+      roles,
+      scoped_roles,
+      created_at = '',
+      expires_at = '',
+    } = listed.find(({ sub }) => sub === 'deploy') ?? {};
+    assert.deepEqual(
+      [roles, scoped_roles, (Date.parse(expires_at) - Date.parse(created_at)) / 86_400_000],
+      [['viewer'], [{ role: 'editor', collections: ['web', 'later'], name_prefixes: ['app_'] }], 30],
+    );
+    await activate('Close');
+    await tab.row('deploy').waitFor();
+    const stored = await page.evaluate('JSON.stringify([localStorage, sessionStorage])');
+    assert.ok(![await page.content(), stored, ...tab.addresses].join().includes(token));
+    await hasNoFlaws();
+    await tab.row('deploy').click();
+    await activate('Delete…');
+    await activate('Delete');
+    await tab.sees('The token of deploy is deleted');
+    assert.equal((await api.send('GET', '/whoami')).status, 401);
+  });
+
+  /** Signs in with other roles, and opens a screen. */
+  async function become(sub: string, roles: object, screen: string): Promise<void> {
+    await tab.signIn((await addUser(world, { sub, ...roles })).token, screen);
+  }
+  async function buttons(screen: string, text: string): Promise<string[]> {
+    await tab.go(screen);
+    await tab.sees(text);
+    await settle(tab.page);
+    return await tab.page.locator('main button:not(.chip)').allTextContents();
+  }
+  const scoped = (...scopes: object[]) => ({
+    scoped_roles: scopes.map((one) => ({ role: 'editor', ...one })),
+  });
+
+  test('an editor of one collection begins there, is told what the role lacks, and is refused nothing', async () => {
+    await become('web-team', scoped({ collections: ['web'] }), 'collections');
+    await tab.row('app_port').waitFor();
+    assert.deepEqual(await tab.page.locator('.branch > span').allTextContents(), ['web', 'web-shop']);
+    assert.equal(await tab.page.getByRole('link', { name: 'Tokens' }).count(), 0);
+    assert.deepEqual(await buttons('collections/web-shop', 'Your role does not cover minions'), [
+      'New…',
+      'Rename or move…',
+      'Delete…',
+    ]);
+    await activate('Delete…');
+    await activate('Delete');
+    await tab.sees('Not done: the collection has members.');
+    await press('Escape');
+    await activate('New collection');
+    assert.deepEqual(await field('Below').locator('option').allTextContents(), ['web', 'web-shop']);
+    await type('cart');
+    await press('Enter');
+    await tab.page.locator('h2', { hasText: 'web-shop / cart' }).waitFor();
+    await tab.go('collections/web');
+    await activate('Rename or move…');
+    await field('Display name').fill('Web');
+    await press('Enter');
+    await tab.sees('The collection web is renamed');
+    assert.equal((await get('/collections/web')).name, 'Web');
+    for (const [screen, what] of Object.entries({
+      'collections/db': 'db',
+      tokens: 'tokens',
+      minions: 'minions',
+    })) {
+      await tab.go(screen);
+      await tab.sees(`Your role does not cover ${what}`);
+    }
+  });
+
+  test('other narrow roles get only the buttons that they may use', async () => {
+    await become('reader', { roles: ['viewer'] }, 'minions');
+    await tab.row('db-1').waitFor();
+    assert.deepEqual(await buttons('collections/web-shop', 'web-1'), []);
+    assert.deepEqual(await buttons('minions?show=pending', 'new-2'), []);
+    await tab.row('new-2').click();
+    assert.deepEqual(await tab.page.locator('dialog button').allTextContents(), ['Close']);
+
+    await become('apps', scoped({ name_prefixes: ['app_'] }), 'collections');
+    await tab.sees('Your role does not cover all pillars here');
+    assert.deepEqual(await buttons('collections/web', 'app_port'), []);
+
+    await become('hosts', scoped({ tgt_types: ['minion'] }), 'collections');
+    await tab.sees('Your role does not cover collections');
+    assert.deepEqual(await buttons('minions', 'db-1'), ['Register a minion…']);
+
+    await become('placer', scoped({ tgt_types: ['minion'] }, { collections: ['db'] }), 'collections');
+    await activate('Add a minion');
+    await type('web-1');
+    await press('Enter');
+    await tab.sees('Your role does not cover what this minion gains');
+    await activate('Add');
+    await tab.sees('web-1 is added to db');
+    assert.deepEqual(await collectionsOf('web-1'), ['web-shop', 'db']);
+  });
+
+  test('a protection holds the change of a collection, and it becomes a proposal', async () => {
+    await addUser(world, { sub: 'lead', roles: ['viewer'] });
+    await become('author', { roles: ['editor'] }, 'collections/web-shop');
+    await ask(world, 'PUT', '/review', { enabled: true });
+    await ask(
+      world,
+      'PUT',
+      '/protections/web',
+      { collection: 'web', approvers: ['lead'] },
+      { 'if-none-match': '*' },
+    );
+    await activate('Rename or move…');
+    await field('Below').selectOption('db');
+    await enter('Reason (optional)', 'Shops are databases');
+    await press('Enter');
+    await tab.sees('Your change of the collection web-shop is not saved yet');
+    await activate('Propose');
+    await tab.sees('1 change proposed, not saved');
+    assert.equal(await tab.page.getByRole('dialog').count(), 0);
+    assert.equal((await get('/collections/web-shop')).parent_id, 'web');
+    assert.match(JSON.stringify(await get('/proposals')), /Shops are databases/u);
+  });
+});
