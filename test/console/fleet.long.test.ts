@@ -97,7 +97,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Delete…');
     await tab.sees('It still has collections below it: blog, web-shop');
     await tab.sees(/It still has pillars: .*app_port/u);
-    assert.ok(await tab.button('Delete').isDisabled());
+    assert.equal(await tab.button('Delete').count(), 0);
     await press('Escape');
     await focused(tab.button('Delete…')).waitFor();
     await tab.go('collections/blog');
@@ -167,7 +167,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees('Give a pattern for minion_id');
     await field('Field').selectOption('os.name');
     await enter('Pattern', 'Deb*');
-    await tab.sees(`Would join (2): ${MASTER}/db-2, ${MASTER}/web-1`);
+    await tab.sees(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
     assert.deepEqual(await members(), []);
     await activate('Save');
     await tab.sees('Members by rule: os.name matches Deb*');
@@ -177,10 +177,10 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Add a group');
     await focused(field('Which conditions must hold')).waitFor();
     await enter('Pattern', 'web-*');
-    await tab.sees(`Would leave (1): ${MASTER}/db-2`);
+    await tab.sees(`Saving removes 1 minion: ${MASTER}/db-2`);
     await hasNoFlaws();
     await activate('Remove all conditions');
-    await tab.sees('Would leave (2)');
+    await tab.sees('Saving removes 2 minions');
     await activate('Remove the rule');
     await tab.sees('The rule of debian is removed');
     assert.deepEqual(await members(), []);

@@ -32,7 +32,7 @@ type NoticeProps = {
 /** The content of a dialog that changes nothing. */
 export function Notice({ title, onClose, otherButton, children }: NoticeProps) {
   return (
-    <div class="confirm notice">
+    <div class="confirm">
       <h3>{title}</h3>
       {children}
       <div class="row">

@@ -1,5 +1,6 @@
 import { escapeInvisible } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { ApiError, hasStatus, user } from '../api/client.ts';
 import { isPassing, type Loaded, RETRY_S } from '../api/load.ts';
 import { listRoles } from '../lib/roles.ts';
@@ -86,9 +87,12 @@ function Failure({ error, what, retry }: { error: Error; what: string; retry: ()
 
 /** The error of a button. Without a clear refusal, nobody knows whether the request took effect. */
 export function ActionError({ error }: { error: Error | undefined }) {
+  const box = useRef<HTMLDivElement>(null);
+  // In a long form, the button may be in sight while this place is not.
+  useLayoutEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), [error]);
   if (error === undefined) return null;
   return (
-    <div class="alarm" role="alert">
+    <div ref={box} class="alarm" role="alert">
       <p>
         <b>{isPassing(error) ? 'Not confirmed' : 'Not done'}:</b> {causeOf(error)}.
       </p>

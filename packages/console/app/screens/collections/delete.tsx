@@ -1,12 +1,12 @@
 import { showName } from '@colonnade/value/json';
-import { ApiError, call, hasStatus } from '../../api/client.ts';
+import { call } from '../../api/client.ts';
 import { type Collection, deleteCollection } from '../../api/fleet.ts';
 import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
 import { mayOnMinions } from '../../api/rights.ts';
 import { go, linkTo } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { Confirm } from '../../parts/confirm.tsx';
-import { Modal } from '../../parts/modal.tsx';
+import { Modal, Notice } from '../../parts/modal.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 import type { Tree } from './tree.ts';
@@ -20,34 +20,37 @@ type Obstacle = { what: string; names: string[]; remedy: string };
 /** Deletes a collection, or says what keeps it. */
 export function DeleteCollection({ tree, collection, onClose }: Props) {
   const { id, parent_id: parent } = collection;
-  const { data: obstacles, error, isStale } = useLoad((signal) => findObstacles(tree, id, signal), [tree]);
+  const { data: obstacles, error } = useLoad((signal) => findObstacles(tree, id, signal), [tree]);
   const remove = async (reason: string) => {
-    await deleteCollection(collection, reason).catch(withoutRequests);
+    await deleteCollection(collection, reason);
     announce(`The collection ${showName(id)} is deleted.`);
     go(linkTo(parent !== null && tree.has(parent) ? ['collections', parent] : ['collections']));
     onClose();
     // The button that had the focus goes with the collection.
     requestAnimationFrame(() => focusOn('.tree .list'));
   };
-  const isFree = obstacles?.length === 0 && !isStale;
+  if (obstacles === undefined && error === undefined) return null;
   const title = `Delete ${showName(id)}`;
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm title={title} action="Delete" onConfirm={isFree ? remove : undefined} onCancel={onClose}>
-        <div role="status">
-          {isFree && <p>Its membership rule and its schemas go with it. There is no Undo.</p>}
-          {isFree && !mayOnMinions('estate:read') && (
+      {obstacles?.length === 0 ? (
+        <Confirm title={title} action="Delete" onConfirm={remove} onCancel={onClose}>
+          <p>Its membership rule and its schemas go with it. There is no Undo.</p>
+          {!mayOnMinions('estate:read') && (
             <p class="faint">Your role does not cover its members. If it has any, it stays.</p>
           )}
+        </Confirm>
+      ) : (
+        <Notice title={`${showName(id)} cannot be deleted yet`} onClose={onClose}>
           {obstacles?.map(({ what, names, remedy }) => (
-            <p key={what} class="alarm">
+            <p key={what} class="alarm" role="alert">
               <b>It still has {what}:</b> {names.slice(0, NAMED).map(showName).join(', ')}
               {names.length > NAMED && ' and more'}. {remedy}
             </p>
           ))}
-        </div>
-        <ActionError error={error} />
-      </Confirm>
+          <ActionError error={error} />
+        </Notice>
+      )}
     </Modal>
   );
 }
@@ -81,11 +84,4 @@ async function findObstacles(tree: Tree, id: string, signal: AbortSignal): Promi
     },
   ];
   return all.filter(({ names }) => names.length > 0);
-}
-
-/** The API ends such a refusal with a request that would list the obstacles. */
-function withoutRequests(thrown: unknown): never {
-  if (!hasStatus(thrown, 409)) throw thrown;
-  const { message, requestId } = thrown as ApiError;
-  throw new ApiError(409, message.replace(/: GET .*$/su, ''), requestId);
 }

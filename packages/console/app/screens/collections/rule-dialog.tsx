@@ -1,11 +1,12 @@
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
-import { showName } from '@colonnade/value/json';
+import { showName, type Value } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
 import { type Collection, saveRule } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { useRested } from '../../lib/rested.ts';
+import { isSame } from '../../lib/values.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { Modal } from '../../parts/modal.tsx';
@@ -32,7 +33,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
     [rested],
   );
   const isCurrent = rested === read && !preview.isStale;
-  const isChanged = (rule && describeRule(rule)) !== (stored && describeRule(stored));
+  const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
     announce(`The rule of ${showName(id)} is ${rule ? 'saved' : 'removed'}.`, () => saveRule(saved, stored));
@@ -77,27 +78,23 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
 function Matches({ matching, joining, leaving }: RulePreview) {
   return (
     <>
-      <h4>Matches {formatCount(matching.count, 'minion')}</h4>
-      {matching.count > joining.count && <Some class="faint" words="Match" {...matching} />}
-      <Some class="is" words="Would join" {...joining} />
-      <Some class="was" words="Would leave" {...leaving} />
+      <Some words="The rule matches" {...matching} />
+      {joining.count > 0 && <Some class="is" words="Saving adds" {...joining} />}
+      {leaving.count > 0 && <Some class="was" words="Saving removes" {...leaving} />}
       {joining.count + leaving.count === 0 && <p>No minion would join or leave.</p>}
     </>
   );
 }
 
-function Some({
-  words,
-  count,
-  minions,
-  ...rest
-}: RulePreview['matching'] & { words: string; class: string }) {
-  if (count === 0) return null;
+type SomeProps = RulePreview['matching'] & { words: string; class?: string };
+
+function Some({ words, count, minions, ...rest }: SomeProps) {
   return (
     <p {...rest}>
       <b>
-        {words} ({formatNumber(count)}):
-      </b>{' '}
+        {words} {formatCount(count, 'minion')}
+        {count > 0 ? ': ' : '.'}
+      </b>
       {minions.slice(0, NAMED).map(showName).join(', ')}
       {count > NAMED && ` and ${formatNumber(count - NAMED)} more`}
     </p>

@@ -141,5 +141,6 @@ function readValue(text: string): RuleValue {
 }
 
 function writeValue(value: RuleValue): string {
-  return typeof value === 'string' && value !== '' && readValue(value) === value ? value : orderedText(value);
+  const isPlain = typeof value === 'string' && /^[^,]+$/u.test(value) && readValue(value) === value;
+  return isPlain ? value : orderedText(value);
 }
