@@ -6,19 +6,19 @@ import { useRoleTree } from '../api/rights.ts';
 import { address, go, linkTo } from '../lib/address.ts';
 import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
-import { Instead } from '../parts/states.tsx';
+import { Instead, NotCovered } from '../parts/states.tsx';
 import { Toast } from '../parts/toast.tsx';
 import { Activity } from '../screens/activity/activity.tsx';
 import { Collections } from '../screens/collections/collections.tsx';
 import { Health } from '../screens/health/health.tsx';
 import { Minion } from '../screens/minion/minion.tsx';
+import { Minions } from '../screens/minions/minions.tsx';
 import { Overview } from '../screens/overview/overview.tsx';
 import { Pillar } from '../screens/pillar/pillar.tsx';
-import { Minions } from '../screens/minions/minions.tsx';
 import { Proposal } from '../screens/proposals/proposal.tsx';
 import { Proposals } from '../screens/proposals/proposals.tsx';
 import { Tokens } from '../screens/tokens/tokens.tsx';
-import { SCREENS } from './screens.ts';
+import { offeredScreens } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
 import { WriteDialog } from './write-dialog.tsx';
@@ -67,6 +67,8 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
       </Instead>
     );
   }
+  if (screen === 'health' && !seesEstate()) return <NotCovered what="the health of the installation" />;
+  if (screen === 'minions' && second && !seesEstate()) return <NotCovered what="all that a minion gets" />;
   if (screen === 'overview') return <Overview health={health} />;
   if (screen === 'minions')
     return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;
@@ -87,7 +89,7 @@ function useScreenKeys(): void {
   const lastKey = useRef('');
   useShortcuts((event) => {
     const { key, target } = event;
-    const wanted = lastKey.current === 'g' ? SCREENS.find(({ id }) => id[0] === key) : undefined;
+    const wanted = lastKey.current === 'g' ? offeredScreens().find(({ id }) => id[0] === key) : undefined;
     lastKey.current = key;
     if (wanted !== undefined) go(linkTo([wanted.id]));
     if (key === '/') {

@@ -8,7 +8,7 @@ import { definitionOf } from '../lib/policies.ts';
 import { describeScope, hostOf } from '../lib/scopes.ts';
 import { showBriefly } from '../lib/values.ts';
 import type { IconName } from '../parts/icon.tsx';
-import { SCREENS } from './screens.ts';
+import { offeredScreens } from './screens.ts';
 
 const EACH = 6;
 const BEFORE_MATCH_CHARS = 20;
@@ -24,9 +24,9 @@ export type Hit = { icon: IconName; kind: string; name: string; note: string; li
  */
 export async function findEverything(text: string, signal: AbortSignal): Promise<Hit[]> {
   const wanted = text.toLowerCase();
-  const screens = SCREENS.filter(({ id }) => id.startsWith(wanted)).map(
-    ({ id, title }): Hit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }),
-  );
+  const screens = offeredScreens()
+    .filter(({ id }) => id.startsWith(wanted))
+    .map(({ id, title }): Hit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }));
   if (text === '' || text === '=') return screens;
   await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
   if (text.startsWith('=')) return await findPillars({ value: text.slice(1).trim() }, signal);

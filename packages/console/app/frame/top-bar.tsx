@@ -1,4 +1,4 @@
-import { may, user } from '../api/client.ts';
+import { user } from '../api/client.ts';
 import { cutSince } from '../api/live.ts';
 import { signOut } from '../api/session.ts';
 import { linkTo } from '../lib/address.ts';
@@ -7,7 +7,7 @@ import { focusOn } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { describeRoles } from '../parts/states.tsx';
-import { SCREENS } from './screens.ts';
+import { offeredScreens } from './screens.ts';
 import { Search } from './search.tsx';
 
 const SHORTCUTS = {
@@ -15,7 +15,6 @@ const SHORTCUTS = {
   Filter: ['/'],
   'Next, previous row': ['j', 'k'],
   'Back, forward in time': ['[', ']'],
-  'Screens: g, then': SCREENS.map(({ id }) => id[0]),
 };
 
 export function TopBar({ screen, problems }: { screen: string; problems: number }) {
@@ -30,7 +29,7 @@ export function TopBar({ screen, problems }: { screen: string; problems: number 
         Colonnade
       </a>
       <nav id="nav" aria-label="Screens">
-        {SCREENS.filter(({ id }) => id !== 'tokens' || may('token:read')).map(({ id, title }) => (
+        {offeredScreens().map(({ id, title }) => (
           <a key={id} href={linkTo([id])} aria-current={id === screen ? 'page' : undefined}>
             <Icon name={id} />
             {title} {id === 'health' && problems > 0 && <em>{problems}</em>}
@@ -61,14 +60,16 @@ function Account() {
           <span class="faint">{describeRoles()}.</span>
         </p>
         <ul>
-          {Object.entries(SHORTCUTS).map(([what, keys]) => (
-            <li key={what}>
-              <span>{what}</span>
-              {keys.map((key) => (
-                <kbd key={key}>{key}</kbd>
-              ))}
-            </li>
-          ))}
+          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': offeredScreens().map(({ id }) => id[0]) }).map(
+            ([what, keys]) => (
+              <li key={what}>
+                <span>{what}</span>
+                {keys.map((key) => (
+                  <kbd key={key}>{key}</kbd>
+                ))}
+              </li>
+            ),
+          )}
         </ul>
         <Button onClick={switchTheme}>Switch dark and light</Button>
         <a href="../docs" target="_blank" rel="noopener">
