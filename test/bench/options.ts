@@ -10,7 +10,7 @@ ${figures.map(({ name, about }) => `  ${name.padEnd(14)}  ${about}`).join('\n')}
   --repeats N   rounds that count (5); each round runs ours and the floor in turns
   --ms N        of one trial (2000)
   --large       also the sizes that take minutes and gigabytes
-  --markdown    prints the table of docs/performance.md, without the comparison with the last run
+  --markdown    prints the table in Markdown, without the comparison with the last run
   --kept        measures nothing: prints what is kept (of the figures named, or all of them)
   --json FILE   where the figures are kept (.colonnade/bench.json); what is there is compared with
 `;

@@ -21,7 +21,7 @@ export function renderTable(results: Results, last: Results | undefined): string
   return [describe(results.machine), '', ...table([...HEAD, 'last run'], rows), ...notesOf(all)].join('\n');
 }
 
-/** Markdown, as docs/performance.md has it: the figures, what each baseline is, and why a goal is not met. */
+/** Markdown: the figures, what each baseline is, and why a goal is not met. */
 export function renderMarkdown(results: Results): string {
   const all = Object.values(results.figures).flat();
   const baselines = [...new Set(all.flatMap(({ floorIs }) => (floorIs === undefined ? [] : [floorIs])))];
