@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useId } from 'preact/hooks';
+import { useId, useMemo } from 'preact/hooks';
 
 type Props<T extends string> = {
   label: string;
@@ -34,6 +34,16 @@ type Options<T> = { options: readonly (readonly [value: T, text: string])[] };
 /** A choice of one option, under its label. */
 export function Choice<T extends string>({ label, value, onChange, hint, options }: Props<T> & Options<T>) {
   const id = useId();
+  // Thousands of options are not drawn again for each key in another field.
+  const drawn = useMemo(
+    () =>
+      options.map(([one, text]) => (
+        <option key={one} value={one}>
+          {text}
+        </option>
+      )),
+    [options],
+  );
   return (
     <div class="labelled">
       <label for={id}>{label}</label>
@@ -43,11 +53,7 @@ export function Choice<T extends string>({ label, value, onChange, hint, options
         value={value}
         onChange={({ currentTarget }) => onChange(currentTarget.value as T)}
       >
-        {options.map(([one, text]) => (
-          <option key={one} value={one}>
-            {text}
-          </option>
-        ))}
+        {drawn}
       </select>
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>
