@@ -237,6 +237,23 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual([await collectionsOf('db-3'), await collectionsOf('db-1')], [[], ['db', 'europe']]);
   });
 
+  test('a reference that would break is named, and a long list is folded', async () => {
+    const write = writeEstate(world.api);
+    const target = { tgt_type: 'collection', collection_id: 'proxies' };
+    await write.collection('proxies');
+    for (let n = 1; n <= 9; n++) await write.pillar(target, `site_${n}`, 'on');
+    await ask(world, 'POST', '/pillars', { ...target, name: 'upstream', outline: { '!ref': 'app_port' } });
+    await tab.go('collections/proxies');
+    await activate('Add a minion');
+    await type('db-3');
+    await press('Enter');
+    await tab.sees('The minion would get no pillar. Broken references: upstream');
+    await activate('Show 2 more');
+    await tab.button('Show fewer').waitFor();
+    assert.equal((await effects(/^Gains/u)).length, 10);
+    await press('Escape');
+  });
+
   test('ids, names and owners show HTML as text and a change of direction as an escape', async () => {
     await tab.go(`collections/${encodeURIComponent(ODD.name)}`);
     await tab.sees(`owned by ${ODD.shown}`);

@@ -1,12 +1,15 @@
 import { showName } from '@colonnade/value/json';
+import { useState } from 'preact/hooks';
 import { call, hasStatus, seesEstate } from '../../api/client.ts';
 import { type Loaded, useLoad } from '../../api/load.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { showBriefly } from '../../lib/values.ts';
+import { Button } from '../../parts/controls.tsx';
 import { comparePillars, findBroken, type Pillar, type PillarChange } from './compare.ts';
 
-const ROWS_SHOWN = 100;
+/** So few that one long group does not hide the others. */
+const ROWS_SHOWN = 8;
 const BROKEN_SHOWN = 5;
 const GROUPS = [
   ['lost', 'Loses'],
@@ -86,6 +89,7 @@ function Group({
   changes: PillarChange[];
   hasValues: boolean;
 }) {
+  const [isWhole, setWhole] = useState(false);
   const title = `${words} ${formatCount(changes.length, 'pillar')}`;
   const show = (pillar: Pillar) =>
     hasValues ? showBriefly(pillar) : `from ${showName(describeScope(pillar.winner.pillarenv).name)}`;
@@ -93,7 +97,7 @@ function Group({
     <>
       <h4>{title}</h4>
       <ul class="mono" aria-label={title}>
-        {changes.slice(0, ROWS_SHOWN).map(({ name, before, after }) => (
+        {(isWhole ? changes : changes.slice(0, ROWS_SHOWN)).map(({ name, before, after }) => (
           <li key={name}>
             <b>{showName(name)}</b>
             {before && <span class="was">{show(before)}</span>}
@@ -101,8 +105,12 @@ function Group({
             {after && <span class="is">{show(after)}</span>}
           </li>
         ))}
-        {changes.length > ROWS_SHOWN && <li>and {formatNumber(changes.length - ROWS_SHOWN)} more</li>}
       </ul>
+      {changes.length > ROWS_SHOWN && (
+        <Button class="link" onClick={() => setWhole(!isWhole)}>
+          {isWhole ? 'Show fewer' : `Show ${formatNumber(changes.length - ROWS_SHOWN)} more`}
+        </Button>
+      )}
     </>
   );
 }
