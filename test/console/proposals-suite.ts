@@ -3,6 +3,7 @@ import { before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { type TestStack, writeEstate } from '../support/stack.ts';
 import { findFlaws, settle, type Tab } from './browser.ts';
+import { editorField, editorText } from './editor.ts';
 import { addUser, MASTER } from './estate.ts';
 
 const MARKUP = '<img src=x> **Größer** 100% `now`';
@@ -48,7 +49,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     }
     const stored = async (name: string) => (await ask('GET', `/pillars/${pids.get(name)}`)).value;
     const signIn = (user: string, screen: string) => tab.signIn(tokens.get(user) ?? '', screen);
-    const field = () => tab.page.getByLabel('Value', { exact: true });
+    const field = () => editorField(tab.page);
     const reason = () => tab.page.getByLabel(/^Reason/u).last();
     const dialog = (name: string) => tab.page.getByRole('dialog', { name, exact: true });
     const held = () => dialog('Held by the protection prod.eu').waitFor();
@@ -79,7 +80,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       assert.ok(await tab.button('Propose').isDisabled());
       await page.keyboard.press('Escape');
       await tab.sees('Not done: this change is held by the protection prod.eu.');
-      assert.equal(await field().inputValue(), '<b>new</b>');
+      assert.equal(await editorText(page), '<b>new</b>');
       await page.keyboard.press('Enter');
       await held();
       await reason().fill('ä'.repeat(501));
@@ -217,6 +218,39 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       assert.ok(JSON.stringify((items as Row[])[0]).includes(MARKUP));
       await save('scoped', 'size', 'small');
       await tab.sees('size is saved');
+    });
+
+    test('"Save all" keeps the link to a proposal when a later draft is not saved', async () => {
+      await signIn('author', WEB);
+      for (const name of ['motd', 'dns']) {
+        await tab.row(name).click();
+        await tab.button('Change').click();
+        await field().fill('later');
+        await tab.button('Preview').click();
+      }
+      await tab.button('Save all').click();
+      await held();
+      await reason().fill('First');
+      await tab.button('Propose').click();
+      await tab.sees('Your change of dns for prod');
+      await tab.button('Cancel').click();
+      await tab.page.getByRole('link', { name: 'Proposed: motd for prod' }).waitFor();
+      await tab.button('Discard').click();
+    });
+
+    test('an override of one field is not proposed before its merge is applied', async () => {
+      const limits = { ...PROD, name: 'limits', value: { soft: 1, hard: 2 } };
+      await ask('POST', '/pillars?emergency=true', limits, { 'colonnade-reason': 'Limits' });
+      await ask('POST', '/pillars', { tgt_type: 'root', name: 'limits', value: { old: 0 } });
+      await tab.go(`${WEB}?key=limits`);
+      await tab.button('Set here for web-01').click();
+      await field().fill('soft: 5');
+      await tab.button(/^Save for/u).click();
+      await held();
+      await reason().fill('Merge');
+      await tab.button('Propose').click();
+      await tab.sees('Save this draft again once that is applied');
+      await tab.button('Discard draft').click();
     });
 
     test('with a pillar-api that lacks these routes, the screen says so and a save works', async () => {

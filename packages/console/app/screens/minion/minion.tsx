@@ -1,3 +1,4 @@
+import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
@@ -5,6 +6,7 @@ import { refresh } from '../../api/load.ts';
 import { address, linkTo } from '../../lib/address.ts';
 import { describeScope, hostOf } from '../../lib/scopes.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
+import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Memberships } from '../minions/memberships.tsx';
 import { choose } from './choice.ts';
 import { type Drafts, Tray, useDrafts } from './drafts.tsx';
@@ -26,7 +28,7 @@ const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
 
 /** Each pillar of a minion, its value, and which scope won over which. */
 export function Minion({ master, id }: { master: string; id: string }) {
-  const drafts = useDrafts();
+  const drafts = useDrafts({ master, minion_id: id });
   const minion = useMinion(master, id, drafts.all);
   const { rows, now, changes, span, policies, generation } = minion;
   const watched = [
@@ -148,6 +150,9 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
         <Memberships master={master} id={id} />
+        {address.value.query.at === undefined && (
+          <NewPillarButton pillarenv={minionEnv(id, master)} scopes={now?.scopes} />
+        )}
       </div>
     </div>
   );
