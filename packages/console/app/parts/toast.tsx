@@ -53,8 +53,12 @@ export function Toast() {
   const { text, undo = [], link } = message.value ?? {};
   const undos = [undo].flat();
   useEffect(() => {
-    const timer = setTimeout(dismiss, SHOWN_MS);
-    return () => clearTimeout(timer);
+    // A user who has reached the message needs it longer.
+    const timer = setInterval(
+      () => document.querySelector('.toast:is(:hover, :focus-within)') ?? dismiss(),
+      SHOWN_MS,
+    );
+    return () => clearInterval(timer);
   }, [message.value]);
   useEffect(() => dismiss, []);
   const onUndo = () => undoAll(undos).catch((error: Error) => announce(`Undo failed: ${error.message}.`));

@@ -8,6 +8,7 @@ import { definitionOf } from '../../lib/policies.ts';
 import { showBriefly } from '../../lib/values.ts';
 import { KeyName } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
+import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Await, describeRoles } from '../../parts/states.tsx';
 
 /** The pillars of a collection, or without an id those of `base`. */
@@ -45,6 +46,7 @@ export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
         <h3>
           Pillars <em class="faint">{coversAll && loaded.data && formatNumber(plain.length)}</em>
         </h3>
+        <NewPillarButton pillarenv={pillarenv} />
       </header>
       {!coversAll && <p class="partial">Your role does not cover all pillars here. {describeRoles()}.</p>}
       <Await loaded={loaded} what="the pillars">

@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { reasonToSkip } from '../salt/full-stack.ts';
+import { startSalt } from '../support/salt.ts';
+import { stackForTests, writeEstate } from '../support/stack.ts';
+import { launchBrowser, openTab, settle, withoutBrowser } from './browser.ts';
+import { editorField, editorText } from './editor.ts';
+import { MASTER } from './estate.ts';
+import { keyboardOf } from './keyboard.ts';
+
+const MINION = 'web-1';
+const skip = withoutBrowser || (await reasonToSkip());
+
+test('the keyboard alone gives a real minion a collection, a secret field and an override, and undoes it', {
+  skip,
+  timeout: 900_000,
+}, async () => {
+  await using world = await stackForTests();
+  const { redis, secrets, api } = world.stack;
+  const { redisUser, redisPassword, token } = await world.addMaster(MASTER);
+  await writeEstate(world.api).minion(MASTER, MINION, []);
+  await using salt = await startSalt({
+    version: '3008',
+    install: 'folder',
+    minion: MINION,
+    secrets: { password: redisPassword, token },
+    colonnade: (file) => ({
+      master: MASTER,
+      host: redis.host,
+      port: redis.port,
+      username: redisUser,
+      password_file: file('password'),
+      token_file: file('token'),
+      bridge_key: secrets.bridgeKey?.publicKey,
+    }),
+    states: {},
+  });
+  const minionGets = async () => {
+    const { value, code, text } = await salt.salt('pillar.items', ...salt.unmask);
+    assert.equal(code, 0, text);
+    return (value as Record<string, Record<string, unknown>>)[MINION];
+  };
+  await using browser = await launchBrowser();
+  const tab = await openTab(browser, api.url);
+  const { page } = tab;
+  const { activate, enter, press, tabTo, type } = keyboardOf(tab);
+
+  await page.goto(`${api.url}/console/`);
+  await tabTo(page.getByLabel('API token'));
+  await type(secrets.adminToken);
+  await press('Enter');
+  await settle(page);
+  await page.keyboard.type('gc');
+  await activate('New collection');
+  await type('web');
+  await press('Enter');
+  await page.waitForURL(/collections\/web$/u);
+
+  await activate('Add a minion');
+  await type(MINION);
+  await press('Enter');
+  await activate('Add');
+  await tab.row(MINION).waitFor();
+  assert.equal((await minionGets())?.db, undefined);
+
+  await activate('New pillar');
+  await enter('Name', 'db');
+  await tabTo(editorField(page));
+  await type('host: db-1\npassword: !secret hunter2\nport: 5432');
+  await activate('Save for 1 minion');
+  await tab.sees('db is created for web');
+  const shared = { host: 'db-1', password: 'hunter2', port: 5432 };
+  assert.deepEqual((await minionGets())?.db, shared);
+
+  await press('Control+k');
+  await type(MINION);
+  await press('Enter');
+  await activate(`Set here for ${MINION}`);
+  await tabTo(editorField(page));
+  assert.match(await editorText(page), /port: 5432\n?$/u);
+  await press('Control+End');
+  if ((await editorText(page)).endsWith('\n')) await press('Backspace');
+  for (const _ of '5432') await press('Backspace');
+  await type('6432');
+  await activate(/^Save for/u);
+  await tab.sees(`db is created for ${MINION}`);
+  // The message stays while it has the focus.
+  await tabTo(tab.button('Undo'));
+  assert.deepEqual((await minionGets())?.db, { ...shared, port: 6432 });
+
+  await press('Enter');
+  await tab.sees('Undone');
+  assert.deepEqual((await minionGets())?.db, shared);
+  assert.deepEqual(tab.faults, []);
+});
