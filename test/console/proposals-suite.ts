@@ -149,6 +149,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         await tab.button('Preview').click();
       }
       await tab.button('Save all').click();
+      await held();
       await reason().fill('Both');
       await tab.button('Propose').click();
       await tab.sees('Your change of dns for prod');
@@ -171,6 +172,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
 
     test('a user on call writes in an emergency, and an approver acknowledges it', async () => {
       await save('night', 'motd', 'urgent');
+      await held();
       await reason().fill('Clocks drift');
       assert.deepEqual(await findFlaws(tab.page), []);
       await tab.button('Emergency').click();
