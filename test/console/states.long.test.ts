@@ -12,7 +12,7 @@ describe('the console on an estate that begins empty', { skip: withoutBrowser },
   before(async () => {
     world = owned.use(await stackForTests());
     tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
-    await tab.signIn(world.stack.secrets.adminToken);
+    await tab.signIn(world.stack.secrets.adminToken, 'minions');
     await tab.sees('No minions yet');
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
@@ -39,7 +39,7 @@ describe('the console on an estate that begins empty', { skip: withoutBrowser },
   test('a screen that loads keeps its name and columns; after an error it offers another try', async () => {
     const { page } = tab;
     for (const [screen, route, what, kept] of [
-      [SHOP, '/explain', 'this minion', /^shop-1.example.*Key.*Value/su],
+      [SHOP, '/explain', 'this minion', /^shop-1.example.*Pillar.*Value/su],
       ['minions', '/minions', 'the minions', /^Minions.*Collections/su],
       ['collections', '/collections', 'the collections', /^Collections/u],
       [`pillars/${crypto.randomUUID()}`, '/versions', 'this pillar', /^Pillar/u],
