@@ -169,7 +169,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     const { clock } = await explain();
     await edit(`${SHOP}?key=motd`, '<b>draft</b>');
     await tab.button('Preview').click();
-    await tab.row('<b>draft</b>').waitFor();
+    await tab.row('Managed by Salt → <b>draft</b>').waitFor();
     await tab.button('Discard').click();
     await tab.sees('As before');
     assert.doesNotMatch(await tab.page.content(), /draft/u);
@@ -283,7 +283,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     const { pid } = await write.pillar(ROOT, 'relay', { port: 25n });
     const fieldOf = async (path: string) =>
       ((await world.api.call('POST', `/pillars/${pid}/reveal?field=${path}`)).value as ValueObject).value;
-    const row = (path: string) => page.locator('.fields > li', { hasText: new RegExp(`^${path}`, 'u') });
+    const row = (path: string) => page.locator('.field', { hasText: new RegExp(`^${path}`, 'u') });
     await tab.go(`pillars/${pid}`);
     await tab.button('Change').click();
     await field().fill('port: 25\npassword: !hunter2');
@@ -336,10 +336,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await write.update(pids.get('canary/feature_flags') ?? '', { new_cart: true, beta: true });
     await tab.go(`${SHOP}?key=feature_flags`);
     await tab.row('beta was not set').waitFor();
-    assert.deepEqual(await tab.page.locator('.paths li > *').allTextContents(), [
-      'new_cart',
+    assert.deepEqual(await tab.page.locator('.field > :is(:first-child, .origin)').allTextContents(), [
+      'new_cart ',
       'shops',
-      'beta',
+      'beta ',
       'canary',
     ]);
     await tab.button(/^Put back/u).click();
@@ -351,13 +351,13 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   test('all keys of a collection go back to a time', async () => {
     await write.update(pids.get('canary/kernel_reboot') ?? '', 'never');
     await tab.go('collections/canary');
-    await tab.button('Put all keys back…').click();
+    await tab.button('Put all pillars back…').click();
     await tab.page
       .getByLabel('As they were at')
       .fill(new Date(Date.now() - 86_400_000).toISOString().slice(0, 16));
     await tab.button('Save 1 change').click();
     await becomes('kernel_reboot', '"nightly"');
-    await tab.sees('1 key put back');
+    await tab.sees('1 pillar put back');
   });
 
   test('a change from the command line is announced, and what is being read stays in place', async () => {
@@ -405,7 +405,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       page.getByRole('listbox', { name: label }).locator('b').allTextContents();
     await tab.go('collections/offices');
     await tab.row('Welcome text: uses banner/1.0, priority 2').waitFor();
-    assert.deepEqual(await names('Keys'), ['rule/of_thumb']);
+    assert.deepEqual(await names('Pillars'), ['rule/of_thumb']);
     assert.deepEqual(await names('Policy definitions'), [
       'directive legal',
       'directive welcome',
@@ -438,7 +438,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   test('a value that a hook holds back is marked, with the cause', async () => {
     await holdBackValue(world);
     await tab.go(VAULT);
-    await tab.sees(/1 key not accepted yet.*10-check/u);
+    await tab.sees(/1 pillar not accepted yet.*10-check/u);
     await tab.button('Waiting 1').click();
     assert.deepEqual(await tab.page.locator('.list .name > *').allTextContents(), ['motd', 'waits']);
     assert.doesNotMatch((await tab.page.textContent('.strata')) ?? '', /in force/u);
@@ -465,7 +465,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       'freeze',
       false,
     );
-    await tab.sees('No key waits');
+    await tab.sees('No pillar waits');
     await tab.sees('in force');
   });
 
@@ -501,10 +501,8 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     });
     await tab.signIn(scoped.token, SHOP);
     for (const text of [
-      'You may not see this minion',
-      'estate:read',
+      'Your role does not cover all that a minion gets',
       'editor for shops; viewer for base',
-      /Request [0-9a-f-]{36}/u,
     ])
       await tab.sees(text);
     await tab.go('collections/shops');
