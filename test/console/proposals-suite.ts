@@ -173,6 +173,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
 
     test('a user on call writes in an emergency, and an approver acknowledges it', async () => {
       await save('night', 'motd', 'urgent');
+      await held();
       await reason().fill('Clocks drift');
       assert.deepEqual(await findFlaws(tab.page), []);
       await tab.button('Emergency').click();

@@ -7,17 +7,19 @@ import { EditorHost } from '../editor/host.tsx';
 import { address, go, linkTo } from '../lib/address.ts';
 import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
-import { Instead } from '../parts/states.tsx';
+import { Instead, NotCovered } from '../parts/states.tsx';
 import { Toast } from '../parts/toast.tsx';
 import { Activity } from '../screens/activity/activity.tsx';
 import { Collections } from '../screens/collections/collections.tsx';
 import { Health } from '../screens/health/health.tsx';
 import { Minion } from '../screens/minion/minion.tsx';
-import { Minions } from '../screens/minions.tsx';
-import { Pillar } from '../screens/pillar.tsx';
+import { Minions } from '../screens/minions/minions.tsx';
+import { Overview } from '../screens/overview/overview.tsx';
+import { Pillar } from '../screens/pillar/pillar.tsx';
 import { Proposal } from '../screens/proposals/proposal.tsx';
 import { Proposals } from '../screens/proposals/proposals.tsx';
-import { SCREENS } from './screens.ts';
+import { Tokens } from '../screens/tokens/tokens.tsx';
+import { offeredScreens } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
 import { WriteDialog } from './write-dialog.tsx';
@@ -31,10 +33,10 @@ export function App() {
 
 function Console() {
   const { path } = address.value;
-  const [screen = 'minions'] = path;
+  const [screen = 'overview'] = path;
   const isHealth = screen === 'health';
   const health = useLoad(
-    (signal) => (isHealth || seesEstate() ? call('GET /health', { signal }) : undefined),
+    (signal) => (seesEstate() ? call('GET /health', { signal }) : undefined),
     [isHealth],
     isHealth ? HEALTH_SCREEN_MS : HEALTH_BADGE_MS,
   );
@@ -57,7 +59,7 @@ function Console() {
 }
 
 function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport> }) {
-  const [screen = 'minions', first, second] = path;
+  const [screen = 'overview', first, second] = path;
   const [fault, reset] = useErrorBoundary(reportError);
   if (fault) {
     return (
@@ -67,16 +69,20 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
       </Instead>
     );
   }
+  if (screen === 'health' && !seesEstate()) return <NotCovered what="the health of the installation" />;
+  if (screen === 'minions' && second && !seesEstate()) return <NotCovered what="all that a minion gets" />;
+  if (screen === 'overview') return <Overview health={health} />;
   if (screen === 'minions')
     return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;
   if (screen === 'pillars' && first) return <Pillar key={first} pid={first} />;
   if (screen === 'collections') return <Collections id={first} />;
   if (screen === 'proposals') return first ? <Proposal key={first} id={first} /> : <Proposals />;
+  if (screen === 'tokens') return <Tokens />;
   if (screen === 'activity') return <Activity />;
   if (screen === 'health') return <Health report={health} />;
   return (
     <Instead title="There is no such screen">
-      <a href={linkTo(['minions'])}>Go to the minions</a>
+      <a href={linkTo(['overview'])}>Go to the overview</a>
     </Instead>
   );
 }
@@ -85,7 +91,7 @@ function useScreenKeys(): void {
   const lastKey = useRef('');
   useShortcuts((event) => {
     const { key, target } = event;
-    const wanted = lastKey.current === 'g' ? SCREENS.find(({ id }) => id[0] === key) : undefined;
+    const wanted = lastKey.current === 'g' ? offeredScreens().find(({ id }) => id[0] === key) : undefined;
     lastKey.current = key;
     if (wanted !== undefined) go(linkTo([wanted.id]));
     if (key === '/') {

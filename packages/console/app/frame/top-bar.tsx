@@ -8,7 +8,7 @@ import { focusOn } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { describeRoles } from '../parts/states.tsx';
-import { SCREENS } from './screens.ts';
+import { offeredScreens } from './screens.ts';
 import { Search } from './search.tsx';
 
 const SHORTCUTS = {
@@ -16,7 +16,6 @@ const SHORTCUTS = {
   Filter: ['/'],
   'Next, previous row': ['j', 'k'],
   'Back, forward in time': ['[', ']'],
-  'Screens: g, then': SCREENS.map(({ id }) => id[0]),
 };
 
 export function TopBar({ screen, problems }: { screen: string; problems: number }) {
@@ -26,12 +25,12 @@ export function TopBar({ screen, problems }: { screen: string; problems: number 
       <Button class="skip" onClick={() => focusOn('main')}>
         Skip to content
       </Button>
-      <a class="brand" href={linkTo(['minions'])}>
+      <a class="brand" href={linkTo(['overview'])}>
         <span class="mark" />
         Colonnade
       </a>
       <nav id="nav" aria-label="Screens">
-        {SCREENS.map(({ id, title }) => (
+        {offeredScreens().map(({ id, title }) => (
           <a key={id} href={linkTo([id])} aria-current={id === screen ? 'page' : undefined}>
             <Icon name={id} />
             {title} {id === 'health' && problems > 0 && <em>{problems}</em>}
@@ -63,14 +62,16 @@ function Account() {
           <span class="faint">{describeRoles()}.</span>
         </p>
         <ul>
-          {Object.entries(SHORTCUTS).map(([what, keys]) => (
-            <li key={what}>
-              <span>{what}</span>
-              {keys.map((key) => (
-                <kbd key={key}>{key}</kbd>
-              ))}
-            </li>
-          ))}
+          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': offeredScreens().map(({ id }) => id[0]) }).map(
+            ([what, keys]) => (
+              <li key={what}>
+                <span>{what}</span>
+                {keys.map((key) => (
+                  <kbd key={key}>{key}</kbd>
+                ))}
+              </li>
+            ),
+          )}
         </ul>
         <Button onClick={switchTheme}>Switch dark and light</Button>
         <a href="../docs" target="_blank" rel="noopener">

@@ -1,17 +1,19 @@
 import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
 import { refresh } from '../../api/load.ts';
 import { address, linkTo } from '../../lib/address.ts';
 import { describeScope, hostOf } from '../../lib/scopes.ts';
 import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
 import { NewPillarButton } from '../../parts/new-pillar.tsx';
+import { Memberships } from '../minions/memberships.tsx';
+import { choose } from './choice.ts';
 import { type Drafts, Tray, useDrafts } from './drafts.tsx';
 import { GenerationLine } from './generation.tsx';
 import { Policies } from './policies.tsx';
 import { Rail } from './rail.tsx';
-import type { KeyRow, Pillars } from './rows.ts';
+import { type KeyRow, missingRow, type Pillars } from './rows.ts';
 import { KeyTable } from './table.tsx';
 import { useMinion } from './use-minion.ts';
 import { Why } from './why.tsx';
@@ -24,7 +26,7 @@ const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
   { id: 'waiting', label: 'Waiting', has: ({ isWaiting }) => isWaiting === true },
 ];
 
-/** Each key of a minion, its value, and which scope won over which. */
+/** Each pillar of a minion, its value, and which scope won over which. */
 export function Minion({ master, id }: { master: string; id: string }) {
   const drafts = useDrafts({ master, minion_id: id });
   const minion = useMinion(master, id, drafts.all);
@@ -56,9 +58,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
 
 function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts: Drafts }) {
   const { rows, now, span, notice } = minion;
-  const { key, q = '', show } = address.value.query;
-  /** On a narrow screen, the reasons cover the table. */
-  const [isOpen, setOpen] = useState(key !== undefined);
+  const { key, q = '', show, front } = address.value.query;
   const visible = useMemo(() => {
     const view = VIEWS.find((one) => one.id === show);
     return (
@@ -67,7 +67,8 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
       ) ?? []
     );
   }, [rows.data, q, show]);
-  const selected = visible.find(({ name }) => name === key) ?? visible[0];
+  const isLacking = key !== undefined && rows.data?.every(({ name }) => name !== key);
+  const selected = isLacking ? missingRow(key) : (visible.find(({ name }) => name === key) ?? visible[0]);
   const scopes = useMemo(() => foldScopes(now?.scopes ?? [], rows.data ?? []), [now, rows.data]);
   return (
     <>
@@ -78,7 +79,6 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
         selected={selected}
         span={span.label}
         notice={notice}
-        onOpen={() => setOpen(true)}
       />
       {selected && !rows.error && (
         <Why
@@ -86,8 +86,8 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
           row={selected}
           scopes={scopes}
           drafts={drafts}
-          isOpen={isOpen}
-          onClose={() => setOpen(false)}
+          isOpen={key !== undefined && front !== 'list'}
+          onClose={() => choose(selected.name)}
         />
       )}
     </>
@@ -142,13 +142,14 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
       </p>
       <div class="tools">
         <Filter
-          label="Filter keys"
+          label="Filter pillars"
           isOff={policies !== undefined && address.value.query.show === 'policies'}
         />
         {VIEWS.filter((view) => view.id !== 'waiting' || now?.generation).map((view) => (
           <Chip key={view.label} id={view.id} label={view.label} count={rows?.filter(view.has).length} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
+        <Memberships master={master} id={id} />
         {address.value.query.at === undefined && (
           <NewPillarButton pillarenv={minionEnv(id, master)} scopes={now?.scopes} />
         )}
