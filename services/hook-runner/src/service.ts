@@ -132,7 +132,7 @@ function serve(
   const readOfHost = createVitalsReader({ folders: [stateDir] });
   const readVitals = async () => ({ ...(await readOfHost()), failed_events: retries.count() });
   return bus.serve(
-    { name: 'hook-runner', version: '0.1.0', description, readVitals, onHandled: telemetry.handled },
+    { name: 'hook-runner', version: '0.3.0', description, readVitals, onHandled: telemetry.handled },
     routes,
   );
 }

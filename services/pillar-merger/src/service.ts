@@ -204,7 +204,7 @@ function serveBus(
   return bus.serve(
     {
       name: 'pillar-merger',
-      version: '0.1.0',
+      version: '0.3.0',
       description: 'Merges pillars, explains a merge, and tells masters whom to refresh.',
       readVitals: vitals.read,
       onHandled: telemetry.handled,
