@@ -2,6 +2,7 @@ import type { ArgumentSpec, Command } from '../../packages/cli/src/command.ts';
 import { COMMANDS } from '../../packages/cli/src/commands.ts';
 import { EXIT, EXIT_MEANING } from '../../packages/cli/src/errors.ts';
 import { ENVIRONMENT } from '../../packages/cli/src/host/profiles.ts';
+import { TASKS } from '../../packages/cli/src/terminal/tasks.ts';
 import { code, page, table } from './markdown.ts';
 
 export function commandsPage(): string {
@@ -13,7 +14,13 @@ export function commandsPage(): string {
   return page(
     'Commands',
     '`colonnade COMMAND --help` shows the options and examples of a command. [The command line](../command-line.md) explains profiles, output and how a pillar is named.',
-    table(['command', 'what it does'], COMMANDS.map(row)),
+    ...Object.entries(TASKS).flatMap(([task, words]) => [
+      `## ${task}`,
+      table(
+        ['command', 'what it does'],
+        words.flatMap((word) => COMMANDS.filter(({ path }) => path[0] === word)).map(row),
+      ),
+    ]),
     '## Exit codes',
     table(['code', 'meaning'], exits),
     '## Environment variables',

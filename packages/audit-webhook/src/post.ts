@@ -28,7 +28,7 @@ export function createPoster(target: WebhookTarget): Poster {
     async post(body, timeoutMs, giveUp) {
       const { promise, resolve, reject } = Promise.withResolvers<Answer>();
       const fail = (code: string) =>
-        reject(new ColonnadeError('unavailable', `the webhook did not send a complete response: ${code}`));
+        reject(new ColonnadeError('unavailable', `the request to ${target.url.host} failed: ${code}`));
       const headers: Record<string, string | number> = {
         'content-type': 'application/json',
         accept: 'application/json',

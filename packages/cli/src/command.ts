@@ -5,6 +5,8 @@ import type { Session } from './session.ts';
 export type OptionSpec = {
   help: string;
   short?: string;
+  /** Another name of a flag, which scripts may use. The help leaves it out. */
+  alias?: string;
   /** What stands for its value in the help, such as `ID`. */
   value?: string;
   choices?: readonly string[];

@@ -125,9 +125,9 @@ describe('what every command promises', () => {
     const moved = await cli.pipe(['pillar', 'move', 'there', ...target]);
     assert.match(moved.stderr, /--to-minion needs --to-master/u);
     const nowhere = await cli.pipe(['pillar', 'move', 'there', '--root']);
-    assert.match(nowhere.stderr, /--to-root, --to-collection ID, or --to-minion ID with --to-master ID/u);
+    assert.match(nowhere.stderr, /--to-base, --to-collection ID, or --to-minion ID with --to-master ID/u);
     const gone = await cli.pipe(['history', 'gone', '--root']);
-    assert.match(gone.stderr, /no pillar of this name on the root/u);
+    assert.match(gone.stderr, /no pillar of this name on base/u);
     for (const command of [
       ['minion', 'add'],
       ['scope', 'restore'],

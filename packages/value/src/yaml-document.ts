@@ -22,7 +22,9 @@ const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
 export function parseDocumentOf(text: string, hasTags = false): Document.Parsed {
   const refused = text.search(REFUSED_CHARACTER);
   if (refused >= 0) {
-    const why = NAMED_CHARACTERS[text.charAt(refused)] ?? 'a character that has to be written as an escape';
+    const why =
+      NAMED_CHARACTERS[text.charAt(refused)] ??
+      'YAML forbids this character; write it as \\uXXXX in double quotes';
     throw errorAt('syntax', why, text, refused);
   }
   const document = parseDocument(text, {

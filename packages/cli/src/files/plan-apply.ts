@@ -70,7 +70,7 @@ const planCommand = defineCommand({
 
 const applyCommand = defineCommand({
   path: 'apply',
-  summary: 'make the scopes of a repository equal to the committed files, all or nothing',
+  summary: 'write the committed files of a folder to Colonnade, all or nothing',
   details:
     'It reads the commit HEAD, not the disk. On a terminal it shows the plan and asks. It deletes what the files lack. A commit that is older than the applied one changes nothing. The reason is the subject of the commit, unless you give one. If a protection holds the changes, they become a proposal, and the exit code is 9. The other exit codes are those of "plan".',
   args,

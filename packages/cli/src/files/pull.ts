@@ -29,7 +29,7 @@ const FILES_NAMED = 20;
 
 export const pullCommand = defineCommand({
   path: 'pull',
-  summary: 'write the estate as YAML files for git, or bring such files up to date',
+  summary: 'write pillars and collections as YAML files for git, or update the files',
   details:
     'It changes only what differs, and keeps comments. Files hold no secret, only the marker !secret. Without a repository it writes all scopes, which "plan" can compare but "apply" cannot apply.',
   args: { folder: { help: 'the folder of the files; it is created if it is missing' } },

@@ -35,7 +35,7 @@ const ROWS_AT_ONCE = 500;
 
 export const auditFind = defineCommand({
   path: 'audit find',
-  group: 'the audit log on this host',
+  group: 'find out who did what, and verify the audit log',
   summary: 'find records in the audit log and its rotated files, oldest first',
   details:
     'A terminal shows a table: one row for each request, and for each change of a batch. A pipe gets one line for each stage of a request. --json prints the records unchanged. Lines that are not in the journal are left out, with exit code 8.',

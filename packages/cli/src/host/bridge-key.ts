@@ -6,7 +6,7 @@ import { readPrivate } from './profiles.ts';
 
 export const bridgeKey = defineCommand({
   path: 'bridge-key',
-  summary: 'create the key of the sealed bridge, and print its public key',
+  summary: 'create the key that encrypts pillars on their way to Salt masters',
   details:
     "The file holds the private key, for BRIDGE_KEY_FILES of all mergers. A file that exists stays as it is. The public key is no secret: it is the option bridge_key of Salt's masters.",
   args: { file: { help: 'the private key; a missing file is created with mode 0600' } },

@@ -10,7 +10,7 @@ import { readPrivate } from './profiles.ts';
 type Creds = { user: BusUser; file: string; publicKey: string; made: boolean };
 export const busCreds = defineCommand({
   path: 'bus creds',
-  group: 'the users of NATS',
+  group: 'create the keys with which services log in to NATS',
   summary: 'create the keys of the NATS users, and the file with their public keys for nats-server',
   details: `Writes USER.nk (0600, the secret seed) for each user that has none in the folder, and nkeys.conf, which infra/nats/colonnade.conf includes. Existing keys stay, unless you give --new. After --new, copy the key to its service, reload nats-server (SIGHUP), and restart the service. Users: ${BUS_USERS.join(', ')}.`,
   args: { user: { help: 'a NATS user; all of them when none is named', optional: true, repeat: true } },

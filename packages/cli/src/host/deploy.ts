@@ -23,7 +23,7 @@ const RECOVERY_KEY = {
 export const DEPLOY = [
   defineCommand({
     path: 'deploy apply',
-    group: 'a whole installation, from colonnade.yaml',
+    group: 'install or upgrade Colonnade on the hosts of colonnade.yaml',
     summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
     details:
       'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Asks before it replaces a credential or drops a host. You can run it again at any point. With --recovery-key, it protects the root key as "root_key" says, and deletes the plain copies. Later runs need that key only for a new host, TPM or HSM.',
@@ -163,7 +163,7 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'doctor',
-    summary: 'check the installation of colonnade.yaml',
+    summary: 'check the hosts that "deploy" installed',
     details:
       'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, unsealed masters, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
     options: {
@@ -188,7 +188,7 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'backup create',
-    group: 'all data of that installation',
+    group: 'back up an installation, prove a backup, or restore it',
     summary: 'back up the estate, keys, streams, audit log and hooks at one moment',
     details:
       'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup has no plain root key: keep the folder "secrets" apart from it. For Kubernetes, the command runs kubectl with its current context.',

@@ -113,7 +113,7 @@ async function rootNotes(
   const { items } = await session.api().call('GET /masters', { query: { limit: '2' } });
   const other = items.find(({ id }) => id !== master)?.id;
   if (other === undefined) return [];
-  const reason = `"*" becomes root pillars, which the minions of other masters (${other} …) get too; to limit them to ${master}, name a collection (--collection '*=ID')`;
+  const reason = `"*" becomes pillars of base, which the minions of other masters (${other} …) get too; to limit them to ${master}, name a collection (--collection '*=ID')`;
   return [{ file: 'top.sls', reason }];
 }
 

@@ -122,7 +122,7 @@ export const PROFILES = [
   }),
   defineCommand({
     path: 'profile delete',
-    group: 'addresses and tokens kept on this host',
+    group: 'switch between the installations that you have logged in to',
     summary: 'remove a profile with its token',
     details: 'The token itself stays valid: revoke it with "token delete".',
     args: { name: { help: 'profile' } },

@@ -10,7 +10,7 @@ const NOT_STARTED = 1;
 
 export const start = defineCommand({
   path: 'start',
-  summary: 'run Colonnade on this host, with a sample estate',
+  summary: 'run Colonnade on this host, with sample data',
   details:
     'The first start installs nats-server and redis-server if they are missing. The services get their settings from the environment. Exit codes: 0 done or stopped with Ctrl-C, 1 a part did not start, 2 wrong option, 130 interrupted while starting.',
   options: {

@@ -14,7 +14,7 @@ const TIMEOUT_S = 5n;
 const MIB = 1024 * 1024;
 export const status = defineCommand({
   path: 'status',
-  summary: 'show all services, streams and readers, asked over NATS',
+  summary: 'show which services run, and how full the streams of NATS are',
   details:
     'It shows the running services, how full each stream is, and how far each reader is behind. Exit code 8: a service, a NATS server, the exchange or the store does not answer, nobody reads a stream, or NATS stores nothing. A slow service is named, and is no fault. tls-rotator is optional: it counts as missing only if --expect or COLONNADE_EXPECT names it. The command connects as the NATS user "operator". Set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
   options: {

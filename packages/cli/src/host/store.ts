@@ -7,7 +7,7 @@ import { readPlace } from './store-place.ts';
 export const STORES = [
   defineCommand({
     path: 'store copy',
-    group: 'the database or file of the estate',
+    group: 'copy all data between SQLite and MongoDB',
     summary: 'copy a whole store into an empty file or database',
     details:
       'Stop pillar-api first: the command works on the stores directly, and detects writes during the copy. An interrupted copy leaves an empty file, or a database that no service opens. Repeat the copy before you start a service on it.',

@@ -20,7 +20,7 @@ const PLAN_MS = 45_000;
 export const TLS = [
   defineCommand({
     path: 'tls plan',
-    group: 'rotation of ingress certificates in Kubernetes',
+    group: 'follow the rotation of ingress certificates in Kubernetes',
     summary: 'show what tls-rotator would do for an IngressTLS now',
     details:
       'It needs the key of the NATS user "operator": see "login --help". tls-rotator reads the source and every node, and changes nothing. A paused IngressTLS is planned as if it were not paused. Exit code 8 if something blocks the plan.',

@@ -15,7 +15,7 @@ import { readLoaded } from './techniques.ts';
 export const RULES = [
   defineCommand({
     path: 'directive create',
-    group: 'techniques with parameters',
+    group: 'give a technique its parameters',
     summary: 'create a directive: a technique with parameters',
     details:
       'A directive is stored as the pillar directive/ID: "pillar edit" changes it. It runs where a rule names it. Its default name comes from techniques/default-directive-names.conf, or else is the name of the technique.',
@@ -48,7 +48,7 @@ export const RULES = [
   }),
   defineCommand({
     path: 'rule set',
-    group: 'which minions run which directives',
+    group: 'choose which minions run which directives',
     summary: 'create or change a rule: directives for the minions of a target',
     details:
       'A rule is stored as the pillar rule/ID of each target: "pillar delete" removes it. The directives that you give replace the rule’s directives. Targets are written one after the other.',

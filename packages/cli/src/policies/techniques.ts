@@ -24,7 +24,7 @@ type Row = LibraryEntry & { change?: string };
 export const TECHNIQUES = [
   defineCommand({
     path: 'technique list',
-    group: 'Salt states from git, which directives use',
+    group: 'load Salt states from git, as techniques',
     summary: 'list the loaded techniques, with their kind and their faults',
     examples: [['technique list', 'all of them']],
     run: async (session) => showRows(session, await readLoaded(session.api())),
@@ -62,7 +62,7 @@ export const TECHNIQUES = [
         CHANGE: 'change',
       });
       for (const { id } of gone)
-        session.out.note(`${id} stays loaded; to remove it: colonnade pillar delete ${PREFIX}${id} --root`);
+        session.out.note(`${id} stays loaded; to remove it: colonnade pillar delete ${PREFIX}${id} --base`);
       const changed = rows.filter((row) => isSound(row) && row.change !== 'none');
       if (changed.length > 0 && !dryRun) {
         await confirm('load these changes', yes);

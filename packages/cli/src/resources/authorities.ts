@@ -16,7 +16,7 @@ const NEXT: Record<Authority['state'], string> = {
 /** The certificate authorities of crypto-kms. */
 export const AUTHORITIES = [
   apiCommand('ca create', {
-    group: 'certificate authorities for generated certificates',
+    group: 'manage the authorities that sign generated certificates',
     summary: 'create a certificate authority',
     details:
       'Its key never leaves crypto-kms, so back up crypto-kms afterwards. A * stands for any text. You cannot change the allowed names later.',

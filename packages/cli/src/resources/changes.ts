@@ -9,7 +9,7 @@ import { escapeLine } from '../terminal/escape.ts';
 
 export const changes = defineCommand({
   path: 'changes',
-  summary: 'follow changes of the estate',
+  summary: 'print what changes, as it happens',
   details:
     'It names what changed. For values and users, see "history" and "audit find". It resumes after a lost connection. The estate keeps its last 10,000 changes; a reader that is further behind is told to read everything again. --json prints one event a line, with an id for --since.',
   options: {

@@ -19,7 +19,7 @@ const letterBody = ({ options: { number } }: { options: { number: string | undef
 export const EVENTS = [
   defineCommand({
     path: 'events list',
-    group: 'events and dead letters',
+    group: 'publish, receive and list events, and retry failed ones',
     summary: 'list the stored events of up to seven days, oldest first',
     details:
       'With --json, each event has its data, unless a schema of its service marks a field as writeOnly.',
@@ -68,7 +68,7 @@ export const EVENTS = [
     body: letterBody,
   }),
   apiCommand('subscription set', {
-    group: 'which events an outside service receives',
+    group: 'choose which events one of your services receives',
     summary: 'set which events a service receives',
     details:
       'It replaces the patterns, the scope and the webhook. Events that are in the inbox stay there. A pause of the webhook ends.',

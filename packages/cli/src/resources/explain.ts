@@ -17,7 +17,7 @@ type Changes = Body<'POST /explain/preview'>['changes'];
 
 export const explain = defineCommand({
   path: 'explain',
-  summary: 'show what a minion gets, and from which scope',
+  summary: 'show what a minion gets, and where each value comes from',
   details:
     'A merger answers, as it would answer the master. Secrets are masked. --with and --collection preview changes, and save nothing. FILE is a list of changes, each with op (set or delete), the API’s fields for target and name, value, is_secret and hidden. In YAML, a value may have tags. Values of secrets are not sent. --at uses the pillars, memberships and collections of that moment, but the present tasks.',
   args: { minion: { help: 'minion' } },

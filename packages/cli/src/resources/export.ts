@@ -9,7 +9,7 @@ import { createProgress } from '../terminal/output.ts';
 const MIB = 1024 * 1024;
 export const exportCommand = defineCommand({
   path: 'export',
-  summary: 'export the whole estate as YAML or JSON',
+  summary: 'export all pillars, collections and minions as YAML or JSON',
   details:
     'Secrets are exported encrypted, which needs the permission secret:reveal. --secrets omit leaves them out. An interrupted export fails, and leaves no --output-file.',
   options: {

@@ -8,7 +8,7 @@ const WAIT_S = 3600;
 
 export const GENERATIONS = [
   apiCommand('generation get', {
-    group: 'runs that compile the policies of minions',
+    group: 'follow the runs that compile changed pillars for hooks',
     summary: 'show one generation, with the minions that it updated and those that failed',
     details:
       'A failed minion keeps its old policies, and is not told to refresh. It still gets the live pillar, unless its master serves generations.',

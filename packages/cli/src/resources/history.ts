@@ -36,9 +36,9 @@ export const HISTORY = [
       to: { value: 'CLOCK', help: 'the newer version (default: the newest)' },
     },
     examples: [
-      ['diff motd --root', 'the last change'],
-      ['diff motd --root --from 12', 'against the newest'],
-      ['diff motd --root --from 12 --to 42', 'between two'],
+      ['diff motd --base', 'the last change'],
+      ['diff motd --base --from 12', 'against the newest'],
+      ['diff motd --base --from 12 --to 42', 'between two'],
     ],
     calls: 'GET /pillars/:pid/diff',
     query: ({ options: { from, to } }) => ({ from, to }),
@@ -56,8 +56,8 @@ export const HISTORY = [
       ...LIMIT_OPTION,
     },
     examples: [
-      ['history motd --root --clock 42', 'one version'],
-      ['history motd --root', 'every version'],
+      ['history motd --base --clock 42', 'one version'],
+      ['history motd --base', 'every version'],
       ['history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --limit 5', 'the first five, also of a deleted pillar'],
     ],
     async run(session, given) {
@@ -108,7 +108,7 @@ export const HISTORY = [
     columns: { PID: 'pid', TARGET: targetText, NAME: 'name', DELETED: 'at', BY: 'by', VALUE: versionValue },
   }),
   apiCommand('retention run', {
-    group: 'how much of the history is kept',
+    group: 'show how much history is kept, and remove older versions',
     summary: 'remove old versions now',
     examples: [['retention run --yes', 'without asking']],
     asks: () => 'remove for good the versions that the retention does not keep',

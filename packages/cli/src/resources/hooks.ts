@@ -19,7 +19,7 @@ const options = {
 /** Executables that run for events. */
 export const HOOKS = [
   apiCommand('hooks history', {
-    group: 'executables that run for events',
+    group: 'list and try the scripts that run when something changes',
     summary: 'list runs of hooks, the newest first',
     options: { event: { value: 'NAME', orArgument: true, help: 'only of this event' } },
     examples: [

@@ -24,7 +24,7 @@ export const importCommand = defineCommand({
   path: 'import',
   summary: 'import records from YAML, JSON or CSV, all or nothing, after showing the changes',
   details:
-    'It shows the changes, asks, and makes exactly those. Standard input can be read only once, so it needs --dry-run or --yes. If a record is refused, nothing is imported and the exit code is 7. It also takes a pillar tree of Salt, or plain YAML of minions. Their pillars are stored readable unless --secret names them. A tree with Jinja is not rendered.',
+    'The command lists the changes and asks before it writes. If the file or one of its records changes meanwhile, it writes nothing. Standard input can be read only once, so it needs --dry-run or --yes. If a record is refused, nothing is imported and the exit code is 7. It also takes a pillar tree of Salt, or plain YAML of minions. Their pillars are stored readable unless --secret names them. A tree with Jinja is not rendered.',
   args: { file: { help: 'records, as an export has them; "-": standard input', optional: true } },
   options: {
     format: {

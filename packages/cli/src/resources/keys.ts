@@ -17,7 +17,7 @@ const versionBody = (given: { args: { version: string } }) => ({
 /** Keys of crypto-kms, in the order in which one needs the commands. */
 export const KEYS = [
   apiCommand('key list', {
-    group: 'keys of crypto-kms',
+    group: 'rotate the keys that encrypt secrets and sign identities',
     summary: 'list the keys of crypto-kms and their versions',
     details:
       'The key "pillars" encrypts secrets; its retired versions only decrypt. The key "identity" signs tokens of workloads; its retired versions only verify. VALUES counts the stored secrets of a version, with their history. ENCRYPTIONS is an upper bound of its uses, which must stay below 2^32. The list is empty if crypto-kms has no keyring.',

@@ -34,8 +34,8 @@ const LIFETIME_OPTION = {
 export const MASTERS = [
   defineCommand({
     path: 'master create',
-    group: 'logical Salt masters',
-    summary: 'register a logical master',
+    group: 'register Salt masters, and write the module for Salt',
+    summary: 'register a Salt master, or a failover group of masters',
     details:
       'Its token and its Redis password are shown only once. With --save they go into new files of mode 0600 instead: token, redis-password, users.acl. If the installation has a sealed bridge, the command also shows the option bridge_key for Salt.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
@@ -111,7 +111,7 @@ export const MASTERS = [
     calls: 'GET /masters/:id',
   }),
   apiCommand('master list', {
-    summary: 'list logical masters',
+    summary: 'list Salt masters',
     examples: [['master list', 'all of them']],
     calls: 'GET /masters',
     columns: { ID: 'id', ENVS: 'envs', 'UNKNOWN MINIONS': 'on_unknown_minion', TOKENS: 'token_ids' },
@@ -146,7 +146,7 @@ export const MASTERS = [
       ),
   }),
   apiCommand('master token create', {
-    group: 'tokens of a master',
+    group: 'create and revoke the tokens of a master',
     summary: 'create another token for a master',
     details: 'The token is shown only once. Earlier tokens stay valid until they expire or are deleted.',
     args,

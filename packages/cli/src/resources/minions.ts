@@ -21,7 +21,7 @@ const COLUMNS = {
 /** Minions, and what they tell of themselves. */
 export const MINIONS = [
   apiCommand('inventory delete', {
-    group: 'facts that minions report, and pending minions',
+    group: 'see what minions report about themselves, and which wait',
     summary: 'delete the inventory of a minion; a pending minion is refused',
     details: 'The minion is pending again when its inventory is sent again.',
     args,
@@ -70,7 +70,7 @@ export const MINIONS = [
     },
   }),
   apiCommand('minion delete', {
-    group: 'minions of a master and their collections',
+    group: 'register minions, and put them into collections',
     summary: 'delete a minion that has no pillars',
     args,
     examples: [['minion delete salt-east shop-1.example --yes', 'without asking']],

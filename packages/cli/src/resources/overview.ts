@@ -56,7 +56,7 @@ export const OVERVIEW = [
     },
   }),
   apiCommand('health', {
-    summary: 'show what needs attention, asked over HTTP',
+    summary: 'list the problems that need attention, and what to do',
     examples: [
       ['health', 'problems, services, readers and expiry dates'],
       ['colonnade health --json | jq .problems', 'for a program'],
@@ -100,7 +100,7 @@ export const OVERVIEW = [
   apiCommand('pillar impact', {
     ...PILLAR,
     summary: 'count the minions that a pillar reaches, and those that override it',
-    examples: [['pillar impact motd --root', 'before you change it']],
+    examples: [['pillar impact motd --base', 'before you change it']],
     calls: 'GET /pillars/:pid/impact',
     fields: ({ reached, overridden, overrides, used_by = [] }) => [
       ['reached', textOf(reached)],

@@ -42,7 +42,7 @@ export const pillarEdit = defineCommand({
   options: { ...TARGET_OPTIONS, ...YES_OPTION },
   examples: [
     ['pillar edit vhosts --collection shop', 'with $VISUAL or $EDITOR'],
-    ['EDITOR="code --wait" colonnade pillar edit motd --root', 'with a graphical editor'],
+    ['EDITOR="code --wait" colonnade pillar edit motd --base', 'with a graphical editor'],
   ],
   async run(session, given) {
     const pillar = await readPillar(session, given);

@@ -24,8 +24,8 @@ export const PILLAR_ROTATION = [
       ...IF_MATCH_OPTION,
     },
     examples: [
-      ['pillar rotate cache --root', 'a new password'],
-      ['pillar rotate cache --root --drop-previous', 'after a leak: the old one goes at once'],
+      ['pillar rotate cache --base', 'a new password'],
+      ['pillar rotate cache --base --drop-previous', 'after a leak: the old one goes at once'],
     ],
     async run(session, { args, options }) {
       const api = session.api();
@@ -59,8 +59,8 @@ function describeRotation({ name, outline = null }: Pillar, field?: string, mini
 
 /** `--minion` names the pillar's target, unless it has the form MASTER/ID or stands beside another target. */
 function splitMinion(options: TargetOptions): { target: TargetOptions; minion: string | undefined } {
-  const { root, env, collection, minion, master } = options;
-  const hasTarget = root || env !== undefined || collection !== undefined;
+  const { base, env, collection, minion, master } = options;
+  const hasTarget = base || env !== undefined || collection !== undefined;
   const target = { ...options, minion: undefined, master: undefined };
   if (minion?.includes('/') && master === undefined) return { target, minion };
   if (minion === undefined || !hasTarget) return { target: options, minion: undefined };

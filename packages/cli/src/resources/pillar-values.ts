@@ -59,15 +59,15 @@ export const PILLAR_VALUES = [
       ...HIDDEN_OPTION,
     },
     examples: [
-      [`pillar create motd --root --value 'good morning'`, 'a text for every minion'],
+      [`pillar create motd --base --value 'good morning'`, 'a text for every minion'],
       ['pillar create vhosts --collection shop --value-file vhosts.yaml', 'a value from a file'],
       ['pillar create db_password --collection shop --secret', 'a secret, asked for and not shown'],
       [
         'pass show db | colonnade pillar create db_password --collection shop --secret',
         'a secret from a program',
       ],
-      ['pillar create shared/mail --root --hidden --generate password', 'a password for references'],
-      ['pillar create greeting --root --ref motd', 'what each minion gets as motd'],
+      ['pillar create shared/mail --base --hidden --generate password', 'a password for references'],
+      ['pillar create greeting --base --ref motd', 'what each minion gets as motd'],
     ],
     calls: 'POST /pillars',
     async body({ args: { name }, options }, out) {
@@ -89,9 +89,9 @@ export const PILLAR_VALUES = [
       'A secret’s value is masked, and a secret field is shown as !sealed ID: see "pillar reveal". References are not followed: see "explain".',
     options: { ...TARGET_OPTIONS, 'value-only': { help: 'print the value alone, as JSON' }, ...FIELD_OPTION },
     examples: [
-      ['pillar get motd --root', 'by name and target'],
+      ['pillar get motd --base', 'by name and target'],
       ['pillar get 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', 'by pid'],
-      ['pillar get motd --root --value-only', 'its value, for a program'],
+      ['pillar get motd --base --value-only', 'its value, for a program'],
       ['pillar get postgres --collection shop --field port', 'one field'],
     ],
     calls: 'GET /pillars/:pid',
@@ -122,7 +122,7 @@ export const PILLAR_VALUES = [
       ...YES_OPTION,
     },
     examples: [
-      [`pillar set motd --root --value '{"text":"hello","level":1}'`, 'a value on the command line'],
+      [`pillar set motd --base --value '{"text":"hello","level":1}'`, 'a value on the command line'],
       ['pillar set vhosts --collection shop --value-file vhosts.yaml', 'a value from a file'],
       ['pillar set postgres --collection shop --field port --value 5433', 'one field'],
       [

@@ -28,12 +28,12 @@ import {
 
 export const PILLARS = [
   apiCommand('pillar delete', {
-    group: 'values of the estate, plain and secret',
+    group: 'create, read, change and undo pillars, plain or secret',
     ...PILLAR,
     summary: 'delete a pillar; its history stays',
     examples: [
-      ['pillar delete motd --root', 'asks first'],
-      ['pillar delete motd --root --yes', 'without asking'],
+      ['pillar delete motd --base', 'asks first'],
+      ['pillar delete motd --base --yes', 'without asking'],
     ],
     asks: ({ pillar }, pid) => `delete pillar ${pillar} (${pid})`,
     calls: 'DELETE /pillars/:pid',
@@ -47,7 +47,7 @@ export const PILLARS = [
     },
     examples: [
       ['pillar for-target collection shop --user ann', 'of a collection that ann owns'],
-      ['pillar for-target root root --pillarenv base', 'of the root'],
+      ['pillar for-target root root --pillarenv base', 'of base'],
     ],
     calls: 'GET /pillars/for-target',
     query({ args: { type, id }, options: { user, pillarenv } }) {
@@ -71,7 +71,7 @@ export const PILLARS = [
       ['pillar list', 'all pillars'],
       ['pillar list --minion shop-1.example --master salt-east', 'those of one minion'],
       ['pillar list --collection shop', 'the names of a collection’s pillars'],
-      ['colonnade pillar list --root --json | jq .items[].name', 'for a program'],
+      ['colonnade pillar list --base --json | jq .items[].name', 'for a program'],
     ],
     async run(session, { options }) {
       const { collection, name, limit, master, minion } = options;
@@ -90,14 +90,14 @@ export const PILLARS = [
     summary: 'move a pillar to another target',
     options: {
       ...TARGET_OPTIONS,
-      'to-root': { help: 'to the root' },
+      'to-base': { alias: 'to-root', help: 'to base: every minion' },
       'to-env': { value: 'NAME', help: 'to this Salt environment' },
       'to-collection': { value: 'ID', help: 'to this collection' },
       'to-minion': { value: 'ID', help: 'to this minion (with --to-master)' },
       'to-master': { value: 'ID', help: 'master of that minion' },
     },
     examples: [
-      ['pillar move motd --root --to-collection shop', 'from the root to a collection'],
+      ['pillar move motd --base --to-collection shop', 'from base to a collection'],
       [
         'pillar move motd --collection shop --to-minion shop-1.example --to-master salt-east',
         'to one minion',
@@ -105,9 +105,9 @@ export const PILLARS = [
     ],
     calls: 'POST /pillars/:pid/move',
     body({ options }) {
-      const { 'to-root': root, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
+      const { 'to-base': base, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
       return requireTarget(
-        { root, env, collection, minion, master: options['to-master'] },
+        { base, env, collection, minion, master: options['to-master'] },
         DESTINATION_NAMES,
       );
     },
@@ -120,7 +120,7 @@ export const PILLARS = [
       'It uses the present collections, memberships and tasks. "explain" shows whether another scope overrides the pillar for a minion.',
     examples: [
       ['pillar reach motd --collection shop', 'the members of shop and of all below it'],
-      ['colonnade pillar reach motd --root --json | jq .items[].minion_id', 'for a program'],
+      ['colonnade pillar reach motd --base --json | jq .items[].minion_id', 'for a program'],
     ],
     calls: 'GET /pillars/:pid/reach',
     query: () => ({}),
@@ -130,7 +130,7 @@ export const PILLARS = [
     ...PILLAR,
     summary: 'rename a pillar',
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
-    examples: [['pillar rename motd banner --root', 'by name and target']],
+    examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
     body({ args: { name } }, out) {
       pointOutName(out, name);

@@ -22,7 +22,7 @@ const args = { id: { help: 'proposal' } } as const;
 
 export const PROPOSALS = [
   apiCommand('proposal list', {
-    group: 'writes that wait for a second person',
+    group: 'approve or reject changes that wait for a second person',
     summary: 'list proposals and emergencies, the newest first',
     options: {
       state: {

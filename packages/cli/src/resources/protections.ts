@@ -10,14 +10,14 @@ const args = { name: { help: 'protection' } } as const;
 
 export const PROTECTIONS = [
   apiCommand('protection set', {
-    group: 'minions whose pillars change only with the approval of a second person',
+    group: 'require a second person for changes to some minions',
     summary: 'create a protection, or replace all its settings',
     details:
       'A change of a protection needs its own approvals. An API token that is created later counts as its maker, until --token lists it. So create the tokens of approvers first.',
     args: { name: { help: 'its name: a–z 0–9 . _ -' } },
     options: {
       collection: { value: 'ID', help: 'protect the members of this collection and of all below it' },
-      root: { help: 'protect all minions' },
+      base: { alias: 'root', help: 'protect all minions' },
       approver: { value: 'USER', repeat: true, help: 'who may approve; repeatable' },
       approvals: { value: 'N', help: 'how many of them must approve (default: 1)' },
       via: { value: 'REPOSITORY', help: 'the CI of this repository applies without approvals' },
@@ -42,8 +42,8 @@ export const PROTECTIONS = [
     calls: 'PUT /protections/:id',
     mayBeMissing: true,
     body({ options }) {
-      const { collection, root, approver, approvals, via, trust, token } = options;
-      if (root === (collection !== undefined)) throw usageError('give either --collection or --root');
+      const { collection, base, approver, approvals, via, trust, token } = options;
+      if (base === (collection !== undefined)) throw usageError('give either --collection or --base');
       if (approver.length === 0) throw usageError('name at least one --approver');
       return {
         collection: collection ?? null,

@@ -11,7 +11,7 @@ type Repository = Answer<'GET /repositories/:id'>;
 const args = { name: { help: 'repository' } } as const;
 const SCOPE_OPTIONS = {
   all: { help: 'the whole estate; membership rules need this' },
-  root: { help: 'the pillars of base' },
+  base: { alias: 'root', help: 'the pillars of base' },
   env: { value: 'NAME', repeat: true, help: 'an environment; repeatable' },
   collection: { value: 'ID', repeat: true, help: 'a collection with all below it; repeatable' },
   master: { value: 'ID', repeat: true, help: 'the minions of a master; repeatable' },
@@ -26,7 +26,7 @@ const reviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
 
 export const REPOSITORIES = [
   apiCommand('review enable', {
-    group: 'the switch for repositories, schemas and protections',
+    group: 'switch on repositories, schemas and protections',
     summary: 'enable reviews, which repositories, schemas and protections need',
     details:
       'From then on, services of earlier releases refuse the estate. So it is refused while one of them runs.',
@@ -50,7 +50,7 @@ export const REPOSITORIES = [
     fields: reviewFields,
   }),
   apiCommand('repository create', {
-    group: 'folders in git whose files own some scopes',
+    group: 'choose which pillars a folder in git manages',
     summary: 'let the files of a folder in git own some scopes',
     details: 'No scope can belong to two repositories. New trees of collections in its files belong to you.',
     args: { name: { help: 'its name: a–z 0–9 . _ -' } },
@@ -89,7 +89,7 @@ export const REPOSITORIES = [
     details: 'Name all scopes that it is to have. Its files must be pulled again before the next plan.',
     args,
     options: SCOPE_OPTIONS,
-    examples: [['repository set main --root --collection shop', 'only these two']],
+    examples: [['repository set main --base --collection shop', 'only these two']],
     run(session, { args: { name }, options }) {
       const owns = scopesOf(options);
       return change(session, name, () => ({ owns }));
@@ -158,15 +158,15 @@ async function change(
   await show(session, changed, repositoryFields);
 }
 
-function scopesOf({ all, root, env, collection, master }: Options<typeof SCOPE_OPTIONS>): RepositoryScope[] {
+function scopesOf({ all, base, env, collection, master }: Options<typeof SCOPE_OPTIONS>): RepositoryScope[] {
   const parts: RepositoryScope[] = [
-    ...(root || env.includes('base') ? [{ kind: 'root' } as const] : []),
+    ...(base || env.includes('base') ? [{ kind: 'root' } as const] : []),
     ...env.filter((id) => id !== 'base').map((id) => ({ kind: 'env', id }) as const),
     ...collection.map((id) => ({ kind: 'collection', id }) as const),
     ...master.map((id) => ({ kind: 'master', id }) as const),
   ];
   if (all === parts.length > 0)
-    throw usageError('give either --all, or some of --root, --env, --collection and --master');
+    throw usageError('give either --all, or some of --base, --env, --collection and --master');
   return all ? [{ kind: 'all' }] : parts;
 }
 

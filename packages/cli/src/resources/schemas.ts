@@ -12,7 +12,7 @@ type Schema = Answer<'GET /schemas/:id'>;
 
 const args = { name: { help: 'the name of the pillar' } } as const;
 const SCOPE_OPTIONS = {
-  root: { help: 'the schema in base, which holds for every minion' },
+  base: { alias: 'root', help: 'the schema in base, which holds for every minion' },
   collection: { value: 'ID', help: 'the schema for the members of this collection, and of all below it' },
 } as const;
 
@@ -20,7 +20,7 @@ type Given = { args: { name: string }; options: Options<typeof SCOPE_OPTIONS> };
 
 export const SCHEMAS = [
   apiCommand('schema set', {
-    group: 'what the merged pillars must fit',
+    group: 'refuse values that do not fit a JSON Schema',
     summary: 'create or replace the schema of a pillar',
     details:
       'From then on, a change that makes the merged pillar of a minion break the schema is refused, with exit code 7. So is a schema that a minion breaks now. It needs "colonnade review enable".',
@@ -34,7 +34,7 @@ export const SCHEMAS = [
       required: { help: 'every minion of the scope must get the pillar' },
     },
     examples: [
-      [`echo 'type: string' | colonnade schema set timezone --root --schema -`, 'text, wherever it is set'],
+      [`echo 'type: string' | colonnade schema set timezone --base --schema -`, 'text, wherever it is set'],
       ['schema set motd --collection shop --required', 'every member must get it'],
     ],
     calls: 'PUT /schemas/:id',
@@ -50,7 +50,7 @@ export const SCHEMAS = [
     summary: 'delete the schema of a pillar; the pillar stays',
     args,
     options: SCOPE_OPTIONS,
-    examples: [['schema delete timezone --root --yes', 'without asking']],
+    examples: [['schema delete timezone --base --yes', 'without asking']],
     asks: (_, id) => `delete the schema ${id}`,
     calls: 'DELETE /schemas/:id',
     find,
@@ -59,7 +59,7 @@ export const SCHEMAS = [
     summary: 'show the schema of a pillar',
     args,
     options: SCOPE_OPTIONS,
-    examples: [['schema get timezone --root', 'with its JSON Schema as YAML']],
+    examples: [['schema get timezone --base', 'with its JSON Schema as YAML']],
     calls: 'GET /schemas/:id',
     find,
     shows: showSchema,
@@ -79,8 +79,8 @@ export const SCHEMAS = [
 ];
 
 /** @throws ColonnadeError `misconfigured` */
-async function find(_: unknown, { args: { name }, options: { root, collection } }: Given): Promise<string> {
-  if (root === (collection !== undefined)) throw usageError('give either --root or --collection ID');
+async function find(_: unknown, { args: { name }, options: { base, collection } }: Given): Promise<string> {
+  if (base === (collection !== undefined)) throw usageError('give either --base or --collection ID');
   if (collection?.includes(':')) throw usageError('--collection: the id of a collection has no colon');
   return schemaIdOf({ collectionId: collection, name });
 }

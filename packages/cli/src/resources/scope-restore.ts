@@ -13,7 +13,7 @@ type Part = Answer<'POST /scopes/restore'>;
 
 export const scopeRestore = defineCommand({
   path: 'scope restore',
-  group: 'whole scopes of the estate',
+  group: 'restore all pillars of base, a collection or a minion',
   summary: 'restore a whole scope to a point in time, after showing the changes',
   details:
     'If a pillar cannot be restored, nothing is restored and the exit code is 8. Use --pid to choose the other pillars. Each transaction restores up to 200 pillars. After an interruption, repeat the command with the clock that it showed.',
@@ -29,7 +29,7 @@ export const scopeRestore = defineCommand({
     ...YES_OPTION,
   },
   examples: [
-    ['scope restore base --at 42 --dry-run', 'what the root was at clock 42'],
+    ['scope restore base --at 42 --dry-run', 'what base was at clock 42'],
     ['scope restore "collection:shop;user:ann" --at 12h', 'as it was twelve hours ago'],
   ],
   async run(session, { args, options }) {
@@ -112,5 +112,5 @@ async function showPlan(session: Session, preview: Part): Promise<void> {
     ...preview.conflicts.map((one) => ({ ...one, what: 'IN THE WAY', why: one.reason })),
   ];
   await showTable(session, rows, { WHAT: 'what', NAME: 'name', PID: 'pid', VERSION: 'why' });
-  session.out.note(`as at clock ${preview.at}; ${preview.unchanged} stay as they are`);
+  session.out.note(`this restores the scope to clock ${preview.at}; unchanged pillars: ${preview.unchanged}`);
 }

@@ -87,7 +87,7 @@ export function typeWarning(
   const doubt = (why: string) => `the secret may change its type (the new value is ${why})`;
   if (typeof value !== 'string')
     return doubt(
-      `${nameType(type)}, as the name of ${options['value-file']} says; if the old one was text, give --as text`,
+      `${nameType(type)}, because ${options['value-file']} is parsed by its extension; to store the file as text, give --as text`,
     );
   const read = BEGINS_AS_JSON.test(value) ? tryJson(value) : undefined;
   return (

@@ -7,7 +7,7 @@ import type { Pillar } from '../terminal/answers.ts';
 
 /** Names the target of a pillar. */
 export const TARGET_OPTIONS = {
-  root: { help: 'the target is the root: every minion' },
+  base: { alias: 'root', help: 'the target is base: every minion' },
   env: { value: 'NAME', help: 'the target is every minion in this Salt environment' },
   collection: { value: 'ID', help: 'the target is this collection' },
   minion: { value: 'ID', help: 'the target is this minion (with --master)' },
@@ -15,16 +15,16 @@ export const TARGET_OPTIONS = {
 } satisfies Record<string, OptionSpec>;
 
 /** How the options of a target are called, for those who are told that one is missing. */
-const TARGET_NAMES = { root: '--root', collection: '--collection', minion: '--minion', master: '--master' };
+const TARGET_NAMES = { base: '--base', collection: '--collection', minion: '--minion', master: '--master' };
 export const DESTINATION_NAMES: typeof TARGET_NAMES = {
-  root: '--to-root',
+  base: '--to-base',
   collection: '--to-collection',
   minion: '--to-minion',
   master: '--to-master',
 };
 
 export type TargetOptions = {
-  root: boolean;
+  base: boolean;
   env?: string | undefined;
   collection: string | undefined;
   minion: string | undefined;
@@ -33,7 +33,7 @@ export type TargetOptions = {
 
 /** For commands that take a pid, or a name together with a target. */
 export const PILLAR_ARGUMENT = {
-  pillar: { help: 'pid; or the name, together with --root, --collection or --minion' },
+  pillar: { help: 'pid; or the name, together with --base, --collection or --minion' },
 } as const;
 
 /** For a command about one pillar: a request to `/pillars/:pid…`. */
@@ -60,15 +60,15 @@ type Target =
 
 /** The fields of a target as `POST /pillars` has them; undefined when none is given. @throws ColonnadeError `misconfigured` */
 export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target | undefined {
-  const { root, env, collection, minion, master } = options;
-  const given = [root || env !== undefined, collection !== undefined, minion !== undefined].filter(
+  const { base, env, collection, minion, master } = options;
+  const given = [base || env !== undefined, collection !== undefined, minion !== undefined].filter(
     Boolean,
   ).length;
   if (given > 1) throw usageError(`give one target: ${choicesOf(names)}`);
   if (master !== undefined && minion === undefined)
     throw usageError(`${names.master} goes with ${names.minion}`);
   if (env !== undefined) return { tgt_type: 'root', env };
-  if (root) return { tgt_type: 'root' };
+  if (base) return { tgt_type: 'root' };
   if (collection !== undefined) return { tgt_type: 'collection', collection_id: collection };
   if (minion === undefined) return undefined;
   if (master === undefined)
@@ -83,8 +83,8 @@ export function requireTarget(options: TargetOptions, names = TARGET_NAMES): Tar
   throw usageError(`give the target: ${choicesOf(names)}`);
 }
 
-function choicesOf({ root, collection, minion, master }: typeof TARGET_NAMES): string {
-  return `${root}, ${collection} ID, or ${minion} ID with ${master} ID`;
+function choicesOf({ base, collection, minion, master }: typeof TARGET_NAMES): string {
+  return `${base}, ${collection} ID, or ${minion} ID with ${master} ID`;
 }
 
 /** The pid of a pillar given by pid, or by name and target. @throws ColonnadeError `not_found` */
@@ -157,7 +157,7 @@ function wayTo(pillar: Place & { pid: string }): string {
   if (target === undefined) return `${pillar.pid} instead of the name`;
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;
   if ('env' in target) return `--env ${target.env}`;
-  return target.tgt_type === 'root' ? '--root' : `--collection ${target.collection_id}`;
+  return target.tgt_type === 'root' ? '--base' : `--collection ${target.collection_id}`;
 }
 
 async function findInList(
@@ -182,7 +182,7 @@ async function findInCollection(api: Api, id: string, name: string): Promise<str
 }
 
 function describe(target: Target): string {
-  if (target.tgt_type === 'root') return 'env' in target ? `environment ${target.env}` : 'the root';
+  if (target.tgt_type === 'root') return 'env' in target ? `environment ${target.env}` : 'base';
   if (target.tgt_type === 'collection') return `collection ${target.collection_id}`;
   return `minion ${target.minion_id} of ${target.master}`;
 }

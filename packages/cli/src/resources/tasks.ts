@@ -17,7 +17,7 @@ const STATES = ['running', 'succeeded', 'failed', 'cancelled'] as const;
 export const TASKS = [
   defineCommand({
     path: 'task create',
-    group: 'tasks and their state',
+    group: 'give minions extra pillars for the time of one job',
     summary: 'create a task with its pillars',
     args: { template: { help: 'task template' } },
     options: {

@@ -8,7 +8,7 @@ const args = { id: { help: 'template' } } as const;
 
 export const TEMPLATES = [
   apiCommand('template create', {
-    group: 'task templates',
+    group: 'define which pillars a task takes',
     summary: 'create a task template',
     args: { id: { help: 'its id; it cannot be changed' } },
     options: {

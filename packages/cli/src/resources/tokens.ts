@@ -13,7 +13,7 @@ export const TOKENS = [
     fields: ({ limits, rates }) => [...allFields(rates), ...allFields(limits)],
   }),
   apiCommand('revocation create', {
-    group: 'revoked OpenID Connect tokens',
+    group: 'end the sign-ins and OpenID Connect tokens of a user',
     summary: 'revoke tokens of the OpenID Connect issuer: all of a user up to now, or one',
     options: {
       user: { value: 'NAME', help: 'every token of this user up to now, and their sign-ins' },
@@ -43,7 +43,7 @@ export const TOKENS = [
     columns: { ID: 'id', USER: 'sub', JTI: 'jti', REVOKED: 'revoked_at', ENDS: 'ends_at' },
   }),
   apiCommand('token create', {
-    group: 'API tokens of people and programs',
+    group: 'create and revoke API tokens for people and programs',
     summary: 'create an API token for a person or a program',
     details: 'The token is shown only once; only its hash is kept.',
     args: { user: { help: 'its user, as audit records will name it; token/NAME where people sign in' } },

@@ -29,8 +29,8 @@ export const UNDO = [
       ...YES_OPTION,
     },
     examples: [
-      ['pillar restore motd --root --clock 42', 'an earlier value'],
-      ['pillar restore old_motd --root', 'a deleted pillar'],
+      ['pillar restore motd --base --clock 42', 'an earlier value'],
+      ['pillar restore old_motd --base', 'a deleted pillar'],
     ],
     async run(session, given) {
       const { clock, 'if-match': etag } = given.options;
@@ -60,8 +60,8 @@ export const UNDO = [
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...YES_OPTION },
     examples: [
-      ['pillar undo motd --root', 'shows the last change, and asks'],
-      ['pillar undo motd --root --yes', 'without asking'],
+      ['pillar undo motd --base', 'shows the last change, and asks'],
+      ['pillar undo motd --base --yes', 'without asking'],
     ],
     async run(session, given) {
       const api = session.api();

@@ -175,7 +175,7 @@ export async function showPages<Row extends ValueObject>(
   } while (cursor !== undefined && left > 0);
   if (!json && order !== undefined) await table.add(held.sort(order));
   if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : orderedText(cursor)}}\n`);
-  else if (cursor !== undefined) out.note(`there are more: raise --limit ${printed}`);
+  else if (cursor !== undefined) out.note(`these are the first ${printed}; a higher --limit shows more`);
 }
 
 /** Prints a list whose query takes `limit` and `cursor`. */

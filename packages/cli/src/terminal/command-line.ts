@@ -4,6 +4,7 @@ import type { Command, Given, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { closest } from './closest.ts';
 import { forLocale } from './escape.ts';
+import { sortByTask, taskOf } from './tasks.ts';
 
 /** A command with what was given to it. */
 export type Parsed = { command: Command; given: Given; globals: Globals };
@@ -56,9 +57,13 @@ function buildProgram(
   version: string,
   chosen: (parsed: Parsed) => void,
 ): Commander {
-  const program = configure(new Commander(NAME), 'manages pillars: what Salt minions get, and why');
+  const program = configure(
+    new Commander(NAME),
+    'stores the pillars of Salt minions, and explains each value',
+  );
+  program.configureHelp({ sortSubcommands: false });
   program.version(version, '--version', 'print the version');
-  for (const command of commands) {
+  for (const command of sortByTask(commands)) {
     let parent = program;
     for (const [depth, word] of command.path.slice(0, -1).entries()) {
       const path = command.path.slice(0, depth + 1).join(' ');
@@ -67,9 +72,10 @@ function buildProgram(
     }
     addCommand(parent, command, chosen);
   }
+  for (const one of program.commands) one.helpGroup(`${taskOf(one.name()) ?? 'More'}:`);
   program.addHelpText(
     'after',
-    `\nBegin with: ${NAME} login --url https://…   Each command: ${NAME} COMMAND --help`,
+    `\nTry it on this host: ${NAME} start\nUse an installation: ${NAME} login --url https://…\nOptions and examples: ${NAME} COMMAND --help`,
   );
   return program;
 }
@@ -116,7 +122,12 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     const dots = spec.repeat ? '...' : '';
     made.addArgument(new Argument(spec.optional ? `[${name}${dots}]` : `<${name}${dots}>`, spec.help));
   }
-  for (const [name, spec] of Object.entries(command.options)) made.addOption(asOption(name, spec));
+  for (const [name, spec] of Object.entries(command.options)) {
+    const option = asOption(name, spec);
+    made.addOption(option);
+    if (spec.alias !== undefined)
+      made.addOption(new Option(`--${spec.alias}`).hideHelp().implies({ [option.attributeName()]: true }));
+  }
   made.optionsGroup('Options of every command:');
   for (const [name, spec] of Object.entries<OptionSpec>(GLOBAL_OPTIONS)) made.addOption(asOption(name, spec));
   made.addHelpText('after', `\n${examplesText(command)}`);

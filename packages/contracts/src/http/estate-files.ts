@@ -77,7 +77,7 @@ export const zFileRecord = z.discriminatedUnion(
     }),
     zSchemaDemands.extend({ kind: z.literal('schema'), scope: zFileScope, name: zPillarName }),
   ],
-  'kind: must be head, collection, minion, pillar or schema',
+  'must be head, collection, minion, pillar or schema',
 );
 export type FileRecord = Exclude<z.output<typeof zFileRecord>, FilesHead>;
 

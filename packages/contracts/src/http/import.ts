@@ -118,7 +118,7 @@ export const zBulkRecord = z.discriminatedUnion(
     ...([zInventoryRecord, zTemplateRecord, zTaskRecord, zServiceRecord, zPillarRecord] as const),
     zSchemaRecord,
   ],
-  'kind: must be estate, collection, master, minion, inventory, template, task, service, schema or pillar',
+  'must be estate, collection, master, minion, inventory, template, task, service, schema or pillar',
 );
 export type BulkRecord = z.infer<typeof zBulkRecord>;
 

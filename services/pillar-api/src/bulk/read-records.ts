@@ -124,7 +124,10 @@ function* readText<R>(
     if (!(thrown instanceof ValueError)) throw thrown;
     const why = thrown.message.replace(/ \(line \d+, column \d+\)$/u, '');
     const place = `line ${line + (thrown.line ?? 1) - 1}, column ${thrown.column ?? 1}`;
-    yield { line, fault: new ColonnadeError('bad_request', `not ${format} as read here, ${place}: ${why}`) };
+    yield {
+      line,
+      fault: new ColonnadeError('bad_request', `invalid ${format.toUpperCase()} at ${place}: ${why}`),
+    };
     return;
   }
   const tree = typed.value;

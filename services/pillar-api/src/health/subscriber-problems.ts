@@ -103,7 +103,7 @@ function judgeInbox(about: string, { events, dead, bytes }: Fill, inboxEvents: n
   const problem = {
     urgency: used === 1 ? 'now' : 'soon',
     title: `The inbox of ${about} is ${used === 1 ? 'full' : describeFill(used)}`,
-    detail: `When it is full, further events wait until they expire. "colonnade subscription get ${about}" shows what fills it.`,
+    detail: `While it is full, new events wait for room, and are lost if they expire first. "colonnade subscription get ${about}" shows what fills it.`,
   } as const;
   return { check: 'inbox', about, used, problem: used >= FILLING ? problem : undefined };
 }

@@ -62,7 +62,10 @@ async function runHelper(
   if (code === 0 && begins >= 0) return stdout.slice(begins + OUTPUT_BEGINS.length);
   // A forced command prints its reason instead of running the helper.
   const said = (begins < 0 ? stdout + stderr : stderr).trim().split('\n').at(-1)?.slice(0, 300) ?? '';
-  throw new ColonnadeError('unprocessable', `${verb}: exit code ${code}${said === '' ? '' : `: ${said}`}`);
+  throw new ColonnadeError(
+    'unprocessable',
+    `the step "${verb}" ended with exit code ${code}${said === '' ? '' : `: ${said}`}`,
+  );
 }
 
 /** One word of a POSIX shell, whatever stands in it. */
@@ -75,7 +78,7 @@ function readAge(text: string): number {
   if (/^-?\d{1,13}$/u.test(text)) return Number(text);
   throw new ColonnadeError(
     'unprocessable',
-    'look: the node gives an impossible age: check its clock, and its programs date and stat',
+    'the node gives an impossible age: check its clock, and its programs date and stat',
   );
 }
 
@@ -83,7 +86,7 @@ function readAge(text: string): number {
 export function parseLook(text: string): NodeFacts {
   const lines = text.trimEnd().split('\n');
   if (lines.pop() !== 'end')
-    throw new ColonnadeError('unprocessable', 'look: the node was inspected, but its output is incomplete');
+    throw new ColonnadeError('unprocessable', 'the node was inspected, but its output is incomplete');
   let ca: NodeFacts['ca'];
   let keyHash: string | undefined;
   let manifest: NodeFacts['manifest'] | undefined;
@@ -101,7 +104,7 @@ export function parseLook(text: string): NodeFacts {
     else if (word === 'journal') journal = parseJournal(Buffer.from(first, 'base64').toString('utf8'));
   }
   if (manifest === undefined)
-    throw new ColonnadeError('unprocessable', 'look: the node was inspected, but its output is incomplete');
+    throw new ColonnadeError('unprocessable', 'the node was inspected, but its output is incomplete');
   return {
     ca,
     keyHash,

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { COMMANDS } from '../commands.ts';
+import { parse } from './command-line.ts';
+import { TASKS } from './tasks.ts';
+
+const optionsOf = async (line: string) => (await parse(COMMANDS, '', line.split(' ')))?.given.options;
+
+test('every command stands under exactly one task', () => {
+  const words = new Set(COMMANDS.map(({ path }) => path[0]));
+  assert.deepEqual(Object.values(TASKS).flat().sort(), [...words].sort());
+});
+
+test('--root and --to-root mean the same as --base and --to-base', async () => {
+  for (const line of [
+    'pillar get motd --base',
+    'pillar move motd --collection web --to-base',
+    'schema get motd --base',
+    'protection set all --base --approver lead',
+    'repository create main --base',
+  ]) {
+    const options = await optionsOf(line);
+    assert.equal(options?.['to-base'] ?? options?.base, true, line);
+    assert.deepEqual(await optionsOf(line.replace('base', 'root')), options, line);
+  }
+});

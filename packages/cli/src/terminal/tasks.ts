@@ -1,0 +1,35 @@
+/** The first words of all commands, by what a person wants to do. Daily work comes first. */
+export const TASKS: Readonly<Record<string, readonly string[]>> = {
+  'Work with pillars': ['pillar', 'explain', 'history', 'diff', 'minion', 'collection', 'scope', 'changes'],
+  'Get started': ['start', 'login', 'logout', 'whoami', 'profile', 'master', 'completion'],
+  'Review changes': ['pull', 'plan', 'apply', 'proposal', 'protection', 'schema', 'repository', 'review'],
+  'Move data in and out': ['import', 'export', 'adopt', 'inventory'],
+  'Control access and secrets': ['token', 'revocation', 'audit', 'exposure', 'key', 'ca', 'bridge-key'],
+  'Choose the states of minions': ['technique', 'directive', 'rule'],
+  Automate: ['hooks', 'generation', 'task', 'template', 'service', 'subscription', 'events'],
+  'Run an installation': [
+    'health',
+    'status',
+    'doctor',
+    'deploy',
+    'backup',
+    'retention',
+    'store',
+    'bus',
+    'tls',
+    'limits',
+  ],
+};
+
+const WORDS = Object.values(TASKS).flat();
+
+/** The task under which the help lists a command's first word. */
+export function taskOf(word: string): string | undefined {
+  return Object.keys(TASKS).find((task) => TASKS[task]?.includes(word));
+}
+
+/** Commands in the order of `TASKS`. Those with the same first word keep their order. */
+export function sortByTask<T extends { path: readonly string[] }>(commands: readonly T[]): T[] {
+  const rank = ({ path: [word = ''] }: T) => WORDS.indexOf(word);
+  return commands.toSorted((a, b) => rank(a) - rank(b));
+}
