@@ -13,11 +13,10 @@ import { packageFiles } from '../../packages/deploy/src/release-files.ts';
 import { bundleOf, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
-import { compilePillar } from '../support/compile-pillar.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { startAsUser } from './start-as-user.ts';
+import { followTutorial } from './tutorial.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 /** A bundle names the folders of its sources, so its hash can differ between checkouts. */
@@ -30,21 +29,22 @@ describe('the npm package', { timeout: 900_000 }, () => {
   let repository: string;
   let tarball: string;
 
-  const run = async (cwd: string, [command = '', ...args]: readonly string[], more = {}) => {
+  const environment = () => {
     // Without what the npm above this test says of its own project.
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^npm_(?!config_(?:registry|userconfig)$)/u.test(name),
     );
-    const env = {
+    return {
       ...Object.fromEntries(inherited),
       PATH: `${path.dirname(process.execPath)}${path.delimiter}${process.env.PATH}`,
       npm_config_cache: path.join(dir, 'cache'),
       npm_config_audit: 'false',
+      npm_config_progress: 'false',
       COLONNADE_CACHE: toolsCache(process.env),
-      ...more,
     };
-    return (await promisify(execFile)(command, args, { cwd, env })).stdout;
   };
+  const run = async (cwd: string, [command = '', ...args]: readonly string[], more = {}) =>
+    (await promisify(execFile)(command, args, { cwd, env: { ...environment(), ...more } })).stdout;
   const emptyFolder = (name: string) => mkdirSync(path.join(dir, name), { recursive: true }) ?? '';
   const install = async (name: string, source: string, env = {}) => {
     const folder = emptyFolder(name);
@@ -84,28 +84,16 @@ describe('the npm package', { timeout: 900_000 }, () => {
   });
   after(() => owned.disposeAsync());
 
-  test('installs from the tarball, and gives a real Salt master its pillar', async () => {
+  test('installs from the tarball, with the console and the description of the API', async () => {
     const command = await install('tarball', tarball);
-    const folder = path.join(dir, 'tarball');
-    await using started = await startAsUser(command, folder, ['--empty']);
-    await started.shell(`colonnade master create salt-test --save salt-test; colonnade master module module
-printf s3cret | colonnade pillar create password --root --secret`);
-    const colonnade = {
-      master: 'salt-test',
-      port: started.redisPort,
-      username: 'master-salt-test',
-      password_file: path.join(folder, 'salt-test', 'redis-password'),
-      token_file: path.join(folder, 'salt-test', 'token'),
-    };
-    const config = { ext_pillar: [{ colonnade }], module_dirs: [path.join(folder, 'module')] };
-    // Salt gives up after two seconds, which a busy machine can take for a first merge.
-    await waitFor(
-      'the secret in Salt',
-      async () => (await compilePillar(path.join(folder, 'salt'), config, 'web-1')).password === 's3cret',
-      { limitMs: 180_000 },
-    );
+    await using started = await startAsUser(command, path.join(dir, 'tarball'), ['--empty']);
     assert.match(await (await fetch(`${started.url}/console/main.js`)).text(), /colonnade/iu);
     assert.equal((await fetch(`${started.url}/docs`)).status, 200);
+  });
+
+  test('the tutorial leads from an empty folder to a file on a real minion', async () => {
+    cpSync(tarball, path.join(dir, path.basename(tarball)));
+    await followTutorial(emptyFolder('try'), { ...environment(), LANG: 'C.UTF-8' });
   });
 
   test('finds Node.js 24 on the PATH when it is told to be an older one', async () => {

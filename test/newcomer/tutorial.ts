@@ -1,0 +1,62 @@
+import { readFile, symlink } from 'node:fs/promises';
+import path from 'node:path';
+import { freePort } from '../support/free-port.ts';
+import { ensureVenv, readRequirements } from '../support/python.ts';
+import { copyLibrary } from '../support/salt.ts';
+import { tempDir } from '../support/temp.ts';
+import { followPage, type Printed, type Run } from '../support/transcript.ts';
+import { startAsUser } from './start-as-user.ts';
+
+/**
+ * Follows docs/tutorial.md with a real Salt master and minion. Three things differ from the page: Salt comes from the
+ * tools cache, it listens on free ports, and the test holds the second terminal.
+ * @param cwd an empty folder beside the package
+ */
+export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promise<void> {
+  await using owned = new AsyncDisposableStack();
+  const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
+  const python = await ensureVenv('salt-3008', await readRequirements(requirements));
+  const library = owned.use(await tempDir('redis')).path;
+  await copyLibrary(library);
+  const [publish, answers] = [String(await freePort()), String(await freePort())];
+  // Salt's daemons take long to part, and the page stops them only if every step before has passed.
+  const groups: number[] = [];
+  owned.defer(async () => {
+    for (const group of [...groups, ...(await readSaltGroups(cwd))]) killGroup(group);
+  });
+
+  async function adapt(command: string, run: Run): Promise<Printed> {
+    if (command.startsWith('python3 -m venv venv ')) {
+      await symlink(path.dirname(path.dirname(python)), path.join(cwd, 'venv'));
+      return { code: 0, output: '' };
+    }
+    if (command.startsWith('npx colonnade start ')) {
+      const program = path.join(cwd, 'node_modules', '.bin', 'colonnade');
+      const { told } = owned.use(await startAsUser(program, cwd, command.split(' ').slice(3), env));
+      return { code: 0, output: told };
+    }
+    if (command.startsWith('kill ')) groups.push(...(await readSaltGroups(cwd)));
+    return await run(command.replace('14505', publish).replace('14506', answers));
+  }
+  await followPage('tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
+}
+
+/** The process groups of the daemons that run. */
+async function readSaltGroups(cwd: string): Promise<number[]> {
+  const groups = await Promise.allSettled(
+    ['salt-minion.pid', 'salt-master.pid'].map(async (name) => {
+      const pid = Number(await readFile(path.join(cwd, 'salt', 'var', 'run', name), 'utf8'));
+      // After the name come the state, the parent and the group.
+      return Number((await readFile(`/proc/${pid}/stat`, 'utf8')).split(') ')[1]?.split(' ')[2]);
+    }),
+  );
+  return groups.flatMap((one) => (one.status === 'fulfilled' && one.value > 1 ? [one.value] : []));
+}
+
+function killGroup(group: number): void {
+  try {
+    process.kill(-group, 'SIGKILL');
+  } catch {
+    // Nobody was left.
+  }
+}

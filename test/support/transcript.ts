@@ -1,0 +1,125 @@
+// Runs the blocks of a page of the manual on a terminal, and compares what they print with the page.
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
+import { tempDir } from './temp.ts';
+import { type RunOptions, runInTerminal } from './terminal.ts';
+
+export type Printed = { code: number; output: string };
+export type Run = (command: string) => Promise<Printed>;
+
+export type Reader = RunOptions & {
+  /** Only the blocks above this heading are run. */
+  above?: string;
+  /** Runs a command otherwise than it is written, if the test must. */
+  adapt?: (command: string, run: Run) => Promise<Printed>;
+};
+
+const BLOCK = /^```(sh|console)\n(.*?)^```$/gmsu;
+/** `$ `, a command with its here-document or continued lines, and what it prints. */
+const STEP = /^\$ (.*<<'?END'?\n[\s\S]*?\nEND|(?:.*[\\|]\n)*.*)\n((?:(?!\$ ).*\n)*)/gmu;
+/** These only read, and show what happens in the background. A person is slower than a test. */
+const CATCHES_UP =
+  /^colonnade (?:audit (?:find|verify)|exposure|generation (?:list|get)|minion diff|health|status)|test\.ping|pillar\.get/u;
+const PATIENCE_MS = 120_000;
+
+/** What differs from run to run. */
+const VARYING: readonly (readonly [RegExp, string])[] = [
+  [/\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d)?(?:\.\d+)?Z?/gu, 'TIME'],
+  [/\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/gu, 'ID'],
+  // Digests, and the ids of fields, tokens and proposals.
+  [/\b(?:[\da-f]{12,}|0[\da-z]{11})\b/gu, 'ID'],
+  [/^(etag|clock) .*|("etag"): .*/gmu, '$1$2'],
+  [/(?<=clock"?:? )\d+/gu, 'CLOCK'],
+  [/(?<=127\.0\.0\.1:)\d+/gu, 'PORT'],
+  // The widths of columns follow their contents.
+  [/[ \t]+/gu, ' '],
+  [/^ | $/gmu, ''],
+];
+
+const steady = (text: string) => VARYING.reduce((now, [varies, name]) => now.replace(varies, name), text);
+
+/** In `shown`, `…` stands for any text in its line, and a line with only `…` for any lines. */
+export function isShown(shown: string, output: string): boolean {
+  const lines = steady(shown).match(/.*\n/gu) ?? [];
+  const pattern = lines.map((line) => {
+    if (line === '…\n') return '(?:.*\\n)*';
+    return line.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&').replaceAll('…', '.*');
+  });
+  return new RegExp(`^${pattern.join('')}$`, 'u').test(steady(output));
+}
+
+/** Each command has a terminal of its own, so a file carries the variables, functions and folder along. */
+function openTerminal({ env, cwd }: RunOptions, stateFile: string): Run {
+  let lastCode = 0;
+  const save = `trap '{ export -p; declare -f; printf "cd %q\\n" "$PWD"; } > "${stateFile}"' EXIT`;
+  return async (command) => {
+    const script = [`. "${stateFile}"`, save, 'set -ao pipefail', `(exit ${lastCode})`, command].join('\n');
+    const { code, output } = await runInTerminal(['bash', '--norc', '-c', script], {
+      env: { ...env, NO_COLOR: '1' },
+      cwd,
+      columns: 120,
+    });
+    lastCode = code;
+    // A line of progress is overwritten after its carriage return.
+    const visible = stripVTControlCharacters(output).replace(/[^\n]*\r(?!\n)| +$/gmu, '');
+    const lines = visible.trimEnd();
+    return { code, output: lines === '' ? '' : `${lines}\n` };
+  };
+}
+
+/**
+ * Does what a page of docs/ says. A block of `sh` must succeed. A command in a block of `console` must print what the page
+ * shows, and may fail only if the page shows its error, or goes on with `echo $?`.
+ * With `COLONNADE_WRITE_PAGES=1`, output that differs is written into the page.
+ */
+export async function followPage(page: string, reader: Reader): Promise<void> {
+  const file = path.join(import.meta.dirname, '..', '..', 'docs', page);
+  const writes = process.env.COLONNADE_WRITE_PAGES === '1';
+  await using dir = await tempDir('page');
+  const stateFile = path.join(dir.path, 'state');
+  await writeFile(stateFile, '');
+  const type = openTerminal(reader, stateFile);
+  const run: Run = (command) => reader.adapt?.(command, type) ?? type(command);
+
+  async function followSteps(block: string): Promise<string> {
+    const steps = [...block.matchAll(STEP)];
+    assert.equal(steps.map(([text]) => text).join(''), block, `${page}: a block must begin with "$ "`);
+    let written = '';
+    for (const [index, [, command = '', shown = '']] of steps.entries()) {
+      const giveUpAt = Date.now() + (!CATCHES_UP.test(command) ? 0 : writes ? 3000 : PATIENCE_MS);
+      let { code, output } = await run(command);
+      while (!isShown(shown, output) && Date.now() < giveUpAt) {
+        await setTimeout(250);
+        ({ code, output } = await run(command));
+      }
+      const kept = writes && !isShown(shown, output) ? output : shown;
+      const said = `${page}: $ ${command}\nprinted, with exit code ${code}:\n${output}`;
+      assert.ok(isShown(kept, output), `${said}\nThe page shows:\n${shown}`);
+      assert.ok(code === 0 || /^colonnade: /mu.test(kept) || steps[index + 1]?.[1] === 'echo $?', said);
+      written += `$ ${command}\n${kept}`;
+    }
+    return written;
+  }
+
+  let text = await readFile(file, 'utf8');
+  const end = reader.above === undefined ? undefined : text.indexOf(reader.above);
+  const blocks = [...text.slice(0, end).matchAll(BLOCK)];
+  assert.ok(blocks.length > 0, `${page} has no example`);
+  let growth = 0;
+  for (const { 1: language, 2: block = '', index } of blocks) {
+    if (language === 'sh') {
+      const { code, output } = await run(`set -eu\n${block}`);
+      assert.equal(code, 0, `${page}:\n${block}\n${output}`);
+      continue;
+    }
+    const written = await followSteps(block);
+    if (written === block) continue;
+    const start = index + growth + '```console\n'.length;
+    text = text.slice(0, start) + written + text.slice(start + block.length);
+    growth += written.length - block.length;
+    await writeFile(file, text);
+  }
+}
