@@ -1,65 +1,63 @@
-import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import path from 'node:path';
-import { after, before, describe, test } from 'node:test';
-import { promisify } from 'node:util';
+// Follows each page of the manual from top to bottom, as a reader does beside `colonnade start`.
+import { describe, test } from 'node:test';
 import { loadSample } from '@colonnade/embedded';
-import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/support.ts';
+import { openShell } from '../../packages/cli/test/shell.ts';
+import { bundledCli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import { startSaltBox } from '../examples/servers.ts';
+import { skipWithoutMongod } from '../support/mongo.ts';
 import { stackForTests, type TestStack } from '../support/stack.ts';
+import { followPage, type Reader } from '../support/transcript.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { areGenerationsIdle } from './generations-idle.ts';
 
-const run = promisify(execFile);
-const checkout = path.join(import.meta.dirname, '..', '..');
+/**
+ * The pages of one row share an installation, because a start takes longer than most pages. No page may change what a
+ * later page of its row shows.
+ */
+const ROWS = [
+  'why concepts command-line exposure git effects troubleshooting sealed-bridge upgrade history audit security access salt-master generations rudder hooks keys',
+  'values secrets minions http-api import-export policies tasks',
+  'generated identities schemas monitoring protection',
+].map((row) => row.split(' ').map((name) => `${name}.md`));
 
-/** Pages whose blocks of `sh` run from top to bottom, each page as one script. */
-const PAGES = [
-  'quick-start.md',
-  'secrets.md',
-  'values.md',
-  'history.md',
-  'minions.md',
-  'tasks.md',
-  'import-export.md',
-  'access.md',
-  'http-api.md',
-];
+const withoutMongod = await skipWithoutMongod();
 
-describe('the examples of the pages', () => {
-  const owned = new AsyncDisposableStack();
-  let world: TestStack;
-  let cli: Cli;
-  let env: NodeJS.ProcessEnv;
-  before(async () => {
-    world = owned.use(await stackForTests());
-    cli = owned.use(await bundledCli(environmentOf(world)));
-    // Readers try them beside `npm start`.
-    await loadSample(world.api, world.stack.redis, path.join(world.stack.dir, 'secrets', 'masters'));
-    const bin = path.join(cli.dir, 'bin');
-    await mkdir(bin);
-    await writeFile(
-      path.join(bin, 'colonnade'),
-      `#!/bin/sh\nexec '${process.execPath}' '${path.join(cli.dir, 'colonnade.cjs')}' "$@"\n`,
-      { mode: 0o755 },
-    );
-    env = {
-      ...cli.env,
-      PATH: `${bin}:${process.env.PATH}`,
-      URL: world.stack.api.url.replace(/\/$/u, ''),
-      TOKEN: world.stack.secrets.adminToken,
-    };
-  });
-  after(() => owned.disposeAsync());
+/** A new installation with the sample estate, and a terminal as docs/command-line.md sets it up. */
+async function openSample(owned: AsyncDisposableStack): Promise<{ world: TestStack; reader: Reader }> {
+  const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+  const { dir, redis } = world.stack;
+  await loadSample(world.api, redis, `${dir}/secrets/masters`);
+  await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
+  const cli = owned.use(await bundledCli({ ...environmentOf(world), DATA: dir }));
+  await openShell(cli);
+  return { world, reader: { cwd: cli.dir, env: cli.env } };
+}
 
-  for (const page of PAGES) {
-    test(page, async () => {
-      const text = await readFile(path.join(checkout, 'docs', page), 'utf8');
-      const blocks = Array.from(text.matchAll(/^```sh\n(.*?)^```$/gmsu), ([, block]) => block ?? '');
-      assert.ok(blocks.length > 0, page);
-      const cwd = path.join(cli.dir, page);
-      await mkdir(cwd);
-      await run('bash', ['-euxo', 'pipefail', '-c', blocks.join('\n')], { cwd, env }).catch((error) => {
-        assert.fail(`${error.stderr}\n${error.stdout}`);
-      });
+describe('the examples of the pages', { timeout: 1_200_000 }, () => {
+  for (const pages of ROWS) {
+    test(`with ${pages[0]}`, async (t) => {
+      await using owned = new AsyncDisposableStack();
+      const { reader } = await openSample(owned);
+      // Below that heading, the blocks are hooks, which hooks-docs.long.test.ts runs.
+      const above = (page: string) => (page === 'hooks.md' ? { above: '## Events' } : {});
+      for (const page of pages) await t.test(page, () => followPage(page, { ...reader, ...above(page) }));
     });
   }
+
+  test('with other servers, and with stopped ones', async (t) => {
+    await using owned = new AsyncDisposableStack();
+    const { world, reader } = await openSample(owned);
+    await t.test('salt-box.md', { skip: withoutMongod }, async () => {
+      const from = `'${(await startSaltBox(owned)).replace('/?', '/saltbox?')}'`;
+      await privateFile(reader.cwd, 'saltbox.key', Buffer.alloc(32).toString('base64'));
+      await followPage('salt-box.md', {
+        ...reader,
+        adapt: (command, run) => run(command.replace('mongodb://db-1:27017/saltbox', from)),
+      });
+    });
+    await world.stack.kms.kill('SIGTERM');
+    await t.test('outages.md', () => followPage('outages.md', reader));
+    await world.stack.api.kill('SIGTERM');
+    await t.test('stores.md', () => followPage('stores.md', reader));
+  });
 });

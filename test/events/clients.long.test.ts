@@ -7,11 +7,13 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { environmentOf } from '../../packages/cli/test/support.ts';
+import { openShell } from '../../packages/cli/test/shell.ts';
+import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
 import { ensureVenv } from '../support/python.ts';
 import { stackForTests } from '../support/stack.ts';
+import { followPage } from '../support/transcript.ts';
 import { eventually } from './patience.ts';
 import { type Host, outsideOf } from './world.ts';
 
@@ -44,16 +46,10 @@ async function buildExample(name: string, source?: string): Promise<string> {
   return await buildGo(dir);
 }
 
-test('the commands of docs/events.md do what their comments say', async () => {
-  const script = [`colonnade() { node "$CLI" "$@"; }`, codeIn('sh')].join('\n');
-  const env = {
-    ...environmentOf(world),
-    PATH: `${path.dirname(process.execPath)}:${process.env.PATH}`,
-    HOME: stack.dir,
-    CLI,
-  };
-  const { stdout } = await run('bash', ['-eu', '-o', 'pipefail', '-c', script], { cwd: stack.dir, env });
-  assert.match(stdout, /"data":\{"total":42\}.*^false\n42\n.*order\.placed +order-7.*unacknowledged +0/msu);
+test('the commands of docs/events.md print what the page shows', async () => {
+  await using cli = await bundledCli(environmentOf(world));
+  await openShell(cli);
+  await followPage('events.md', { cwd: stack.dir, env: cli.env });
 });
 
 test('each program of docs/events.md receives what it has published', { skip }, async () => {

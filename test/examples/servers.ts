@@ -55,7 +55,8 @@ export async function startServers(owned: AsyncDisposableStack, dir: string) {
   return { world, variables };
 }
 
-async function startSaltBox(owned: AsyncDisposableStack): Promise<string> {
+/** A MongoDB with a small database of Salt.Box. @returns its URL */
+export async function startSaltBox(owned: AsyncDisposableStack): Promise<string> {
   const { url } = owned.use(await startReplicaSet({ members: 1 }));
   await using client = new MongoClient(url);
   const place = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name: 'a' };

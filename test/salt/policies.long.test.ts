@@ -11,6 +11,7 @@ import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, type SaltResult, startSalt } from '../support/salt.ts';
 import { enrolMaster } from '../support/shared-files.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { followPage } from '../support/transcript.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
 
@@ -164,6 +165,23 @@ describe(`policies and shared files on Salt ${version}`, {
       assert.match(await succeeds(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '290')), changes);
       assert.match(await succeeds(salt.salt('state.apply', 'receive', '-t', '290')), changes);
     }
+    await followPage('shared-files.md', {
+      cwd: home,
+      env: {},
+      async adapt(command) {
+        const [, minion = '', ...words] = command.split(' ');
+        const { code, text } = await salt.saltTo(
+          minion,
+          ...words,
+          '--out=highstate',
+          '--no-color',
+          '-t',
+          '290',
+        );
+        const folder = minion === 'ca-1' ? '/etc/pki' : '/etc/nginx';
+        return { code, output: text.replaceAll(home, folder) };
+      },
+    });
     assert.ok(content.equals(await readFile(path.join(home, 'site.pem'))));
     assert.equal((await stat(path.join(home, 'site.pem'))).mode & 0o777, 0o600);
     await sh(`grep -rq colonnade-files/1 '${salt.dir}/master/cache/jobs'`);
