@@ -57,6 +57,13 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await settle(tab.page);
       return await tab.page.locator('.decisions button').allTextContents();
     };
+    /** The proposals on the first screen of the user who is signed in. */
+    async function turns(): Promise<string[]> {
+      await tab.go('overview');
+      await settle(tab.page);
+      const links = tab.page.getByRole('region', { name: 'Waits for you' }).locator('li a[href*=proposals]');
+      return await links.allTextContents();
+    }
     async function save(user: string, name: string, value: string): Promise<void> {
       await signIn(user, `pillars/${pids.get(name)}`);
       await tab.button('Change').click();
@@ -115,7 +122,11 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     });
 
     test('a second person approves only the plan that is shown, and applies it', async () => {
+      assert.deepEqual(await turns(), []);
       await signIn('lead', 'proposals');
+      await settle(tab.page);
+      assert.deepEqual(await turns(), [`Approve: ${MARKUP}`]);
+      await tab.go('proposals');
       await tab.row(MARKUP).waitFor();
       await tab.page.keyboard.press('j');
       await tab.page.keyboard.press('Enter');
@@ -128,6 +139,8 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       assert.deepEqual((await ask('GET', `/${proposal}`)).approvals, []);
       await tab.button('Approve').click();
       await tab.sees('and has 1');
+
+      assert.deepEqual(await turns(), ['Acknowledge: clock', `Apply: ${MARKUP}`]);
 
       await referToNtp('timer');
       await tab.go(proposal);

@@ -10,6 +10,7 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
     await settle(page);
   };
   return {
+    overview: () => open('overview', 'created'),
     minion: () => open(SHOP, 'As before').then(() => page.locator('.history li').first().waitFor()),
     past: () => open(`${SHOP}?at=${new Date(Date.now() - 6 * 3_600_000).toISOString()}`, 'Differs from now'),
     async 'put-back'() {

@@ -3,6 +3,7 @@ import { after, afterEach, before, describe, test } from 'node:test';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { launchBrowser, openTab, type Tab, withoutBrowser } from './browser.ts';
 import { MASTER, SHOP } from './estate.ts';
+import { testPillars } from './pillars-suite.ts';
 import { testProposals } from './proposals-suite.ts';
 
 describe('the console on an estate that begins empty', { skip: withoutBrowser }, () => {
@@ -20,6 +21,7 @@ describe('the console on an estate that begins empty', { skip: withoutBrowser },
 
   test('each screen of an empty estate says what to do', async () => {
     for (const [screen, text] of Object.entries({
+      overview: 'Nothing waits for you',
       minions: 'Register a Salt master',
       'minions?q=web': 'No minion fits this filter',
       collections: 'No pillars here',
@@ -61,5 +63,6 @@ describe('the console on an estate that begins empty', { skip: withoutBrowser },
     }
   });
 
+  testPillars(() => ({ world, tab }));
   testProposals(() => ({ world, tab }));
 });
