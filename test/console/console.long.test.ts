@@ -135,7 +135,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await press('Enter');
     await focused('Put back');
     await press('Enter');
-    await focused('Save');
+    await tab.page.getByLabel('Reason').and(tab.page.locator(':focus')).waitFor();
     await press('Enter');
     await becomes('release', '"2026.11.2"');
   });
@@ -291,7 +291,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await field().fill(
       'port: 25\npassword: !secret first-text\nagain: !ref relay:port\nmade: !generate password',
     );
-    assert.doesNotMatch((await page.locator('.diff').textContent()) ?? '', /first-text/u);
+    assert.doesNotMatch((await page.locator('.editor .changes').textContent()) ?? '', /first-text/u);
     await save();
     const made = await fieldOf('made');
 
