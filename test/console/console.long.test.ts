@@ -135,7 +135,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await press('Enter');
     await focused('Put back');
     await press('Enter');
-    await focused('Save');
+    await tab.page.locator('.reason input:focus').waitFor();
     await press('Enter');
     await becomes('release', '"2026.11.2"');
   });

@@ -16,7 +16,7 @@ type NewPillarProps = {
   onClose: () => void;
 };
 
-/** Creates a pillar in a scope: plain, secret or generated. */
+/** Creates a pillar in a scope: plain, secret or generated. @public */
 export function NewPillar({ onClose, ...task }: NewPillarProps) {
   return <Opener task={{ kind: 'create', ...task }} onClose={onClose} />;
 }
