@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
-import type { Locator } from 'playwright-core';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
 import { addUser, MASTER } from './estate.ts';
 import { ask, fillTree, ODD, PASSWORD } from './fleet-estate.ts';
-
-const MOST_TABS = 60;
+import { keyboardOf } from './keyboard.ts';
 
 // Each test goes on where the last one ended.
 describe('collections, memberships and tokens in the console', { skip: withoutBrowser }, () => {
@@ -31,30 +29,11 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   const statusOf = async (url: string) => (await world.api.send('GET', url)).status;
   const minion = (id: string) => `/masters/${MASTER}/minions/${encodeURIComponent(id)}`;
   const collectionsOf = async (id: string) => (await get(minion(id))).collections;
-  const press = (key: string) => tab.page.keyboard.press(key);
-  const type = (text: string) => tab.page.keyboard.insertText(text);
-  const field = (label: string) => tab.page.getByRole('dialog').getByLabel(label, { exact: true }).last();
-  const focused = (target: Locator) => target.and(tab.page.locator(':focus'));
+  const { activate, enter, field, focused, press, tabTo, type } = keyboardOf(() => tab);
   const effects = (title: RegExp) =>
     tab.page.getByRole('list', { name: title }).locator('li').allTextContents();
   const hasNoFlaws = async () => assert.deepEqual(await findFlaws(tab.page), []);
 
-  /** Presses Tab until something has the focus. */
-  async function tabTo(target: Locator): Promise<void> {
-    await target.and(tab.page.locator(':not(:disabled)')).waitFor();
-    for (let presses = 0; (await focused(target).count()) === 0; presses++) {
-      assert.ok(presses < MOST_TABS, `Tab does not reach ${target}`);
-      await press('Tab');
-    }
-  }
-  async function activate(name: string): Promise<void> {
-    await tabTo(tab.button(name).last());
-    await press('Enter');
-  }
-  async function enter(label: string, text: string): Promise<void> {
-    await tabTo(field(label));
-    await type(text);
-  }
   async function undo(): Promise<void> {
     await tab.button('Undo').click();
     await tab.sees('Undone');

@@ -5,31 +5,31 @@ import type { Tab } from './browser.ts';
 const MOST_TABS = 80;
 
 /** What a user without a mouse does. */
-export function keyboardOf({ page, button }: Tab) {
-  const focused = (target: Locator) => target.and(page.locator(':focus'));
-  const field = (label: string) => page.getByRole('dialog').getByLabel(label, { exact: true }).last();
+export function keyboardOf(tab: () => Tab) {
+  const focused = (target: Locator) => target.and(tab().page.locator(':focus'));
+  const field = (label: string) => tab().page.getByRole('dialog').getByLabel(label, { exact: true }).last();
   /** Presses Tab until something has the focus. */
   async function tabTo(target: Locator): Promise<void> {
-    await target.and(page.locator(':not(:disabled)')).waitFor();
+    await target.and(tab().page.locator(':not(:disabled)')).waitFor();
     for (let presses = 0; (await focused(target).count()) === 0; presses++) {
       assert.ok(presses < MOST_TABS, `Tab does not reach ${target}`);
-      await page.keyboard.press('Tab');
+      await tab().page.keyboard.press('Tab');
     }
   }
   return {
     focused,
     field,
     tabTo,
-    press: (key: string) => page.keyboard.press(key),
-    type: (text: string) => page.keyboard.insertText(text),
+    press: (key: string) => tab().page.keyboard.press(key),
+    type: (text: string) => tab().page.keyboard.insertText(text),
     async activate(name: string | RegExp): Promise<void> {
-      await tabTo(button(name).last());
-      await page.keyboard.press('Enter');
+      await tabTo(tab().button(name).last());
+      await tab().page.keyboard.press('Enter');
     },
     /** Types into a field of the open dialog. */
     async enter(label: string, text: string): Promise<void> {
       await tabTo(field(label));
-      await page.keyboard.insertText(text);
+      await tab().page.keyboard.insertText(text);
     },
   };
 }

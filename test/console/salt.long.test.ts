@@ -43,7 +43,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await using browser = await launchBrowser();
   const tab = await openTab(browser, api.url);
   const { page } = tab;
-  const { activate, enter, press, tabTo, type } = keyboardOf(tab);
+  const { activate, enter, press, tabTo, type } = keyboardOf(() => tab);
 
   await page.goto(`${api.url}/console/`);
   await tabTo(page.getByLabel('API token'));

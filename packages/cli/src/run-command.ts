@@ -17,10 +17,12 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
     if (thrown instanceof ProposalWaits) return await tellProposed(session, thrown);
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     const { code, message, field, cause } = thrown;
-    const isMissing =
-      MISSING.includes(code) || (code === 'unprocessable' && /collection|parent/u.test(field ?? ''));
+    const isOfCollection = code === 'unprocessable' && /collection|parent/u.test(field ?? '');
+    const isMissing = MISSING.includes(code) || isOfCollection;
     const hint =
-      isMissing && !/did you mean|deleted/u.test(message) ? await hintFor(session, parsed) : undefined;
+      isMissing && !/did you mean|deleted/u.test(message)
+        ? await hintFor(session, parsed, isOfCollection ? 'collection' : undefined)
+        : undefined;
     if (hint === undefined) throw thrown;
     throw new ColonnadeError(code, `${message}; ${hint}`, {
       ...(field === undefined ? {} : { field }),
@@ -29,12 +31,17 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
   }
 }
 
-/** Undefined: all names exist, or none is near. */
-async function hintFor(session: Session, { command, given }: Parsed): Promise<string | undefined> {
+/** Undefined: all names exist, or none is near. @param only the kind that is missing, if the error says it */
+async function hintFor(
+  session: Session,
+  { command, given }: Parsed,
+  only?: string,
+): Promise<string | undefined> {
   const fields = { ...given.options, ...given.args };
   const master = typeof fields.master === 'string' ? fields.master : undefined;
   for (const [field, value] of Object.entries(fields)) {
     const kind = kindOf(command, field);
+    if (only !== undefined && kind !== only) continue;
     const words = [value].flat().filter((one) => typeof one === 'string');
     for (const word of words.slice(0, 3)) {
       const find = (start: string) => namesOf(session.api, COMMANDS, kind, { start, master });

@@ -137,6 +137,7 @@ describe('the work of an operator', () => {
     assert.equal(await run('__complete pillar get motd --collection '), 'shop\tcollection\n');
     assert.match(await run('pillar get mtod --collection shop', 3), /did you mean motd\?/u);
     assert.match(await run('minion get eats web-1', 3), /did you mean east\?/u);
+    assert.match(await run('minion set east web-9 --collection shpo', 7), /did you mean shop\?/u);
     assert.match(await run('explain db', 3), /did you mean db-1\?/u);
     assert.match(await run('explain web-1', 2), /add --master east or --master west/u);
   });
