@@ -12,6 +12,7 @@ const executablePath = (process.env.PATH ?? '')
 export const withoutBrowser = executablePath === undefined && 'there is no chromium on PATH';
 
 export const DESKTOP = { width: 1440, height: 900 };
+const TABLET = { width: 768, height: 1024 };
 export const PHONE = { width: 390, height: 844 };
 
 /** Starts a headless Chromium that resolves no host name. */
@@ -77,7 +78,7 @@ const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then((
 export const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
   .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
 
-/** What axe finds serious and what scrolls sideways: in light, in dark, and on a phone. */
+/** What axe finds serious and what scrolls sideways: in light, in dark, and on a phone. A tablet must not scroll sideways either. */
 export async function findFlaws(page: Page): Promise<string[]> {
   if (!(await page.evaluate("'axe' in window")))
     await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
@@ -95,6 +96,8 @@ export async function findFlaws(page: Page): Promise<string[]> {
     ];
     found.push(...faults.map((fault) => `${colorScheme}, ${size.width}: ${fault}`));
   }
+  await page.setViewportSize(TABLET);
+  found.push(...(await page.evaluate<string[]>(TOO_WIDE)).map((fault) => `${TABLET.width}: ${fault}`));
   await page.setViewportSize(DESKTOP);
   return found;
 }

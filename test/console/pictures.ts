@@ -43,6 +43,25 @@ const open = (screen: string, text: string | RegExp) => async () => {
 const scenes = {
   pillar: open(`pillars/${pids.get('shops/payment_host')}`, 'Get this value'),
   shops: open('collections/shops', 'payment_host'),
+  tree: open(`${SHOP}?key=nginx`, 'timeout_s'),
+  async move() {
+    await tab.go(`pillars/${pids.get('shops/db_password')}`);
+    await tab.button('Move').click();
+    await tab.sees('It is in force on');
+  },
+  async rule() {
+    await tab.go('collections/shops');
+    await tab.button('Membership rule…').click();
+    await page.getByRole('dialog').waitFor();
+  },
+  async override() {
+    await tab.go(`${SHOP}?key=nginx`);
+    await tab.button('Set here for shop-1.example').click();
+    await tab.sees('timeout_s');
+    await page.getByLabel('Value', { exact: true }).waitFor();
+  },
+  tokens: open('tokens', 'on-call'),
+  proposals: open('proposals', 'No proposals yet'),
   generations: open('activity?show=generations', 'failed'),
   empty: open('collections/fleet', 'No pillars here'),
   async preview() {
@@ -80,5 +99,6 @@ for (const [name, show] of Object.entries(scenes)) {
   }
   await page.setViewportSize(DESKTOP);
   await page.keyboard.press('Escape');
+  if (name === 'preview') await tab.button('Discard').click();
   console.log(name, ...tab.faults.splice(0));
 }
