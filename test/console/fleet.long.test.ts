@@ -153,6 +153,9 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual(await members(), ['db-2', 'web-1']);
 
     await activate('Membership rule…');
+    await field('Pattern').fill('Alma*');
+    await tab.sees(`Saving adds 1 minion: ${MASTER}/db-1`);
+    await field('Pattern').fill('Deb*');
     await activate('Add a group');
     await focused(field('Which conditions must hold')).waitFor();
     await enter('Pattern', 'web-*');
@@ -206,6 +209,16 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees(`${ODD.shown} is refused`);
     assert.equal(await statusOf(`${minion(ODD.name)}/inventory`), 404);
 
+    await ask(world, 'POST', '/inventories', { master: MASTER, minion_id: 'raced' });
+    await tab.go('minions?show=pending');
+    await tab.row('raced').click();
+    await activate('Refuse…');
+    await writeEstate(world.api).minion(MASTER, 'raced', []);
+    await activate('Refuse');
+    await tab.sees('somebody else accepted raced meanwhile');
+    assert.equal(await statusOf(`${minion('raced')}/inventory`), 200);
+
+    await tab.go('minions?show=pending');
     await activate('Register a minion…');
     await type('db-1');
     await activate('Register');
@@ -230,6 +243,28 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Show 2 more');
     await tab.button('Show fewer').waitFor();
     assert.equal((await effects(/^Gains/u)).length, 10);
+    await press('Escape');
+  });
+
+  test('a secret that changes at the end of a chain of hidden references is listed', async () => {
+    await writeEstate(world.api).collection('vault');
+    const [root, vault] = [{ tgt_type: 'root' }, { tgt_type: 'collection', collection_id: 'vault' }];
+    const pillars = [
+      { ...root, name: 'inner', hidden: true, outline: { a: { '!secret': 'one' } } },
+      { ...vault, name: 'inner', hidden: true, outline: { a: { '!secret': 'two' } } },
+      { ...root, name: 'middle', hidden: true, outline: { b: { '!secret-ref': 'inner:a' } } },
+      { ...root, name: 'outer', outline: { '!secret-ref': 'middle:b' } },
+      { ...root, name: 'steady', outline: { c: { '!secret': 'three' } } },
+      { ...vault, name: 'unseen', hidden: true, outline: 1 },
+    ];
+    for (const pillar of pillars) await ask(world, 'POST', '/pillars', pillar);
+    await tab.go('collections/vault');
+    await activate('Add a minion');
+    await type('db-2');
+    await press('Enter');
+    await tab.sees('Gets another value of 1 pillar');
+    assert.match((await effects(/^Gets another/u)).join(), /^outer/u);
+    assert.deepEqual(await effects(/^Gains/u), []);
     await press('Escape');
   });
 
@@ -314,6 +349,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
       'New…',
       'Rename or move…',
       'Delete…',
+      'New pillar',
     ]);
     await activate('Delete…');
     await activate('Delete');
@@ -350,7 +386,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
 
     await become('apps', scoped({ name_prefixes: ['app_'] }), 'collections');
     await tab.sees('Your role does not cover all pillars here');
-    assert.deepEqual(await buttons('collections/web', 'app_port'), []);
+    assert.deepEqual(await buttons('collections/web', 'app_port'), ['New pillar']);
 
     await become('hosts', scoped({ tgt_types: ['minion'] }), 'collections');
     await tab.sees('Your role does not cover collections');

@@ -278,6 +278,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       };
       assert.deepEqual(await buttons(pid), ['Change', 'Delete']);
       assert.deepEqual(await buttons((await write.pillar(ROOT, 'others', 1n)).pid), []);
+      assert.deepEqual(await buttons((await write.pillar(SITES, 'schedule', {})).pid), []);
       page.off('response', note);
       assert.deepEqual(refused, []);
     });

@@ -1,5 +1,5 @@
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
-import { call, type Item } from '../../api/client.ts';
+import { call, hasStatus, type Item } from '../../api/client.ts';
 import { PAGE_ROWS, readPages } from '../../api/load.ts';
 import { mayEverywhere } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
@@ -68,7 +68,12 @@ export async function readEntries(
   if (show === 'deleted') return await readDeleted(filter.name, signal);
   if (show === 'pillars' || !mayEverywhere('audit:read')) return await readPillars(filter, signal);
   const kind = show === 'all' ? undefined : (KINDS.find((one) => one === show) ?? 'notable');
-  const found = await call('GET /audit', { query: { ...filter, ...query, kind, notes: 'show' }, signal });
+  const find = (notes?: 'show') =>
+    call('GET /audit', { query: { ...filter, ...query, kind, notes }, signal });
+  // During an upgrade, an earlier process refuses the field.
+  const found = await find('show').catch((thrown) =>
+    hasStatus(thrown, 400) || hasStatus(thrown, 422) ? find() : Promise.reject(thrown),
+  );
   const page = mapPage(found, fromAudit);
   if (found.unverified === 0) return page;
   const at = page.items[0]?.at ?? new Date().toISOString();

@@ -1,3 +1,6 @@
+import type { ExplainedField } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value/json';
+import { writeReference } from '@colonnade/value/outline';
 import type { Answer } from '../../api/client.ts';
 import { isSame } from '../../lib/values.ts';
 
@@ -12,6 +15,16 @@ export function comparePillars(
   hasValues: boolean,
 ): Record<'gained' | 'lost' | 'changed', PillarChange[]> {
   const [old, fresh] = [deliveredOf(before), deliveredOf(after)];
+  const sides = [byName(before), byName(after)] as const;
+  const movesAny =
+    before.length !== after.length ||
+    after.some((one) => originsOf(one) !== originsOf(sides[0].get(one.name)));
+  /** Without values, the targets of references are unknown. So any pillar with an outline may change with another. */
+  const isAlike = (ours: Pillar, theirs: Pillar) => {
+    if (!hasValues)
+      return originsOf(ours) === originsOf(theirs) && !(movesAny && theirs.hidden !== undefined);
+    return isSame(traitsOf(ours, sides[0]), traitsOf(theirs, sides[1]));
+  };
   const all = [...new Set([...old.keys(), ...fresh.keys()])].map((name) => ({
     name,
     before: old.get(name),
@@ -20,7 +33,7 @@ export function comparePillars(
   return {
     gained: all.filter(({ before }) => before === undefined),
     lost: all.filter(({ after }) => after === undefined),
-    changed: all.filter(({ before, after }) => before && after && !isAlike(before, after, hasValues)),
+    changed: all.filter(({ before, after }) => before && after && !isAlike(before, after)),
   };
 }
 
@@ -32,24 +45,46 @@ export function findBroken(pillars: readonly Pillar[]): string[] {
 }
 
 function deliveredOf(pillars: readonly Pillar[]): Map<string, Pillar> {
-  return new Map(pillars.filter(({ hidden }) => !hidden).map((pillar) => [pillar.name, pillar]));
+  return byName(pillars.filter(({ hidden }) => !hidden));
 }
 
-/** Secrets are masked, so two of them are alike only if they have the same origin. */
-function isAlike(before: Pillar, after: Pillar, hasValues: boolean): boolean {
-  if (before.fields && after.fields) return isSame(traitsOf(before.fields), traitsOf(after.fields));
-  const isOpen = hasValues && [before, after].every(({ is_secret, fields }) => !is_secret && !fields);
-  return isOpen ? isSame(before.value, after.value) : originsOf(before) === originsOf(after);
+function byName(pillars: readonly Pillar[]): Map<string, Pillar> {
+  return new Map(pillars.map((pillar) => [pillar.name, pillar]));
 }
 
-function traitsOf(fields: NonNullable<Pillar['fields']>) {
-  return fields.map(({ path, value, is_secret, from, refers_to = [] }) => [
-    path,
-    value,
-    is_secret ? [from, ...refers_to.map((target) => target.from)] : [],
+/** What can be compared of a pillar. Secrets are masked, so each stands for the places that it comes from. */
+function traitsOf(pillar: Pillar, all: ReadonlyMap<string, Pillar>): Value {
+  if (pillar.fields === undefined)
+    return pillar.is_secret ? ['secret', originsOf(pillar) ?? ''] : ['plain', pillar.value];
+  return pillar.fields.map((field) => [
+    field.path,
+    field.value,
+    field.is_secret ? sourcesOf(field, all) : [],
   ]);
 }
 
-function originsOf({ winner, overrode, merge }: Pillar): string {
-  return [winner, ...(merge ? overrode : [])].map(({ pid }) => pid).join();
+/** The scopes of a secret field, and of all secret fields that its references lead to. */
+function sourcesOf(first: ExplainedField, all: ReadonlyMap<string, Pillar>): Value {
+  const reached = new Set([first]);
+  for (const { refers_to: targets = [] } of reached) {
+    for (const { name, path } of targets) {
+      const isNamed = (field: ExplainedField) =>
+        overlap(path, [writeReference(name), field.path].filter(Boolean).join(':'));
+      for (const field of all.get(name)?.fields ?? [])
+        if (field.is_secret && isNamed(field)) reached.add(field);
+    }
+  }
+  return [...reached].map(({ from, refers_to: targets = [] }) => [
+    from,
+    ...targets.map((target) => target.from),
+  ]);
+}
+
+/** Whether one path lies at or below the other. */
+function overlap(a: string, b: string): boolean {
+  return `${a}:`.startsWith(`${b}:`) || `${b}:`.startsWith(`${a}:`);
+}
+
+function originsOf(pillar: Pillar | undefined): string | undefined {
+  return pillar && [pillar.winner, ...(pillar.merge ? pillar.overrode : [])].map(({ pid }) => pid).join();
 }

@@ -1,11 +1,11 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { plural } from '@colonnade/contracts/words';
 import { useMemo } from 'preact/hooks';
-import { call, hasStatus, seesEstate, user } from '../../api/client.ts';
+import { call, hasStatus, seesEstate } from '../../api/client.ts';
 import { latestClock } from '../../api/live.ts';
 import { type Loaded, PAGE_ROWS, readPages, refresh, useLoad } from '../../api/load.ts';
 import { readOwnTurns } from '../../api/proposals.ts';
-import { mayEverywhere } from '../../api/rights.ts';
+import { mayEverywhere, ownCollections } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount, formatDate, formatExact } from '../../lib/format.ts';
 import { CollectionLinks, News, Time } from '../../parts/controls.tsx';
@@ -25,7 +25,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
   const problems = seesEstate() ? { ...health, data: health.data?.problems } : undefined;
   const ends = useEnds(health);
-  const own = [...new Set(user.value?.scoped_roles.flatMap(({ collections }) => collections ?? []))];
+  const own = ownCollections();
   return (
     <div class="page flowing">
       <div class="title">

@@ -72,7 +72,8 @@ function tasksOf(pillar: Version): Task[] {
       : markersIn(pillar.outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
   const mayRelocate = !hasSecret || mayOn('secret:reveal', pillar);
   const isOfTask = pillar.tgt_type === 'task' || pillar.tgt_type === 'task_tpl';
-  const isSealable = !pillar.is_secret && definitionOf(pillar.name, pillar) === undefined;
+  const isSealable =
+    !pillar.is_secret && pillar.name !== 'colonnade_merge' && definitionOf(pillar.name, pillar) === undefined;
   return [
     'Change',
     ...(mayRelocate && !isOfTask ? (['Rename', 'Move'] as const) : []),
