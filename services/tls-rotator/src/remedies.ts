@@ -36,10 +36,9 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
   switch (reason) {
     case 'SourceMissing':
       return `Create it: ${create}`;
-    case 'SourceNotYetValid':
-      return `Wait until it is valid. If the present certificate ends before that, replace the source: ${create} --dry-run=client -o yaml | kubectl replace -f -`;
     case 'SourceIncomplete':
     case 'SourceInvalid':
+    case 'SourceNotYetValid':
     case 'ExpiresSoon':
     case 'ChainIncomplete':
     case 'CABundleExpired':
