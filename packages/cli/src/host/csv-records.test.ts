@@ -7,7 +7,7 @@ const valuesOf = (text: string) => recordsFromCsv(text).records.map(({ record })
 
 test('separators, line ends, title rows, empty rows and the case of titles do not matter', () => {
   for (const text of [
-    'target,name,value\nroot,a,80\nroot,b,"x,y"',
+    'target,name,value\nroot,a,80\nBase,b,"x,y"',
     '```csv\ntarget, name, value\nroot, a, 80\nroot, b, "x,y"\n```',
     'Our pillars\r\n\r\n Name ;TARGET;Value;\r\na;root;80;\r\n;;;\r\nb;Root;x,y;\r\n',
     'target\tname\tvalue\tcomment\rroot\ta\t80\tthe port\rroot\tb\tx,y',

@@ -165,13 +165,13 @@ function pillarOf(
 }
 
 function targetOf(text: string): ValueObject {
-  if (text.toLowerCase() === 'root') return { tgt_type: 'root' };
+  if (/^(?:base|root)$/iu.test(text)) return { tgt_type: 'root' };
   if (/^env:/iu.test(text)) return { tgt_type: 'root', env: text.slice('env:'.length).trim() };
   const [, minion_id, master] = /^minion(?:_id)?:\s*([^;]+);\s*master:\s*(.+)$/iu.exec(text) ?? [];
   if (minion_id !== undefined) return given({ tgt_type: 'minion', minion_id, master });
   const [, type, tgt_id] = /^(collection|task):\s*(.+)$/iu.exec(text) ?? [];
   if (type !== undefined) return given({ tgt_type: type.toLowerCase(), tgt_id });
-  throw invalid('target: write root, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
+  throw invalid('target: write base, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
 }
 
 /** Cells that look like a number or a boolean that a spreadsheet has changed, or like a typing error. */
