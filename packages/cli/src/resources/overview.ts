@@ -24,7 +24,7 @@ export const OVERVIEW = [
     path: 'audit list',
     summary: 'list finished requests of the audit log over HTTP, the newest first',
     details:
-      'It needs the role admin, and no access to the log file. "audit find" shows whole records. Exit code 8 if it left out lines that do not fit the hash chain.',
+      'It needs the role admin or auditor, and no access to the log file. "audit find" shows whole records. Exit code 8 if it left out lines that do not fit the hash chain.',
     options: {
       ...QUERY_OPTIONS,
       kind: {

@@ -127,7 +127,7 @@ export const HISTORY_STEPS: readonly Step[] = [
   {
     command: 'exposure',
     args: () => ['--minion', 'salt/all-mover'],
-    shows: /scope +colonnade pillar replace \w+-key --root/,
+    shows: /scope +colonnade pillar replace \w+-key --base/,
     reads: true,
   },
   { command: 'retention show', args: () => [], shows: /keep_versions/, reads: true },

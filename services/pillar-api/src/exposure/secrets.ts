@@ -82,7 +82,7 @@ function commandFor(isGenerated: boolean, place: readonly string[], field: strin
 function placeOf({ pid, name, tgtType, tgtId, pillarenv }: PillarRecord): string[] {
   const env = parseEnv(pillarenv);
   if (name.startsWith('-')) return [pid];
-  if (tgtType === 'root') return pillarenv === 'base' ? [name, '--root'] : [name, '--env', pillarenv];
+  if (tgtType === 'root') return pillarenv === 'base' ? [name, '--base'] : [name, '--env', pillarenv];
   if (tgtType === 'collection') return [name, '--collection', tgtId];
   return env.kind === 'minion' ? [name, '--minion', env.minionId, '--master', env.master] : [pid];
 }

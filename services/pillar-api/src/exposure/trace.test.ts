@@ -98,5 +98,5 @@ test('commands are quoted for a shell', async () => {
   const versions = versionsOf([{ ...fields({ 'a b': A }), ...ADA, name: "it's $HOME" }]);
   const store = { listOutlines: () => assert.fail() };
   const [row] = await viewFindings(store, traceUser(versions, 'ada', []));
-  assert.equal(row?.command, `colonnade pillar replace 'it'\\''s $HOME' --root --field 'a b'`);
+  assert.equal(row?.command, `colonnade pillar replace 'it'\\''s $HOME' --base --field 'a b'`);
 });
