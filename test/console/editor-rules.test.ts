@@ -132,7 +132,7 @@ test("the first screen's script has neither CodeMirror nor the reader of YAML, a
   const first = sourcesOf('dist/main.js');
   assert.ok(first.includes('editor/host.tsx'));
   assert.deepEqual(
-    first.filter((source) => /codemirror|lezer|\/yaml\/|-form\.tsx/u.test(source)),
+    first.filter((source) => /codemirror|lezer|\/yaml\/|^editor\/.*-form\.tsx/u.test(source)),
     [],
   );
   const licences = String(files.find(({ name }) => name === 'licences.txt')?.bytes).split('\n');

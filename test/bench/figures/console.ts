@@ -32,7 +32,7 @@ export const webConsole: Figure = {
     await fillFleet(world);
     await using browser = await launchBrowser();
     const tab = await openTab(browser, world.stack.api.url);
-    await tab.signIn(world.stack.secrets.adminToken);
+    await tab.signIn(world.stack.secrets.adminToken, 'minions');
     await tab.sees(/50,0\d\d/u);
     const rows: Row[] = [];
     for (const { what, goalMs, isEveryRound, run } of [...readingTrials(tab), ...liveTrials(tab, world)]) {
