@@ -16,6 +16,7 @@ import {
   type Respelling,
   readTyped,
   type Typed,
+  tagsIn,
   type Value,
   ValueError,
 } from '@colonnade/value';
@@ -25,7 +26,7 @@ import { refusal, refuseFile, usageError } from '../errors.ts';
 import { readPrivate } from '../host/profiles.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
-import { checkTagsInText, tagsIn } from './tags-in-text.ts';
+import { checkTagsInText } from './tags-in-text.ts';
 
 const FORMATS = { json: asJson, yaml: asOutlineYaml, text: asText };
 type FormatName = keyof typeof FORMATS | 'binary';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tagsIn } from './tags-in-text.ts';
+import { tagsIn } from './yaml-tags.ts';
 
 test('a tag counts only where YAML would read it', () => {
   const cases: [text: string, ...tags: string[]][] = [

@@ -1,0 +1,23 @@
+import { ValueError } from './errors.ts';
+import { markersIn } from './outline/index.ts';
+import { asOutlineYaml } from './yaml-read.ts';
+
+const TAG = /!(?:secret(?:-ref|-text)?|sealed|generate|ref|text|!binary)(?=[\s,\]}]|$)/u;
+const TAG_AT_VALUE = new RegExp(String.raw`(?:^|[:?-]\s|[[{,])\s*(?:&[\w-]+\s+)?(${TAG.source})`, 'gu');
+const QUOTED_OR_COMMENT = /"[^"]*"|'[^']*'|(?:^|\s)#.*/gu;
+
+/** The tags of markers in a text, where YAML would read them. */
+export function tagsIn(text: string): string[] {
+  if (!TAG.test(text)) return [];
+  try {
+    const tags = markersIn(asOutlineYaml(text).value).map(({ tag }) =>
+      tag === '!binary' ? '!!binary' : tag,
+    );
+    return [...new Set(tags)].filter((tag) => tag !== '!int');
+  } catch (thrown) {
+    if (!(thrown instanceof ValueError)) throw thrown;
+    // Jinja or a typing error must not hide a secret, so each line is judged by itself.
+    const lines = text.split(/\r\n?|\n/u).map((line) => line.replaceAll(QUOTED_OR_COMMENT, '_'));
+    return [...new Set(lines.flatMap((line) => [...line.matchAll(TAG_AT_VALUE)].map(([, tag = '']) => tag)))];
+  }
+}
