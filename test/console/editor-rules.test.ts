@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { changedFields, keepBoth } from '../../packages/console/app/editor/by-field.ts';
+import { changedFields, keepBoth, keptFields } from '../../packages/console/app/editor/by-field.ts';
 import { hasDoubtfulTag } from '../../packages/console/app/editor/secrecy.ts';
 import { buildConsole } from '../../packages/console/src/build.ts';
 import { generatedCases } from '../support/generated-cases.ts';
@@ -107,6 +107,16 @@ test('an override holds only the fields that differ', () => {
   assert.equal(changed('{"a":{"x":1,"y":2},"l":[1,2],"p":{"!secret":null}}'), '{"a":{"y":2},"l":[1,2]}');
   assert.equal(changed('{"p":{"!secret":"new"},"n":{}}'), '{"p":{"!secret":"new"},"n":{}}');
   assert.equal(changed('{"a":{"x":1}}'), undefined);
+});
+
+test('where lists are appended, an override holds the new items, and the inherited ones stay', () => {
+  const [inherited, wanted] = [
+    parseValue('{"l":[1,null,1],"m":{"x":1}}'),
+    parseValue('{"l":[null,1,1.0,null],"m":{}}'),
+  ];
+  assert.equal(write(changedFields(inherited, wanted, true)), '{"l":[1.0,null]}');
+  assert.deepEqual(keptFields(inherited, wanted, true), [['l'], ['m', 'x']]);
+  assert.deepEqual(keptFields(inherited, wanted, false), [['m', 'x']]);
 });
 
 test('text may hold a secret if it has any tag but the harmless ones', () => {

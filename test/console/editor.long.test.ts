@@ -177,6 +177,129 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.match(String(await revealed('made')), /^\w{20}$/u);
   });
 
+  const shown = (text: string | RegExp) =>
+    tab.page.locator('.result[aria-busy=false]', { hasText: text }).waitFor();
+  const maySave = () => tab.button(/^Save for/u).isEnabled();
+  const postOutline = async (place: object, name: string, outline: object, hidden = false) => {
+    const body = fromPlain({ ...place, name, outline, hidden });
+    assert.equal((await world.api.call('POST', '/pillars', body)).status, 201);
+  };
+
+  test('an override does not uncover an overridden secret unasked', async () => {
+    await postOutline(ROOT, 'mail', { password: { '!secret': 'for others' } });
+    await write.pillar(SHOPS, 'mail', fromPlain({ host: 'mail-1', port: 25 }));
+    await open('mail', 'Set here for shop-1.example');
+    await tab.sees('minions can also get the overridden secrets of base');
+    await field().fill('host: mail-1\nport: 587');
+    await save();
+    assert.equal(await gets('mail'), '{"host":"mail-1","port":587}');
+  });
+
+  test('the override of a hidden pillar is hidden, and its new secret leaves the page only when it is saved', async () => {
+    await postOutline(SHOPS, 'shared', { password: { '!secret': 'old' } }, true);
+    await open('shared', 'Set here for shop-1.example');
+    await tab.page.getByLabel('Set only the fields').uncheck();
+    const preview = tab.page.waitForRequest('**/explain/preview');
+    await field().fill('password: !secret hunter-new');
+    assert.doesNotMatch((await preview).postData() ?? '', /hunter/u);
+    await shown(/password: .* → !secret/u);
+    await tab.page.getByLabel('Hidden').uncheck();
+    await shown('It is no longer hidden');
+    await tab.page.getByLabel('Hidden').check();
+    await save();
+    assert.equal((await keyOf('shared'))?.hidden, true);
+
+    await postOutline(SHOPS, 'shared-pin', { '!secret': 'old' }, true);
+    await open('shared-pin', 'Set here for shop-1.example');
+    await tab.page.getByLabel('Secret', { exact: true }).check();
+    await field().fill('new');
+    await save();
+    assert.equal((await keyOf('shared-pin'))?.hidden, true);
+    assert.equal(await revealed('shared-pin'), 'new');
+  });
+
+  test('where lists are appended, an override holds the new items, and says what it cannot remove', async () => {
+    await write.pillar(ROOT, 'colonnade_merge', fromPlain({ users: 'deep_append', ports: 'deep_append' }));
+    await write.pillar(SHOPS, 'users', fromPlain({ names: ['a', 'b'], shell: 'sh' }));
+    await write.pillar(SHOPS, 'ports', ['http']);
+    await open('users', 'Set here for shop-1.example');
+    await field().fill('names: [b, c]');
+    await tab.sees('users:names keeps what it inherits');
+    await tab.sees('users:shell keeps what it inherits');
+    await save();
+    assert.equal(await gets('users'), '{"names":["a","b","c"],"shell":"sh"}');
+    await open('ports', 'Set here for shop-1.example');
+    await field().fill('[http, https]');
+    await shown('https');
+    await save();
+    assert.equal(await gets('ports'), '["http","https"]');
+  });
+
+  test('an override keeps the other merged names, and says so if its merge stays without it', async () => {
+    const merged = () => gets('colonnade_merge');
+    const before = await merged();
+    const override = async () => {
+      await open('db', 'Set here for shop-1.example');
+      await field().fill('host: db-2\nport: 1');
+      await shown('port');
+    };
+    await override();
+    await save();
+    assert.match(before, /"app":"deep"/u);
+    assert.equal(await merged(), before.replace(/\}$/u, ',"db":"deep"}'));
+    await tab.button('Undo').click();
+    await tab.sees('Undone');
+    assert.equal(await merged(), before);
+
+    await override();
+    await tab.page.route('**/pillars', (route) => route.abort());
+    await tab.button(/^Save for/u).click();
+    await tab.sees('colonnade_merge of shop-1.example merges db now');
+    await tab.page.unrouteAll({ behavior: 'wait' });
+    await tab.button('Discard draft').click();
+  });
+
+  test('a secret field in Text is saved only after a question, and another kind keeps what was typed', async () => {
+    await open('ntp');
+    await field().fill('password: !secret hunter-text');
+    await tab.sees('the secret after !secret stays readable');
+    assert.deepEqual([await maySave(), await tab.button('Preview').isEnabled()], [false, false]);
+    await tab.page.getByLabel('Save it as readable text').check();
+    assert.ok(await maySave());
+    await tab.button('Discard draft').click();
+
+    await begin('login');
+    await field().fill('user: anna');
+    await tab.page.getByLabel('Secret', { exact: true }).check();
+    await field().fill('hunter-masked');
+    await tab.page.getByLabel('Plain', { exact: true }).check();
+    assert.equal(await editorText(tab.page), 'user: anna');
+    await tab.page.getByLabel('Secret', { exact: true }).check();
+    await save();
+    assert.deepEqual(await revealed('login'), { user: 'anna' });
+  });
+
+  test('the draft of a pillar that is sealed stays in memory, and is not saved over the secret', async () => {
+    const [mine, theirs] = [await write.pillar(SHOPS, 'mine', 'a'), await write.pillar(SHOPS, 'theirs', 'a')];
+    await leave('mine', 'b');
+    await leave('theirs', 'b');
+    await tab.go(`pillars/${mine.pid}`);
+    await tab.button('Seal').click();
+    await tab.page
+      .getByRole('form', { name: 'Make mine a secret' })
+      .getByRole('button', { name: 'Seal' })
+      .click();
+    await tab.sees('mine is a secret now');
+    await world.api.call('POST', `/pillars/${theirs.pid}/seal`, undefined, { 'if-match': theirs.etag });
+    await resume('theirs for shops');
+    await tab.sees('The pillar was sealed or unsealed');
+    assert.equal(await tab.button('Save mine over it').isEnabled(), false);
+    await press('Escape');
+    await tab.button('2 drafts').click();
+    assert.equal(await tab.page.getByText('May hold a secret, so a reload').count(), 2);
+    for (const name of ['mine', 'theirs']) await tab.button(`Discard ${name} for shops`).click();
+  });
+
   test('in 200 lines, a fault is marked at its line, and two changes of different fields are both kept', async () => {
     const { page } = tab;
     await open('sites');

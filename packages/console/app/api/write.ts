@@ -25,10 +25,13 @@ export const questions = signal<readonly Question[]>([]);
 /** Ends a write that has become a proposal, so that no caller goes on as if it were saved. */
 export class Proposed extends Error {
   readonly id: string;
+  /** A sentence about what was saved on the way. */
+  readonly saved: string | undefined;
 
-  constructor(id: string) {
+  constructor(id: string, saved?: string) {
     super(`the proposal ${id} waits`);
     this.id = id;
+    this.saved = saved;
   }
 }
 
@@ -87,10 +90,10 @@ export async function writeEach(writes: readonly (() => Promise<unknown>)[]): Pr
 }
 
 /** A handler for `catch` that throws everything but `Proposed` again. */
-export function ifProposed(act: (id: string) => unknown): (thrown: unknown) => void {
+export function ifProposed(act: (id: string, saved?: string) => unknown): (thrown: unknown) => void {
   return (thrown) => {
     if (!(thrown instanceof Proposed)) throw thrown;
-    act(thrown.id);
+    act(thrown.id, thrown.saved);
   };
 }
 

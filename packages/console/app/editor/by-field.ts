@@ -3,6 +3,7 @@ import {
   entriesOf,
   isMapping,
   objectOf,
+  orderedText,
   type Value,
   type ValueObject,
   valuesIdentical,
@@ -65,14 +66,38 @@ function isInSameOrder(left: string[], right: string[]): boolean {
   );
 }
 
-/** The fields of `wanted` that `inherited` lacks or has otherwise. Undefined: there are none. */
-export function changedFields(inherited: Field, wanted: Value): Value | undefined {
+/**
+ * What a merge must add to `inherited` to come nearest to `wanted`. Undefined: nothing.
+ * @param appends whether the merge appends lists
+ */
+export function changedFields(inherited: Field, wanted: Value, appends = false): Value | undefined {
+  if (appends && Array.isArray(inherited) && Array.isArray(wanted)) {
+    const added = itemsBeyond(wanted, inherited);
+    return added.length === 0 ? undefined : added;
+  }
   if (!hasFields(inherited) || !hasFields(wanted)) return isIdentical(inherited, wanted) ? undefined : wanted;
   const members = entriesOf(wanted).flatMap(([key, member]) => {
-    const changed = changedFields(fieldOf(inherited, key), member);
+    const changed = changedFields(fieldOf(inherited, key), member, appends);
     return changed === undefined ? [] : [[key, changed] as const];
   });
   return members.length === 0 ? undefined : objectOf(members);
+}
+
+/** The paths of what a merge keeps although `wanted` lacks it: fields, and lists that lost an item. */
+export function keptFields(inherited: Field, wanted: Field, appends: boolean): string[][] {
+  if (wanted === undefined) return [[]];
+  if (Array.isArray(inherited) && Array.isArray(wanted))
+    return appends && itemsBeyond(inherited, wanted).length > 0 ? [[]] : [];
+  if (!hasFields(inherited) || !hasFields(wanted)) return [];
+  return entriesOf(inherited).flatMap(([key, member]) =>
+    keptFields(member, fieldOf(wanted, key), appends).map((path) => [key, ...path]),
+  );
+}
+
+/** The items of a list that are left when each item of `other` has taken one equal item away. */
+function itemsBeyond(list: Value[], other: Value[]): Value[] {
+  const unmatched = Map.groupBy(other, (item) => orderedText(item));
+  return list.filter((item) => unmatched.get(orderedText(item))?.pop() === undefined);
 }
 
 function isIdentical(a: Field, b: Field): boolean {

@@ -14,8 +14,16 @@ import { Await } from '../parts/states.tsx';
 import { announce } from '../parts/toast.tsx';
 import { keepBoth } from './by-field.ts';
 import { Check } from './choices.tsx';
-import { DraftForm, endDraft, HiddenCheck, MarkerHint, toHolder, useDraft } from './draft-form.tsx';
-import { type Draft, findDraft } from './drafts.ts';
+import {
+  DraftForm,
+  endDraft,
+  HiddenCheck,
+  MarkerHint,
+  toHolder,
+  useDraft,
+  useReadableSecret,
+} from './draft-form.tsx';
+import { type Draft, findDraft, keepInMemory } from './drafts.ts';
 import { readEntry, toEntry } from './entry.ts';
 import { hasNewSecret, hasSecretFields, remarkOnChange, remarkOnText } from './remarks.ts';
 import { type Change, saveChange } from './save.ts';
@@ -28,7 +36,11 @@ type Content = { outline: Value; hidden: boolean };
 
 /** Edits the value of a pillar, with the difference as one types. It never saves over a version that it has not shown. */
 export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
-  const loaded = useLoad((signal) => call('GET /pillars/:pid', { params: { pid: task.pid }, signal }), []);
+  const loaded = useLoad(async (signal) => {
+    const pillar = await call('GET /pillars/:pid', { params: { pid: task.pid }, signal });
+    if (isWholeSecret(pillar)) keepInMemory(pillar.name);
+    return pillar;
+  }, []);
   // The text of a draft must be in reach also if its pillar is gone, or pillar-api does not answer.
   const data = loaded.data ?? (loaded.error && findDraft(task)?.base);
   return (
@@ -59,6 +71,7 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
   const change = isChanged ? toChange(pillar, wanted) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
   const type = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
+  const readable = useReadableSecret(entry, !isSecret, stored.outline);
   const label = useSaveLabel(pillar.pid);
   const save = async (sent: Change, reason: string) => {
     try {
@@ -86,10 +99,10 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
       draft={draft}
       title={`Change ${describeDraft(pillar)}`}
       action={hasConflict ? conflictAction : label}
-      onSave={change && type.isSettled ? (reason) => save(change, reason) : undefined}
+      onSave={change && type.isSettled && readable.isSettled ? (reason) => save(change, reason) : undefined}
       otherButton={
         offersPreview && (
-          <Button disabled={!isChanged || sealsField} onClick={showPreview}>
+          <Button disabled={!isChanged || sealsField || !readable.isSettled} onClick={showPreview}>
             Preview
           </Button>
         )
@@ -111,6 +124,7 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
       outcome={
         <>
           {type.notice}
+          {readable.notice}
           {isChanged && !isSecret && <h4>{hasConflict ? 'Changes to their value' : 'Changes'}</h4>}
           {isChanged && !isSecret && <Difference before={toHolder(stored)} after={toHolder(wanted)} />}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useId } from 'preact/hooks';
+import { useId, useState } from 'preact/hooks';
 
 type ChoiceProps<T extends string> = {
   label: string;
@@ -33,4 +33,18 @@ export function Check({ isOn, onChange, children }: CheckProps) {
       {children}
     </label>
   );
+}
+
+/** A doubt, and the box that settles it. Another doubt clears the box. */
+export function useDoubt(doubt: string | undefined, answer: string) {
+  const [agreed, setAgreed] = useState<string>();
+  const notice = doubt && (
+    <>
+      <p class="alarm">{doubt}</p>
+      <Check isOn={agreed === doubt} onChange={(isOn) => setAgreed(isOn ? doubt : undefined)}>
+        {answer}
+      </Check>
+    </>
+  );
+  return { isSettled: doubt === undefined || agreed === doubt, notice };
 }

@@ -16,7 +16,7 @@ import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { showFully } from '../lib/values.ts';
 import { announce } from '../parts/toast.tsx';
-import { changedFields } from './by-field.ts';
+import { changedFields, keptFields } from './by-field.ts';
 import { Choice } from './choices.tsx';
 import { type Body, type Creation, create } from './create.ts';
 import {
@@ -27,9 +27,10 @@ import {
   toHolder,
   type Update,
   useDraft,
+  useReadableSecret,
 } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
-import { type Entry, type Remark, readEntry, toEntry } from './entry.ts';
+import { type Entry, type Remark, readEntry, toEntry, writeAs } from './entry.ts';
 import { useMerge } from './merge-choice.tsx';
 import { RecipeFields, toMarker } from './recipe.tsx';
 import { hasSecretFields, remarkOnText, unsealedFields } from './remarks.ts';
@@ -56,14 +57,17 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
   const reading = useMemo(() => readEntry(entry, isSecret), [entry, isSecret]);
   const merge = useMerge(draft, start, update);
   const typed = reading.isEmpty ? undefined : reading.value;
-  const written = merge.isOn && typed !== undefined ? changedFields(start, typed) : typed;
+  const written = merge.isOn && typed !== undefined ? changedFields(start, typed, merge.appends) : typed;
   const value = choices.sort === 'generated' ? toMarker(choices.recipe) : written;
   const missing = isSecret ? [] : missingSecrets(value ?? null);
   const body = value === undefined || missing.length > 0 ? undefined : toBody(value, isSecret, hidden);
   const creation = body && { pillarenv, name, body, merges: merge.isOn };
   const nameFault = findNameFault(draft, task);
   const type = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
-  const isReady = name !== '' && nameFault === undefined && merge.isKnown && type.isSettled;
+  const readable = useReadableSecret(entry, choices.sort === 'plain', start);
+  const kept = merge.isMerged && typed !== undefined ? keptFields(start, typed, merge.appends) : [];
+  const isReady =
+    name !== '' && nameFault === undefined && merge.isKnown && type.isSettled && readable.isSettled;
   const minion = minionOf(pillarenv) ?? shown;
   const save = async (wanted: Creation, reason: string) => {
     const undo = await create(wanted, reason);
@@ -90,6 +94,7 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
       outcome={
         <>
           {type.notice}
+          {readable.notice}
           {merge.notice}
           {creation && minion && task.name !== undefined && choices.sort === 'plain' && seesEstate() && (
             <Result minion={minion} creation={creation} options={merge.options} />
@@ -101,7 +106,7 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
             </>
           )}
           {choices.sort === 'plain' && <MarkerHint draft={draft} />}
-          {!isSecret && <HiddenCheck draft={draft} update={update} />}
+          <HiddenCheck draft={draft} update={update} />
         </>
       }
     >
@@ -117,6 +122,9 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
           remarks={[
             ...remarkOnText(entry, reading, isSecret),
             ...missing,
+            ...kept.map((path) => ({
+              text: `A merge removes nothing, so ${showPath([name, ...path])} keeps what it inherits`,
+            })),
             ...unsealedFields(isSecret ? null : (start ?? null), value ?? null).map((path) => ({
               text: `${path} would not be secret here`,
             })),
@@ -136,7 +144,7 @@ function Head({ draft, task, update }: { draft: Draft; task: CreateTask; update:
   const { choices = PLAIN } = draft;
   const chooseSort = (sort: Choices['sort']) =>
     update({
-      choices: { ...choices, sort },
+      choices: { ...choices, sort, plain: sort === 'secret' ? draft.entry : undefined },
       entry: entryFor(sort, draft, task),
       isSecret: sort === 'secret',
     });
@@ -176,11 +184,11 @@ function Head({ draft, task, update }: { draft: Draft; task: CreateTask; update:
 }
 
 function beginDraft(task: CreateTask): Draft {
-  const { name = '', pillarenv, inherits, start = null } = task;
+  const { name = '', pillarenv, inherits, hidden = false, start = null } = task;
   const sort = inherits === 'secret' ? 'secret' : 'plain';
   const entry = sort === 'secret' ? toEntry('') : firstEntry(task);
   const isSecret = inherits !== undefined || hasSecretFields(start);
-  return { task, name, pillarenv, entry, hidden: false, isSecret, choices: { ...PLAIN, sort } };
+  return { task, name, pillarenv, entry, hidden, isSecret, choices: { ...PLAIN, sort } };
 }
 
 /** The stored secrets of another pillar cannot be taken over, so each becomes an empty `!secret`. */
@@ -198,13 +206,17 @@ function firstEntry(task: CreateTask): Entry {
 
 /** What was typed can become a secret. What was typed as a secret is never unmasked. */
 function entryFor(sort: Choices['sort'], { entry, choices }: Draft, task: CreateTask): Entry {
-  if (sort !== 'secret') return choices?.sort === 'secret' ? firstEntry(task) : entry;
+  if (sort !== 'secret') return choices?.sort === 'secret' ? (choices.plain ?? firstEntry(task)) : entry;
   if (entry.text === firstEntry(task).text) return toEntry('');
-  return entry.syntax === 'yaml' ? { ...entry, syntax: 'text' } : entry;
+  if (entry.syntax !== 'yaml') return entry;
+  // A secret is never read as YAML. A mapping or a list must stay one.
+  const value = plainOf(readEntry(entry, false).value ?? null);
+  return typeof value === 'object' && value !== null ? writeAs('json', value) : { ...entry, syntax: 'text' };
 }
 
 function toBody(value: Value, isSecret: boolean, hidden: boolean): Body {
-  if (isSecret) return { value, is_secret: true };
+  // Only an outline can be hidden.
+  if (isSecret) return hidden ? { outline: markerOf('!secret', value), hidden } : { value, is_secret: true };
   const plain = hidden ? undefined : plainOf(value);
   return plain === undefined ? { outline: value, hidden } : { value: plain };
 }

@@ -5,24 +5,24 @@ import { ApiError, hasStatus } from '../api/client.ts';
 import { isPassing } from '../api/load.ts';
 import { restore, saveValue } from '../api/pillars.ts';
 import { Proposed, write } from '../api/write.ts';
-import { describeScope } from '../lib/scopes.ts';
+import { describeScope, targetOf } from '../lib/scopes.ts';
 import { announceProposed } from '../parts/toast.tsx';
-import { MERGE_OPTIONS, placeOf, readSeen } from './scope.ts';
+import { MERGE_OPTIONS, readSeen } from './scope.ts';
 
 export type Body = { value: Value; is_secret?: boolean } | { outline: Value; hidden: boolean };
 export type Creation = { pillarenv: string; name: string; body: Body; merges: boolean };
 type Undo = () => Promise<unknown>;
 
 /** `options` is what the scope's `colonnade_merge` must become for a name to be merged. Undefined: it is merged. */
-export type Merging = { own?: PillarView; options?: Value };
+export type Merging = { own?: PillarView; options?: Value; appends: boolean };
 
 /** @throws ApiError */
 export async function readMerging(pillarenv: string, name: string): Promise<Merging> {
   const all = await readSeen(pillarenv, MERGE_OPTIONS);
   const strategy = all.flatMap(strategiesOf).findLast(([key]) => key === name)?.[1] ?? 'whole';
-  if (strategy !== 'whole') return {};
+  if (strategy !== 'whole') return { appends: strategy !== 'deep' };
   const own = all.find((one) => one.pillarenv === pillarenv);
-  return { own, options: objectOf([...(own ? strategiesOf(own) : []), [name, 'deep']]) };
+  return { own, options: objectOf([...(own ? strategiesOf(own) : []), [name, 'deep']]), appends: false };
 }
 
 function strategiesOf({ value }: PillarView): [string, Value][] {
@@ -34,8 +34,17 @@ export async function create({ pillarenv, name, body, merges }: Creation, reason
   // In the other order, minions would for a moment get only the changed fields.
   const unmerge = merges ? await startMerging(pillarenv, name, reason) : undefined;
   const made = await post(pillarenv, name, body, reason).catch(async (thrown) => {
-    const mayExist = thrown instanceof Proposed || isPassing(thrown);
-    if (!mayExist) await unmerge?.();
+    if (unmerge === undefined) throw thrown;
+    const saved = `${MERGE_OPTIONS} of ${describeScope(pillarenv).name} merges ${showName(name)} now`;
+    if (thrown instanceof Proposed) throw new Proposed(thrown.id, `${saved}.`);
+    // Without an answer the pillar may exist, and then it needs the merge.
+    const isTakenBack =
+      !isPassing(thrown) &&
+      (await unmerge().then(
+        () => true,
+        () => false,
+      ));
+    if (!isTakenBack) thrown.message += `; ${saved}`;
     throw thrown;
   });
   return async () => {
@@ -64,7 +73,7 @@ async function post(pillarenv: string, name: string, body: Body, reason: string)
   try {
     return await write(
       'POST /pillars',
-      { body: { ...placeOf(pillarenv), name, ...body } },
+      { body: { ...targetOf(pillarenv), name, ...body } },
       { pillarenv, name },
       reason,
     );

@@ -1,13 +1,15 @@
 // What the editor's forms share: a draft, and the frame around it.
 import type { Value } from '@colonnade/value/json';
 import { plainOf } from '@colonnade/value/outline';
+import { tagsIn } from '@colonnade/value/yaml';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Holder } from '../lib/values.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
-import { Check } from './choices.tsx';
+import { Check, useDoubt } from './choices.tsx';
 import { type Draft, dropDraft, findDraft, mayHoldSecret, putDraft } from './drafts.ts';
+import type { Entry } from './entry.ts';
 import { hasSecretTag } from './secrecy.ts';
 import { closeEditor, keyOf, opening, type Task } from './task.ts';
 
@@ -102,6 +104,17 @@ export function HiddenCheck({ draft, update }: { draft: Draft; update: Update })
     <Check isOn={draft.hidden} onChange={(hidden) => update({ hidden })}>
       Hidden: minions get it only through references
     </Check>
+  );
+}
+
+/** Asks before a new `!secret` is saved as readable text. @param stored what the pillar holds */
+export function useReadableSecret({ text, syntax }: Entry, isPlain: boolean, stored?: Value) {
+  const count = (typed: Value | undefined) => (typeof typed === 'string' ? typed.split('!secret').length : 1);
+  const isNew =
+    isPlain && syntax === 'text' && count(text) > count(stored) && tagsIn(text).includes('!secret');
+  return useDoubt(
+    isNew ? 'As Text, the secret after !secret stays readable. To encrypt it, choose “YAML”.' : undefined,
+    'Save it as readable text',
   );
 }
 

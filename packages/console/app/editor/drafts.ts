@@ -19,7 +19,13 @@ export type Draft = {
   /** The version that a change began with. */
   base?: PillarView;
   /** The choices for a new pillar. Without `onlyChanges`, the form decides. */
-  choices?: { sort: 'plain' | 'secret' | 'generated'; recipe: Record<string, string>; onlyChanges?: boolean };
+  choices?: {
+    sort: 'plain' | 'secret' | 'generated';
+    recipe: Record<string, string>;
+    onlyChanges?: boolean;
+    /** What was typed before the pillar became a secret. */
+    plain?: Entry;
+  };
   /** The screen of this minion shows the draft as if it were saved. */
   preview?: { minion: MinionId; change: Change };
 };
@@ -51,6 +57,12 @@ export function dropDraft(task: Task): void {
 
 function draftsBut(task: Task): Draft[] {
   return kept.value.all.filter((draft) => keyOf(draft.task) !== keyOf(task));
+}
+
+/** The drafts of a pillar that was sealed hold its old value, and so do those of its overrides. */
+export function keepInMemory(name: string): void {
+  const all = kept.value.all.map((draft) => (draft.name === name ? { ...draft, isSecret: true } : draft));
+  kept.value = { ...kept.value, all };
 }
 
 /** Whether a draft must stay in memory. */

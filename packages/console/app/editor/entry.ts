@@ -22,7 +22,7 @@ export function toEntry(value: Value): Entry {
   return { text: value.replaceAll('\r\n', '\n'), syntax: 'text', isCrlf: true };
 }
 
-function writeAs(syntax: 'yaml' | 'json', value: Value): Entry {
+export function writeAs(syntax: 'yaml' | 'json', value: Value): Entry {
   return { text: syntax === 'yaml' ? outlineToYaml(value) : writeJson(value, '\n'), syntax };
 }
 

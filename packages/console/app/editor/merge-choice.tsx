@@ -9,15 +9,28 @@ import { readMerging } from './create.ts';
 import type { Update } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
 import { MERGE_OPTIONS, minionOf } from './scope.ts';
+import type { CreateTask } from './task.ts';
 
 /**
  * Offers to override only some fields of an inherited mapping. `isOn`: only the changed fields are saved. `options` is
- * the `colonnade_merge` that this needs.
+ * the `colonnade_merge` that this needs. `isMerged`: the new pillar would be merged with the inherited one.
  */
-export function useMerge({ name, pillarenv, choices }: Draft, start: Value | undefined, update: Update) {
-  const canMerge = hasFields(start) && name !== MERGE_OPTIONS && definitionOf(name) === undefined;
+export function useMerge(
+  { task, name, pillarenv, choices }: Draft,
+  start: Value | undefined,
+  update: Update,
+) {
+  const isCompound = hasFields(start) || Array.isArray(start);
+  const canMerge = isCompound && name !== MERGE_OPTIONS && definitionOf(name) === undefined;
   const { data, error } = useLoad(() => (canMerge ? readMerging(pillarenv, name) : undefined), []);
-  const off = { isOn: false, isKnown: true, options: undefined, notice: undefined };
+  const off = {
+    isOn: false,
+    isMerged: false,
+    appends: false,
+    isKnown: true,
+    options: undefined,
+    notice: undefined,
+  };
   if (!canMerge || choices?.sort !== 'plain') return off;
   if (error !== undefined)
     return {
@@ -26,17 +39,29 @@ export function useMerge({ name, pillarenv, choices }: Draft, start: Value | und
       notice: <p class="alarm">Could not read how it is merged: {error.message}.</p>,
     };
   if (data === undefined) return { ...off, isKnown: false };
+  const { appends } = data;
   const isMerged = data.options === undefined;
+  if (Array.isArray(start) && !appends) return off;
   if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return off;
+  const uncovered = isMerged ? [] : ((task as CreateTask).secretsBelow ?? []);
   // In a collection, merging also changes what the overrides of its minions mean.
-  const isOn = choices.onlyChanges ?? (isMerged || minionOf(pillarenv) !== undefined);
+  const isOn =
+    choices.onlyChanges ?? (isMerged || (minionOf(pillarenv) !== undefined && uncovered.length === 0));
   const notice = (
     <>
       <Check isOn={isOn} onChange={(onlyChanges) => update({ choices: { ...choices, onlyChanges } })}>
         Set only the fields that I change, and inherit the others
       </Check>
       {isMerged && (
-        <p class="faint">The layers of {showName(name)} are merged, so a field that you delete stays.</p>
+        <p class="faint">
+          The layers of {showName(name)} are merged{appends && ', and their lists are appended'}.
+        </p>
+      )}
+      {uncovered.length > 0 && (
+        <p class={isOn ? 'alarm' : 'faint'}>
+          With this box, minions can also get the overridden secrets of{' '}
+          {uncovered.map((scope) => describeScope(scope).name).join(', ')}.
+        </p>
       )}
       {isOn && !isMerged && (
         <p class="faint">
@@ -46,5 +71,12 @@ export function useMerge({ name, pillarenv, choices }: Draft, start: Value | und
       )}
     </>
   );
-  return { isOn, isKnown: true, options: isOn ? data.options : undefined, notice };
+  return {
+    isOn,
+    isMerged: isMerged || isOn,
+    appends,
+    isKnown: true,
+    options: isOn ? data.options : undefined,
+    notice,
+  };
 }

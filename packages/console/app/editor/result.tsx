@@ -1,14 +1,14 @@
 import type { Explained } from '@colonnade/contracts';
 import { objectOf, orderedText, type Value } from '@colonnade/value/json';
-import { mapMarkers, markerOf, parsePath, setField, showPath } from '@colonnade/value/outline';
+import { mapMarkers, markerOf, parsePath, setField, showPath, tagOf } from '@colonnade/value/outline';
 import { call } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
-import { hostOf } from '../lib/scopes.ts';
+import { hostOf, targetOf } from '../lib/scopes.ts';
 import { type Holder, showFully } from '../lib/values.ts';
 import { Difference } from '../parts/difference.tsx';
 import type { Body, Creation } from './create.ts';
 import { toHolder } from './draft-form.tsx';
-import { MERGE_OPTIONS, placeOf } from './scope.ts';
+import { MERGE_OPTIONS } from './scope.ts';
 import type { MinionId } from './task.ts';
 
 type ResultProps = { minion: MinionId; creation: Creation; options: Value | undefined };
@@ -18,7 +18,7 @@ const TYPING_PAUSE_MS = 300;
 
 /** What a minion would get of a new pillar, as the merge itself says. @param options a new `colonnade_merge` */
 export function Result({ minion, creation: { pillarenv, name, body }, options }: ResultProps) {
-  const place = { op: 'set', ...placeOf(pillarenv) } as const;
+  const place = { op: 'set', ...targetOf(pillarenv) } as const;
   const changes = [
     { ...place, name, ...withoutSecrets(body) },
     ...(options === undefined ? [] : [{ ...place, name: MERGE_OPTIONS, value: options }]),
@@ -70,9 +70,15 @@ function withoutSecrets(body: Body): Body {
   return { ...body, outline };
 }
 
-function holderOf({ fields, value, is_secret }: Key): Holder {
-  if (fields === undefined) return { value, is_secret };
+function holderOf({ fields, value, is_secret, hidden = false }: Key): Holder {
+  if (fields === undefined) return { value, is_secret, hidden };
   let outline: Value = objectOf([]);
-  for (const field of fields) outline = setField(outline, parsePath(field.path), field.value);
-  return toHolder({ outline, hidden: false });
+  // The mask of an unsaved secret must differ from that of the stored one.
+  for (const { path, value: given, marker = null } of fields)
+    outline = setField(
+      outline,
+      parsePath(path),
+      tagOf(marker) === '!secret' ? markerOf('!secret', 'x') : given,
+    );
+  return toHolder({ outline, hidden });
 }

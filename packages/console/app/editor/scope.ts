@@ -6,7 +6,6 @@ import { isGeneratedName, outlineOf, writeReference } from '@colonnade/value/out
 import { call, seesEstate } from '../api/client.ts';
 import { PAGE_ROWS, readPages } from '../api/load.ts';
 import { definitionOf } from '../lib/policies.ts';
-import { targetOf } from '../lib/scopes.ts';
 import { hasFields } from './by-field.ts';
 import type { MinionId } from './task.ts';
 
@@ -16,12 +15,6 @@ export const MERGE_OPTIONS = 'colonnade_merge';
 const PILLARS_READ = 2000;
 /** The most that a search takes. */
 const MAX_SCOPES = 100;
-
-/** A scope as the target of a new pillar. */
-export function placeOf(pillarenv: string) {
-  const isOwnEnv = parseEnv(pillarenv).kind === 'plain' && pillarenv !== 'base';
-  return { ...targetOf(pillarenv), ...(isOwnEnv && { env: pillarenv }) };
-}
 
 /** Undefined: the scope is not that of one minion. */
 export function minionOf(pillarenv: string): MinionId | undefined {

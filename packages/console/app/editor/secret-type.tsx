@@ -7,9 +7,9 @@ import {
   type Value,
   type ValueType,
 } from '@colonnade/value/json';
-import { useState } from 'preact/hooks';
 import { call } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
+import { useDoubt } from './choices.tsx';
 import { readEntry } from './entry.ts';
 
 /**
@@ -31,27 +31,19 @@ export function useSecretType(
         : undefined,
     [pid, clock],
   );
-  const [agreed, setAgreed] = useState<string>();
-  if (!is_secret || value === undefined) return { isSettled: true, notice: undefined };
-  if (pid !== undefined && loaded.data === undefined) return { isSettled: false, notice: undefined };
-  const doubt = doubtOf(value, loaded.data?.type ?? null);
-  const notice = (
+  const isLoading = is_secret && pid !== undefined && loaded.data === undefined;
+  const isJudged = is_secret && value !== undefined && !isLoading;
+  const doubt = useDoubt(
+    isJudged ? doubtOf(value, loaded.data?.type ?? null) : undefined,
+    `Save it as ${nameType(typeOfValue(value ?? null))}`,
+  );
+  const notice = isJudged && (
     <>
       <p class="faint">To be saved: {describeValue(value)}.</p>
-      {doubt && <p class="alarm">{doubt}</p>}
-      {doubt && (
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={agreed === doubt}
-            onChange={() => setAgreed(agreed === doubt ? undefined : doubt)}
-          />
-          Save it as {nameType(typeOfValue(value))}
-        </label>
-      )}
+      {doubt.notice}
     </>
   );
-  return { isSettled: doubt === undefined || agreed === doubt, notice };
+  return { isSettled: !isLoading && doubt.isSettled, notice };
 }
 
 function doubtOf(value: Value, old: ValueType | null): string | undefined {

@@ -14,6 +14,10 @@ export type CreateTask = {
   start?: Value;
   /** What the scope inherits is secret, in whole or in part. */
   inherits?: 'secret' | 'secret fields';
+  /** What the scope inherits is hidden. */
+  hidden?: boolean;
+  /** The scopes of overridden layers that hold a secret. A merge would give it out. */
+  secretsBelow?: readonly string[];
 };
 
 /** What the editor is opened for. */

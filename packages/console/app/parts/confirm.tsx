@@ -48,8 +48,8 @@ export function Confirm({
     if (form.current?.contains(document.activeElement)) return;
     form.current?.querySelector<HTMLElement>('textarea, input, select, .main')?.focus();
   }, []);
-  const closeProposed = ifProposed((id) => {
-    announceProposed([id]);
+  const closeProposed = ifProposed((id, saved) => {
+    announceProposed([id], saved);
     onProposed?.();
     onCancel();
   });

@@ -20,14 +20,18 @@ export function announce(text: string, undo?: Message['undo']): void {
   refresh();
 }
 
-/** Says that changes wait as proposals, and links to them. @param saved how many others were saved */
-export function announceProposed(ids: readonly string[], saved = 0): void {
-  const others = saved > 0 ? ` ${formatCount(saved, 'other change')} saved.` : '';
+/** Says that changes wait as proposals, and links to them. @param saved how many others were saved, or which */
+export function announceProposed(ids: readonly string[], saved: number | string = 0): void {
+  const others =
+    typeof saved === 'string' ? saved : saved > 0 ? `${formatCount(saved, 'other change')} saved.` : '';
   const link =
     ids.length === 1
       ? { href: linkTo(['proposals', ...ids]), text: 'Open the proposal' }
       : { href: linkTo(['proposals']), text: 'Open the proposals' };
-  message.value = { text: `${formatCount(ids.length, 'change')} proposed, not saved.${others}`, link };
+  message.value = {
+    text: `${formatCount(ids.length, 'change')} proposed, not saved. ${others}`.trim(),
+    link,
+  };
   refresh();
 }
 

@@ -1,4 +1,5 @@
-import { isGeneratedName, outlineOf, sealedIn } from '@colonnade/value/outline';
+import type { Value } from '@colonnade/value/json';
+import { isGeneratedName, markersIn, outlineOf, sealedIn } from '@colonnade/value/outline';
 import { mayOn } from '../../api/rights.ts';
 import { type CreateTask, openEditor, type Task } from '../../editor/task.ts';
 import { address, linkTo, setQuery } from '../../lib/address.ts';
@@ -93,15 +94,25 @@ function taskOf(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefi
 function inheritedFrom(
   { layers, shown, isMerged }: KeyRow,
   lower: string[],
-): Pick<CreateTask, 'start' | 'inherits'> {
+): Pick<CreateTask, 'start' | 'inherits' | 'hidden' | 'secretsBelow'> {
   const below = layers.filter(({ pillarenv }) => lower.includes(pillarenv));
   const [nearest] = below;
   const hasSecretFields = layers.some(({ outline }) => sealedIn(outline ?? null).length > 0);
-  if (isWholeSecret(nearest ?? layers[0] ?? {})) return { inherits: 'secret' };
+  const hidden = (isMerged ? below : below.slice(0, 1)).some((layer) => layer.hidden);
+  if (isWholeSecret(nearest ?? layers[0] ?? {})) return { inherits: 'secret', hidden };
   const isAllBelow = isMerged && below.length === layers.length && !shown?.is_secret;
   const value = isAllBelow && shown?.value !== undefined ? shown.value : nearest?.value;
   return {
     start: nearest?.outline ?? (value === undefined ? undefined : outlineOf(value)),
     inherits: hasSecretFields || layers.some(isWholeSecret) ? 'secret fields' : undefined,
+    hidden,
+    secretsBelow: below
+      .slice(1)
+      .filter((layer) => isWholeSecret(layer) || mayGiveSecret(layer.outline ?? null))
+      .map(({ pillarenv }) => pillarenv),
   };
+}
+
+function mayGiveSecret(outline: Value): boolean {
+  return markersIn(outline).some(({ tag }) => /^!(?:sealed|generate|secret)/u.test(tag));
 }

@@ -3,6 +3,7 @@ import { doubtName, showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { relocate, restore, seal, useImpact, type Version } from '../../api/pillars.ts';
 import { mayOn } from '../../api/rights.ts';
+import { keepInMemory } from '../../editor/drafts.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
@@ -75,6 +76,7 @@ export function Seal({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const save = async (reason: string) => {
     await seal(pillar, reason);
+    keepInMemory(pillar.name);
     announce(`${showName(pillar.name)} is a secret now.`);
     onClose();
   };
