@@ -53,9 +53,27 @@ test('a slip in a command or an option is answered with what was probably meant'
     ['pilar list', /no command "pilar"; did you mean "pillar"\?/u],
     ['pillar lst', /did you mean "list"\?/u],
     ['pillar frobnicate', /it has: create, delete/u],
+    ['undo motd --base', /no command "undo"; did you mean "pillar undo"\?/u],
+    ['undo motd', /did you mean "pillar undo"\?/u],
+    ['restore motd --base', /put one of these before it: .*pillar, scope/u],
+    ['pillar undoo motd --base', /"colonnade pillar" has no command "undoo"; did you mean "undo"\?/u],
+    ['pillar --base', /unknown option '--base'/u],
     ['pillar list --colection shop', /Did you mean --collection\?/u],
   ] as const) {
     assert.match(String((await run(line.split(' '))).thrown), hint);
+  }
+});
+
+test('a secret on the command line is answered with where it belongs, and is not repeated', async () => {
+  for (const [rest, hint] of [
+    ['--value hunter2', /use --value-file or standard input/u],
+    ['--value=hunter2', /use --value-file or standard input/u],
+    ['hunter2', /use --value-file or standard input/u],
+    ['--password=hunter2', /unknown option '--password=…'/u],
+  ] as const) {
+    const message = String((await run(`pillar replace key --base ${rest}`.split(' '))).thrown);
+    assert.match(message, hint);
+    assert.doesNotMatch(message, /hunter2/u);
   }
 });
 

@@ -4,6 +4,7 @@ import type { Command, Given, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { closest } from './closest.ts';
 import { forLocale } from './escape.ts';
+import { SECRET_IN_COMMAND_LINE } from './input.ts';
 import { sortByTask, taskOf } from './tasks.ts';
 
 /** A command with what was given to it. */
@@ -46,9 +47,38 @@ export async function parse(
   } catch (thrown) {
     if (!(thrown instanceof CommanderError)) throw thrown;
     if (thrown.exitCode === EXIT.ok) return undefined;
-    throw usageError(thrown.message.replace(/^error: /u, ''));
+    // Commander looks at the options first, but they are unknown only because the command is.
+    if (thrown.code === 'commander.unknownOption') refuseUnknownCommand(program, words);
+    // A value may be a secret, which no message repeats.
+    throw usageError(
+      thrown.message.replace(/^error: /u, '').replace(/^(unknown option '[^=]*=).*'/su, "$1…'"),
+    );
   }
   return parsed;
+}
+
+/** @throws ColonnadeError `misconfigured` if a word that should name a command of `group`, or of a group in it, names none */
+function refuseUnknownCommand(group: Commander, [word, ...rest]: readonly string[]): void {
+  if (word === undefined || word.startsWith('-') || group.commands.length === 0) return;
+  const named = group.commands.find((one) => one.name() === word);
+  if (named === undefined)
+    throw usageError(`"${fullName(group)}" has no command "${word}"; ${hintFor(group, word)}`);
+  refuseUnknownCommand(named, rest);
+}
+
+/** What was probably meant: a command whose group was left out, else a similar word. */
+function hintFor(group: Commander, word: string): string {
+  const paths = pathsBelow(group).filter((path) => path.at(-1) === word);
+  const owners = paths.map((path) => path.slice(0, -1).join(' ')).sort();
+  if (owners.length === 1) return `did you mean "${owners[0]} ${word}"?`;
+  if (owners.length > 1) return `put one of these before it: ${owners.join(', ')}`;
+  const known = group.commands.map((one) => one.name()).sort();
+  const meant = closest(word, known);
+  return meant === undefined ? `it has: ${known.join(', ')}` : `did you mean "${meant}"?`;
+}
+
+function pathsBelow(group: Commander): string[][] {
+  return group.commands.flatMap((one) => [[], ...pathsBelow(one)].map((path) => [one.name(), ...path]));
 }
 
 /** The command line as Commander knows it. */
@@ -94,16 +124,9 @@ function configure(command: Commander, summary: string): Commander {
     .configureHelp({ sortSubcommands: true, showGlobalOptions: false })
     .configureOutput(HELP_OUTPUT)
     .action((_options, self: Commander) => {
-      const [word] = self.args;
-      const path = fullName(self);
-      if (word !== undefined) {
-        const known = self.commands.map((one) => one.name()).sort();
-        const meant = closest(word, known);
-        const hint = meant === undefined ? `it has: ${known.join(', ')}` : `did you mean "${meant}"?`;
-        throw usageError(`"${path}" has no command "${word}"; ${hint}`);
-      }
+      refuseUnknownCommand(self, self.args);
       self.outputHelp();
-      throw usageError(`"${path}" needs a command`);
+      throw usageError(`"${fullName(self)}" needs a command`);
     })
     .allowExcessArguments();
 }
@@ -128,6 +151,10 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     if (spec.alias !== undefined)
       made.addOption(new Option(`--${spec.alias}`).hideHelp().implies({ [option.attributeName()]: true }));
   }
+  if (takesOnlySecrets(command.options))
+    made.addOption(new Option('--value [VALUE]').hideHelp()).on('option:value', () => {
+      throw usageError(SECRET_IN_COMMAND_LINE);
+    });
   made.optionsGroup('Options of every command:');
   for (const [name, spec] of Object.entries<OptionSpec>(GLOBAL_OPTIONS)) made.addOption(asOption(name, spec));
   made.addHelpText('after', `\n${examplesText(command)}`);
@@ -162,11 +189,17 @@ function refuseExtra({ path, args, options }: Command, words: readonly string[])
   const meant = Object.keys(options).find((name) => options[name]?.orArgument);
   // A value may be a secret, which no message repeats.
   const option = meant === 'value' ? '--value' : `--${meant} ${/\s/u.test(extra) ? `"${extra}"` : extra}`;
-  const hint = meant === undefined ? '' : `; did you mean ${option}?`;
+  const ofSecret = takesOnlySecrets(options) ? `; ${SECRET_IN_COMMAND_LINE}` : '';
+  const hint = meant === undefined ? ofSecret : `; did you mean ${option}?`;
   const count = words.length - names.length;
   throw usageError(
     `${quantity(count, 'argument')} too many: "${[NAME, ...path].join(' ')}" takes ${takes}${hint}`,
   );
+}
+
+/** Such a command reads a value, but lacks --value on purpose. */
+function takesOnlySecrets(options: Command['options']): boolean {
+  return 'value-file' in options && !('value' in options);
 }
 
 function asOption(name: string, spec: OptionSpec): Option {

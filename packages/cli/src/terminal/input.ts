@@ -55,6 +55,9 @@ const INPUT_DETAILS =
 export const VALUE_DETAILS = `The value comes from --value, --value-file or standard input. ${INPUT_DETAILS}`;
 export const SECRET_DETAILS = `The value comes from --value-file or standard input. ${INPUT_DETAILS}`;
 
+export const SECRET_IN_COMMAND_LINE =
+  'a secret does not belong on a command line, where others see it: use --value-file or standard input';
+
 export type ValueOptions = {
   value?: string | undefined;
   'value-file': string | undefined;
@@ -98,11 +101,7 @@ export async function readValue(
 
 async function takeInput({ value, 'value-file': file }: ValueOptions, isSecret: boolean) {
   if (value !== undefined) {
-    if (isSecret) {
-      throw usageError(
-        'a secret does not belong on a command line, where others see it: use --value-file or standard input',
-      );
-    }
+    if (isSecret) throw usageError(SECRET_IN_COMMAND_LINE);
     if (file !== undefined) throw usageError('give --value or --value-file, not both');
     return { input: value, where: '--value' };
   }
