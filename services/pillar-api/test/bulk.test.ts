@@ -227,7 +227,12 @@ describe('import, export and search', () => {
   test('secrets are replaced only where the caller says so, and never become plain', async () => {
     const secret = (value: string, mark = 'true') =>
       `{kind: pillar, tgt_type: collection, collection_id: web, name: password, is_secret: ${mark}, value: ${value}}`;
-    assertRefused(await send('POST', '/import', secret('new')), 409, 'secret_immutable', /line 1: value/u);
+    assertRefused(
+      await send('POST', '/import', secret('new')),
+      409,
+      'secret_immutable',
+      /line 1: value.*--replace-secrets/u,
+    );
     assertRefused(
       await send('POST', '/import?replace_secrets=true', secret('new', 'false')),
       422,
