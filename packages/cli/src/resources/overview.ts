@@ -1,9 +1,10 @@
+import type { Answer } from '@colonnade/api-client';
 import { AUDIT_KINDS } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
-import { type Field, LIMIT_OPTION, showPages, targetText, textOf } from '../terminal/answers.ts';
+import { type Field, LIMIT_OPTION, show, showPages, targetText, textOf } from '../terminal/answers.ts';
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { type Version, versionValue } from './history.ts';
 import { PILLAR } from './target.ts';
@@ -62,13 +63,10 @@ export const OVERVIEW = [
       ['colonnade health --json | jq .problems', 'for a program'],
     ],
     calls: 'GET /health',
-    fields: ({ problems, services, readers, ends }) => [
-      ['problems', String(problems.length)],
-      ...problems.map((one): Field => [one.urgency, `${one.title}. ${one.detail}`]),
-      ...services.map((one): Field => [one.name, `${one.version}, since ${one.started_at}`]),
-      ...readers.map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
-      ...ends.map((one): Field => [`${one.kind} ${one.name}`, `ends ${one.at}`]),
-    ],
+    async shows(session, report) {
+      await show(session, report, healthFields);
+      if (!session.json) for (const step of nextSteps(report)) session.out.note(`to do: ${step}`);
+    },
   }),
   apiCommand('minion changes', {
     summary: 'list the changes in the scopes of a minion, the newest first',
@@ -110,6 +108,26 @@ export const OVERVIEW = [
     ],
   }),
 ];
+
+function healthFields({ problems, services, readers, ends }: Answer<'GET /health'>): Field[] {
+  return [
+    ['problems', String(problems.length)],
+    ...problems.map((one): Field => [one.urgency, `${one.title}. ${one.detail}`]),
+    ...services.map((one): Field => [one.name, `${one.version}, since ${one.started_at}`]),
+    ...readers.map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
+    ...ends.map((one): Field => [`${one.kind} ${one.name}`, `ends ${one.at}`]),
+  ];
+}
+
+/** The detail of a failed hook is only what the hook wrote, so the command adds where to look. */
+function nextSteps({ problems }: Answer<'GET /health'>): string[] {
+  if (problems.length === 0) return [];
+  const events = new Set(problems.flatMap(({ run }) => run?.event ?? []));
+  return [
+    ...[...events].map((event) => `see the runs of the hook: colonnade hooks history --event ${event}`),
+    'see docs/monitoring.md for what each check means, and docs/troubleshooting.md for remedies',
+  ];
+}
 
 function spanOf({ since, until }: Record<'since' | 'until', string | undefined>) {
   return { since: timeOf('since', since, Date.now()), until: timeOf('until', until, Date.now()) };

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runWithStub } from './stub-api.ts';
+
+const health = (problems: readonly object[], ...options: string[]) =>
+  runWithStub(['health', ...options], {
+    'GET /health': { body: { problems, services: [], readers: [], ends: [] } },
+  });
+
+test('health names the next step for a problem, and still exits with 0', async () => {
+  const run = { event: 'pillar-changed', subject: '/pillars/p1' };
+  const problem = { urgency: 'now', title: 'The hook 20-cmdb failed', detail: 'exit code 1', run };
+  const { code, text, notes } = await health([problem]);
+  assert.equal(code, 0);
+  assert.match(notes, /colonnade hooks history --event pillar-changed\n.*docs\/monitoring\.md/u);
+  assert.doesNotMatch(text, /to do/u);
+  assert.equal((await health([problem], '--json')).notes, '');
+  assert.equal((await health([])).notes, '');
+});
