@@ -48,7 +48,7 @@ after(() => rm(dir, { recursive: true, force: true }));
 /** Commands that take something away though their names do not say so, and what they say about it. */
 const LOSSES: readonly [line: string, says: RegExp][] = [
   ['minion set salt web-1 --collection linux', /web-1 loses shop \(collections: linux, shop -> linux\)/u],
-  ['minion set salt web-1', /web-1 loses linux, shop \(collections: linux, shop -> -\)/u],
+  ['minion set salt web-1', /web-1 loses linux, shop \(collections: linux, shop -> none\)/u],
   ['master set salt --env prod', /salt loses qa \(environments: prod, qa -> prod\)/u],
   ['service set shop --type paid --type sent', /shop loses paid \(schema\) \(types: /u],
   ['master set salt --clear-envs', /salt loses prod, qa /u],
@@ -123,4 +123,10 @@ test('minion add and minion remove leave the other collections as they are', asy
   const unknown = await run('minion remove salt web-1 --collection linux --collection web');
   assert.match(String(unknown.thrown), /web-1 was not added to web, but to: linux, shop/u);
   assert.deepEqual(unknown.changes, []);
+});
+
+test('a list that was empty is told without what it was before', async () => {
+  const answers = { [`PUT ${MINION}`]: { body: minion } };
+  const { notes } = await runWithStub('minion set salt web-1 --collection web'.split(' '), answers, '');
+  assert.equal(notes, 'web-1 gets collections: web\n');
 });

@@ -1,5 +1,4 @@
 import type { OptionSpec } from '../command.ts';
-import { textOf } from './answers.ts';
 import type { Output } from './output.ts';
 import { canAsk, confirm } from './prompt.ts';
 
@@ -35,7 +34,8 @@ export function listChange(
   gone: readonly string[] = before.filter((one) => !after.includes(one)),
 ): SideEffect | undefined {
   if (gone.length === 0 && before.join('\n') === after.join('\n')) return undefined;
-  const change = `${list}: ${textOf([...before])} -> ${textOf([...after])}`;
+  if (before.length === 0) return { text: `${owner} gets ${list}: ${after.join(', ')}`, isLoss: false };
+  const change = `${list}: ${before.join(', ')} -> ${after.join(', ') || 'none'}`;
   if (gone.length === 0) return { text: `${owner} has other ${change}`, isLoss: false };
   return { text: `${owner} loses ${gone.join(', ')} (${change})`, isLoss: true };
 }
