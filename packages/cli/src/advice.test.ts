@@ -38,6 +38,15 @@ test('advice on events blames neither roles nor NATS', () => {
   );
 });
 
+test('an environment that a minion may not have is not blamed on the role of the caller', () => {
+  const advice = ofApi(
+    'explain',
+    'forbidden',
+    'GET /explain: 403 the pillarenv is not meant for this minion',
+  );
+  assert.match(advice ?? '', /^leave out --pillarenv.*colonnade task get/u);
+});
+
 test('every command that advice names exists', () => {
   const advice = ERROR_CODES.map((code) => ofApi('pillar set', code)).join('.');
   for (const [, words = ''] of advice.matchAll(/colonnade ([a-z ]+)/gu)) assert.ok(hasCommand(words), words);

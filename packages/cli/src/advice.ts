@@ -26,6 +26,8 @@ const seeList: Advice = ({ message }, { hasCommand }) => {
 };
 const SEE_LOG = 'the log of the service has the details, under the id of the request';
 const SEE_STATUS = 'see what runs: colonnade status; then try again';
+const SEE_ENVS =
+  'leave out --pillarenv, or name only its master’s environments, its collections and its live tasks; "colonnade task get ID" shows whether a task is live, and its pillars';
 const REPEAT = 'run the same command again in a moment';
 
 const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
@@ -44,6 +46,8 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
     // No role makes an approver.
     if (command.startsWith('proposal ')) return undefined;
     if (!isOfApi || message.includes(' /sign-in')) return undefined;
+    // The minion is refused, whatever role the caller has.
+    if (message.endsWith('not meant for this minion')) return SEE_ENVS;
     return /needs an API token/u.test(message)
       ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
