@@ -81,6 +81,19 @@ describe('with a policy that wants nothing on record', () => {
     await onRecord('DELETE', '/tasks/templates/t', undefined, { 'if-match': etagOfAnswer(answer) });
   });
 
+  test('a forbidden reveal is, under the name of the pillar, which its caller does not learn', async () => {
+    const secret = { tgt_type: 'root', name: 'not_for_viewers', value: 'x', is_secret: true };
+    const { pid } = plain(await sendPlain(world.admin, 'POST', '/pillars', secret));
+    const viewer = await world.as(['viewer'], 'vera');
+    const reveal = (id: unknown) => sendPlain(viewer, 'POST', `/pillars/${id}/reveal`);
+    const [known, unknown] = [await reveal(pid), await reveal('0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11')];
+    assert.equal(known.status, 403);
+    assert.deepEqual({ ...plain(known), instance: '' }, { ...plain(unknown), instance: '' });
+    const records = (await auditRecords(world.bus)).filter(({ user }) => user.username === 'vera');
+    const record = records.find(({ objectRef }) => objectRef?.uid === pid);
+    assert.deepEqual([record?.objectRef?.name, record?.responseStatus?.code], [secret.name, 403]);
+  });
+
   test('and who changes which masters and minions get it', async () => {
     for (const [method, url] of [
       ['PUT', '/masters/m'],

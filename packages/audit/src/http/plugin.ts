@@ -58,7 +58,7 @@ export type AuditPluginOptions = {
   userOf: (request: FastifyRequest) => AuditUser;
   /** The body as it was parsed. */
   bodyOf: (request: FastifyRequest) => Value | undefined;
-  /** What the URL does not say of an object, asked before the handler runs; undefined: nothing more is known. */
+  /** What the URL does not say of an object, asked before the handler runs, or at a 403 before it; undefined: nothing more is known. */
   locate?: (request: FastifyRequest, described: Described) => Promise<ObjectRef | undefined>;
   /** What the service adds to the record of an end. */
   outcomeOf?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'annotations'>;
@@ -120,7 +120,9 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
         reply.header('audit-id', state.auditID);
         if (state.record === undefined) {
           if (options.isUnrecorded?.(request, reply) === true) return payload;
-          state.record = begin(request, describe(request), isDenied(reply));
+          // A search by name must find who was forbidden. A caller without a token causes no lookup.
+          const described = reply.statusCode === 403 ? await locate(options, request) : describe(request);
+          state.record = begin(request, described, isDenied(reply));
         }
         const answer = await end(options, state.record, request, reply, payload);
         if (state.changed.length === 0) return answer;
