@@ -383,6 +383,8 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual(await buttons('minions?show=pending', 'new-2'), []);
     await tab.row('new-2').click();
     assert.deepEqual(await tab.page.locator('dialog button').allTextContents(), ['Close']);
+    await tab.go('');
+    await tab.sees('Your role does not cover the tokens of others');
 
     await become('apps', scoped({ name_prefixes: ['app_'] }), 'collections');
     await tab.sees('Your role does not cover all pillars here');

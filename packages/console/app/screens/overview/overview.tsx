@@ -63,7 +63,11 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
           title="Expires"
           link={linkTo(['health'])}
           loaded={ends}
-          empty={`No certificate or token expires in ${AHEAD_DAYS} days.`}
+          empty={
+            mayEverywhere('token:read')
+              ? `No certificate or token expires in ${AHEAD_DAYS} days.`
+              : `No certificate expires in ${AHEAD_DAYS} days. Your role does not cover the tokens of others.`
+          }
         >
           {({ text, at }) => (
             <li>

@@ -62,7 +62,10 @@ export function Move({ pillar: opened, onClose }: FormProps) {
     >
       {field}
       {place && !isCovered && <p class="alarm">Your role does not cover this scope.</p>}
-      <Consequence pid={pillar.pid} text="Those outside the new scope lose it." />
+      <Consequence
+        pid={pillar.pid}
+        text="Those outside the new scope lose it, and every minion in the new scope gains it."
+      />
     </Confirm>
   );
 }
