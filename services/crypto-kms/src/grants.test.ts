@@ -136,6 +136,11 @@ test('clocks may differ by five seconds, and no more', async () => {
   }
 });
 
+test('a grant whose expiry is one second late is good, but no longer than others', async () => {
+  assert.equal(await outcome(await sign(alice, { exp: now + 31 })), 'good for alice');
+  assert.match(await outcome(await sign(alice, { iat: now - 36, exp: now - 5 })), /^unauthorized/u);
+});
+
 describe('refused', () => {
   const table: [string, () => Promise<string> | string, RegExp][] = [
     ['for another act', () => sign(alice, { act: 'master.issue' }), /another act/u],
@@ -168,7 +173,7 @@ describe('refused', () => {
     ['expired', () => sign(alice, { iat: now - 36, exp: now - 6 }), /expired/u],
     ['without exp', () => sign(alice, { exp: undefined }), /"exp"/u],
     ['without iat', () => sign(alice, { iat: undefined }), /"iat"/u],
-    ['living too long', () => sign(alice, { exp: now + 31 }), /lives longer/u],
+    ['living too long', () => sign(alice, { exp: now + 32 }), /lives longer/u],
     ['from the future', () => sign(alice, { iat: now + 60, exp: now + 80 }), /"iat"/u],
     ['old, with a late expiry', () => sign(alice, { iat: now - 60, exp: now + 20 }), /expired|lives longer/u],
     ['no JWT', () => 'grant', /not a grant/u],

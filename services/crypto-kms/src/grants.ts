@@ -140,7 +140,8 @@ async function verifySignature(readers: Holders, grant: string, nowS: number) {
   });
   const claims = zGrantClaims.safeParse(payload);
   if (!claims.success || reader === undefined) throw refuse('has a wrong or missing claim');
-  if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S)
+  // An older pillar-api reads the clock twice, so its `exp` can be a second late. `maxTokenAge` still holds.
+  if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S + 1)
     throw refuse(`lives longer than ${GRANT_LIFETIME_S} s`);
   return { reader: reader as Holder, claims: claims.data };
 }

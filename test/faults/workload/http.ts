@@ -52,7 +52,7 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
     }
     if (answer.status >= 500 || code === 'in_flight') return { ...times, outcome: 'unknown' };
     if (!REFUSED.has(answer.status)) {
-      violate(history, 'wrong refusal', `${method} ${where}: ${answer.status} ${code}`);
+      violate(history, 'wrong refusal', `${method} ${where}: ${answer.status} ${text}`);
     }
     return { ...times, outcome: 'refused', status: answer.status, code };
   };

@@ -223,14 +223,16 @@ export function granter(holder: { token: string; tokenId: string; sub: string })
   return async (endpoint, message) => {
     const { token, tokenId, sub } = holder;
     const key = deriveGrantKey(token);
+    // One reading of the clock: with two, the grant could live a second too long.
+    const nowS = Math.floor(Date.now() / 1000);
     try {
       const grant = await new SignJWT({ act: endpoint.grant, res: grantResource(endpoint, message) })
         .setProtectedHeader({ alg: 'HS256', kid: tokenId })
         .setAudience(GRANT_AUDIENCE)
         .setSubject(sub)
         .setJti(randomUUID())
-        .setIssuedAt()
-        .setExpirationTime(`${GRANT_LIFETIME_S}s`)
+        .setIssuedAt(nowS)
+        .setExpirationTime(nowS + GRANT_LIFETIME_S)
         .sign(key);
       return { ...message, grant };
     } finally {

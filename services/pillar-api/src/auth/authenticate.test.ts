@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GRANT_LIFETIME_S, kmsDeleteReader } from '@colonnade/contracts';
+import { decodeJwt, SignJWT } from 'jose';
+import { granter } from './authenticate.ts';
+
+test('a grant has its exact lifetime, also when a second ends while it is signed', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_999 });
+  const { setExpirationTime } = SignJWT.prototype;
+  t.mock.method(SignJWT.prototype, 'setExpirationTime', function (this: SignJWT, when: number | string) {
+    t.mock.timers.tick(1);
+    return setExpirationTime.call(this, when);
+  });
+  const message = { token_id: 'abcdefgh' };
+  const { grant } = await granter({ token: 'any', tokenId: 'abcdefgh', sub: 'ann' })(
+    kmsDeleteReader,
+    message,
+  );
+  const { iat = 0, exp = 0 } = decodeJwt(grant);
+  assert.equal(exp - iat, GRANT_LIFETIME_S);
+});
