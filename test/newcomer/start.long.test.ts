@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectBridge } from '@colonnade/embedded';
@@ -69,6 +69,7 @@ test('settings reach the services, those of its own are named, and a new master 
   const refusal = await fetch(`${started.url}/whoami`, { headers: { authorization: 'Bearer a.b.c' } });
   assert.match(await refusal.text(), /no OpenID Connect issuer/u);
   await started.shell('colonnade master create mine --save mine');
+  await started.shell('printf kept | colonnade pillar create pin --base --secret');
   await untilMasterIsAnswered();
 });
 
@@ -94,8 +95,11 @@ test('after a restart the master asks as before, no sample comes, and a new boot
   await started.shell(`export COLONNADE_TOKEN_FILE=first-token; colonnade token delete ${id} --yes`);
 });
 
-test('a bootstrap token that an admin deleted stays deleted', async () => {
+test('a deleted bootstrap token stays deleted, and secrets open without the file of the KEK', async () => {
+  await rm(at('.colonnade/data/secrets/pillars-kek'));
   await using started = await start();
+  const reveal = 'export COLONNADE_TOKEN_FILE=first-token; colonnade pillar reveal pin --base';
+  assert.match(await started.shell(reveal), /^kept/u);
   await started.shell('export COLONNADE_TOKEN_FILE=first-token; colonnade token create later --role viewer');
   await assert.rejects(started.shell('colonnade whoami'), /unknown, deleted or expired/u);
 });

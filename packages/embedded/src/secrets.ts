@@ -3,7 +3,13 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
-import { BUS_USERS, type BusUser, createBridgeKey, publicBridgeKey } from '@colonnade/contracts';
+import {
+  BUS_USERS,
+  type BusUser,
+  ColonnadeError,
+  createBridgeKey,
+  publicBridgeKey,
+} from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 /** Paths of the secret files of one embedded installation, and what the starter itself needs of them. */
@@ -15,6 +21,7 @@ export type InstallationSecrets = {
   redisAdminPassword: string;
   /** Undefined in a folder of an earlier release, until its owner creates the file. */
   bridgeKey: { file: string; publicKey: string } | undefined;
+  /** It may be missing once the keyring has the KEK. */
   kekFile: string;
   rootKeyFile: string;
   adminTokenFile: string;
@@ -26,8 +33,17 @@ export type InstallationSecrets = {
 /**
  * Reads the secrets of an installation, making at first start what is missing: nkeys, passwords, a KEK and a root key of 32 bytes, the
  * first admin token. One file each, mode 0600, in a folder of mode 0700; what exists is never made again.
+ * @param keyring the folder of crypto-kms' keys. If it exists, a new KEK or root key would not fit it.
+ * @throws ColonnadeError `misconfigured` if the keyring's root key is missing
  */
-export async function loadSecrets(dir: string): Promise<InstallationSecrets> {
+export async function loadSecrets(dir: string, keyring?: string): Promise<InstallationSecrets> {
+  const [kekFile, rootKeyFile] = [path.join(dir, 'pillars-kek'), path.join(dir, 'kms-root-key')];
+  const hasKeyring = keyring !== undefined && existsSync(keyring);
+  if (hasKeyring && !existsSync(rootKeyFile))
+    throw new ColonnadeError(
+      'misconfigured',
+      `${rootKeyFile} is missing, and only that key opens ${keyring}: restore the file from your backup`,
+    );
   await mkdir(dir, { recursive: true, mode: 0o700 });
   const password = () => randomBytes(24).toString('base64url');
   const one = async (name: string, make: () => string) => {
@@ -44,8 +60,8 @@ export async function loadSecrets(dir: string): Promise<InstallationSecrets> {
   );
   const redisMerger = await one('redis-pillar-merger', password);
   const redisAdmin = await one('redis-admin', password);
-  const kek = await one('pillars-kek', () => randomBytes(32).toString('base64'));
-  const rootKey = await one('kms-root-key', () => randomBytes(32).toString('base64'));
+  for (const file of hasKeyring ? [] : [kekFile, rootKeyFile])
+    if (!existsSync(file)) await writeSecret(file, randomBytes(32).toString('base64'));
   const admin = await one('admin-token', newApiToken);
   return {
     busNkeyFiles: Object.fromEntries(bus.map(([u, s]) => [u, s.file])) as Record<BusUser, string>,
@@ -54,8 +70,8 @@ export async function loadSecrets(dir: string): Promise<InstallationSecrets> {
     redisMergerPassword: redisMerger.text,
     redisAdminPassword: redisAdmin.text,
     bridgeKey: bridge && { file: bridge.file, publicKey: publicBridgeKey(bridge.text, bridge.file) },
-    kekFile: kek.file,
-    rootKeyFile: rootKey.file,
+    kekFile,
+    rootKeyFile,
     adminTokenFile: admin.file,
     adminToken: admin.text,
     consoleCodeFile: path.join(dir, 'console-code'),

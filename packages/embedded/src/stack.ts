@@ -86,7 +86,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const { dir, report } = options;
   const logs = path.join(dir, 'logs');
   await mkdir(logs, { recursive: true, mode: 0o700 });
-  const secrets = await loadSecrets(path.join(dir, 'secrets'));
+  const secrets = await loadSecrets(path.join(dir, 'secrets'), path.join(dir, 'kms', 'keyring'));
   const apiPort = started.use(await holdLastingPort(dir, 'api', options.httpPort));
   const announce = <T extends AsyncDisposable & { url: string }>(name: string, part: T): T => {
     report(`${name} on ${part.url}`);
@@ -290,7 +290,7 @@ function kmsEnv(dir: string, secrets: InstallationSecrets, apiPort: number) {
   return {
     KMS_IDENTITY_ISSUER: `http://127.0.0.1:${apiPort}`,
     KMS_STATE_DIR: path.join(dir, 'kms'),
-    PILLARS_KEK_FILE: secrets.kekFile,
+    ...(existsSync(secrets.kekFile) ? { PILLARS_KEK_FILE: secrets.kekFile } : {}),
     KMS_ROOT_KEY_FILE: secrets.rootKeyFile,
     BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile,
     OPS_HOST: '127.0.0.1',

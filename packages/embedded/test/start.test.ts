@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { holdLastingPort } from '../src/lasting-port.ts';
+import { loadSecrets } from '../src/secrets.ts';
 import { startChild, waitReady } from '../src/servers/index.ts';
 
 test('a part that takes hours to start is waited for, and told of', async (t) => {
@@ -49,4 +51,11 @@ test('an installation gets its port again, or another one while somebody has it;
     await using other = await holdLastingPort(dir.path, 'api', 0);
     assert.notEqual(other.port, first.port);
   }
+});
+
+test('beside a keyring, a missing root key is named, and no other takes its place', async () => {
+  await using dir = await tempDir('secrets');
+  const secrets = path.join(dir.path, 'secrets');
+  await assert.rejects(loadSecrets(secrets, dir.path), /kms-root-key is missing.*restore/u);
+  assert.equal(existsSync(secrets), false);
 });
