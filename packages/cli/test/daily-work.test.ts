@@ -250,6 +250,13 @@ describe('the work of an operator', () => {
     assert.doesNotMatch(stdout + stderr, /12_?345/u);
   });
 
+  test('a terminal shows the whole reason of a refused row', async () => {
+    await privateFile(cli.dir, 'bad.csv', 'target,name,value\ncollection:no-such-collection,a,1\n');
+    const { output } = await cli.terminal(['import', 'bad.csv', '--dry-run'], { columns: 40 });
+    assert.match(output, /^refused: line 2\b[^…\n]{25,}$/mu);
+    assert.doesNotMatch(output, /KIND/u);
+  });
+
   test('an import warns where YAML cuts a secret, and a refused import says that it wrote nothing', async () => {
     const pillar = (name: string, more: string) =>
       `kind: pillar\ntgt_type: root\nname: ${name}\n${more}\n---\n`;

@@ -172,13 +172,17 @@ export async function showReport(
     BEFORE: ({ before }) => valueText(before),
     AFTER: ({ after, holds }) => (holds === undefined ? valueText(after) : `secret: ${holds}`),
   };
-  await showTable<Row>(session, [...report.diff, ...problems], columns);
+  // A terminal would cut the reason of a refusal in a table. Scripts find it there.
+  const [listed, told] = out.isTerminal ? [[], problems] : [problems, []];
+  if (told.length === 0 || report.diff.length > 0)
+    await showTable<Row>(session, [...report.diff, ...listed], columns);
   if (report.diff_more) out.note('… and more');
+  const placeOf = (line: Row['line']) =>
+    describe === undefined ? `line ${line}` : `record ${describe(Number(line))}`;
+  for (const { line, field, detail } of told)
+    out.note(`refused: ${placeOf(line)}${field ? `, ${field}` : ''}: ${detail}`);
   // An earlier pillar-api sends no warnings.
-  for (const { line, detail } of report.warnings ?? [])
-    out.note(
-      `warning: ${describe === undefined ? `line ${line}` : `record ${describe(Number(line))}`}: ${detail}`,
-    );
+  for (const { line, detail } of report.warnings ?? []) out.note(`warning: ${placeOf(line)}: ${detail}`);
   for (const [kind, { created, updated, unchanged }] of counted) {
     out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} as they are`);
   }
