@@ -27,7 +27,7 @@ const seeList: Advice = ({ message }, { hasCommand }) => {
 const SEE_LOG = 'the log of the service has the details, under the id of the request';
 const SEE_STATUS = 'see what runs: colonnade status; then try again';
 const SEE_ENVS =
-  'leave out --pillarenv, or name only its master’s environments, its collections and its live tasks; "colonnade task get ID" shows whether a task is live, and its pillars';
+  'leave out --pillarenv, or name only the minion’s collections, its live tasks and the environments of its master; "colonnade task get ID" shows whether a task is live, and its pillars';
 const REPEAT = 'run the same command again in a moment';
 
 const ADVICE: Readonly<Record<ErrorCode, Advice>> = {

@@ -70,6 +70,8 @@ test('a secret on the command line is answered with where it belongs, and is not
     ['--value=hunter2', /use --value-file or standard input/u],
     ['hunter2', /use --value-file or standard input/u],
     ['--password=hunter2', /unknown option '--password=…'/u],
+    ['-phunter2', /unknown option '-p…'/u],
+    ['-p', /unknown option '-p'/u],
   ] as const) {
     const message = String((await run(`pillar replace key --base ${rest}`.split(' '))).thrown);
     assert.match(message, hint);

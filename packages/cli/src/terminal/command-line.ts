@@ -51,7 +51,9 @@ export async function parse(
     if (thrown.code === 'commander.unknownOption') refuseUnknownCommand(program, words);
     // A value may be a secret, which no message repeats.
     throw usageError(
-      thrown.message.replace(/^error: /u, '').replace(/^(unknown option '[^=]*=).*'/su, "$1…'"),
+      thrown.message
+        .replace(/^error: /u, '')
+        .replace(/^(unknown option '(?:--[^=]*=|-[^-](?!'))).*'/su, "$1…'"),
     );
   }
   return parsed;
