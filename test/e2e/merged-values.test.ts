@@ -110,7 +110,7 @@ test('mappings are merged over the scopes where the merge options say so', async
   assert.equal(await received('colonnade_merge'), 'null');
   const tree = await colonnade('explain web-1 --master m1 --name nginx');
   assert.ok(tree.includes(merged), tree);
-  assert.match(tree, /user from root\n.*ports from root, collection:web\n.*8 from collection:web/u);
+  assert.match(tree, /user from base\n.*ports from base, collection:web\n.*8 from collection:web/u);
 
   const changes = [{ op: 'set', ...OWN, name: 'nginx', value: { user: 'app' } }];
   assert.equal(

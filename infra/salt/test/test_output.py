@@ -45,11 +45,11 @@ web-1 of m1, clock 7, pillarenv base,collection:web;user:ann
 ├─ motd = "Grüße\\n"
 │  ├─ from colonnade
 │  ├─ won  collection:web  p2
-│  └─ over root  p1
+│  └─ over base  p1
 ├─ nginx = {"user": "www", "workers": 4}
 │  ├─ from sls: nginx:user
 │  ├─ from colonnade: nginx:workers
-│  └─ won  root  p1
+│  └─ won  base  p1
 └─ password = *******
    ├─ from colonnade
    └─ won  minion_id:web-1;master:m1  p3"""

@@ -167,6 +167,13 @@ describe('what every command promises', () => {
       assert.ok(line.replaceAll(/\u001b\[\d+m/gu, '').length <= 90, line);
   });
 
+  test('a terminal says base where a pipe and CSV say root', async () => {
+    const list = ['pillar', 'list', '--base'];
+    assert.match((await cli.terminal(list)).output, /\bbase +there /u);
+    assert.match((await cli.spawn(list)).stdout, / root +there /u);
+    assert.match((await cli.terminal([...list, '--csv'])).output, /,root,there,/u);
+  });
+
   test('NO_COLOR takes the bold away', async () => {
     assert.match((await cli.terminal(['collection', 'list'])).output, /\u001b\[1m/u);
     assert.doesNotMatch(

@@ -46,6 +46,6 @@ def _origins(key):
 def _scope(origin):
     """As ``colonnade explain`` writes it."""
     kind = origin["tgt_type"]
-    root = "root" if origin["pillarenv"] == "base" else f"env:{origin['pillarenv']}"
+    root = "base" if origin["pillarenv"] == "base" else f"env:{origin['pillarenv']}"
     where = {"root": root, "minion": origin["pillarenv"]}.get(kind, f"{kind}:{origin['tgt_id']}")
     return f"{where}  {origin['pid']}"

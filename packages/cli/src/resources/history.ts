@@ -10,6 +10,7 @@ import {
   show,
   showLines,
   showList,
+  TARGET_COLUMN,
   targetText,
   textOf,
   valueText,
@@ -105,7 +106,14 @@ export const HISTORY = [
       ['pillar deleted --name motd', 'where it was, and who deleted it'],
     ],
     calls: 'GET /history/deleted',
-    columns: { PID: 'pid', TARGET: targetText, NAME: 'name', DELETED: 'at', BY: 'by', VALUE: versionValue },
+    columns: {
+      PID: 'pid',
+      TARGET: TARGET_COLUMN,
+      NAME: 'name',
+      DELETED: 'at',
+      BY: 'by',
+      VALUE: versionValue,
+    },
   }),
   apiCommand('retention run', {
     group: 'show how much history is kept, and remove older versions',

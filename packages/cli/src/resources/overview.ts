@@ -4,7 +4,15 @@ import { apiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
-import { type Field, LIMIT_OPTION, show, showPages, targetText, textOf } from '../terminal/answers.ts';
+import {
+  type Field,
+  LIMIT_OPTION,
+  show,
+  showPages,
+  TARGET_COLUMN,
+  targetText,
+  textOf,
+} from '../terminal/answers.ts';
 import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { type Version, versionValue } from './history.ts';
 import { PILLAR } from './target.ts';
@@ -79,7 +87,7 @@ export const OVERVIEW = [
       TIME: 'at',
       BY: 'by',
       OP: 'op',
-      TARGET: targetText,
+      TARGET: TARGET_COLUMN,
       NAME: 'name',
       BEFORE: ({ previous }) => versionText(previous),
       AFTER: versionText,

@@ -12,7 +12,7 @@ import {
   SECRET_COLUMN,
   showPages,
   showTable,
-  targetText,
+  TARGET_COLUMN,
 } from '../terminal/answers.ts';
 import { pointOutName } from '../terminal/input.ts';
 import { listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
@@ -198,7 +198,7 @@ function showFound<Name extends Finder>(
         body: { ...(filter as Body<Finder>), limit: BigInt(page.limit), cursor: page.cursor },
       }),
     PILLAR_COLUMNS,
-    (a, b) => compareTexts(targetText(a), targetText(b)) || compareTexts(a.name, b.name),
+    (a, b) => compareTexts(TARGET_COLUMN.piped(a), TARGET_COLUMN.piped(b)) || compareTexts(a.name, b.name),
   );
 }
 

@@ -171,7 +171,11 @@ function scopesOf({ all, base, env, collection, master }: Options<typeof SCOPE_O
 }
 
 function scopesText({ owns }: Repository): string {
-  return owns.map((scope) => ('id' in scope ? `${scope.kind} ${scope.id}` : scope.kind)).join(', ');
+  return owns
+    .map((scope) =>
+      'id' in scope ? `${scope.kind} ${scope.id}` : scope.kind === 'root' ? 'base' : scope.kind,
+    )
+    .join(', ');
 }
 
 function repositoryFields(repository: Repository): Field[] {

@@ -26,7 +26,10 @@ type Cell<Row> = (row: Row) => string;
 
 /** Titles, and below each a field of the row, a number aligned to the right, a text made from the row, or one with another form in CSV. */
 export type Columns<Row> = Readonly<
-  Record<string, keyof Row | { right: keyof Row } | Cell<Row> | { of: Cell<Row>; csv: Cell<Row> }>
+  Record<
+    string,
+    keyof Row | { right: keyof Row } | Cell<Row> | { of: Cell<Row>; csv: Cell<Row>; piped?: Cell<Row> }
+  >
 >;
 
 /** Columns as a table takes them. */
@@ -75,10 +78,13 @@ export const SECRET_COLUMN = {
     pillar.outline === undefined ? secretText(pillar) : 'outline',
 };
 
+/** Scripts look for `root` in this column, so only a terminal shows `base`. */
+export const TARGET_COLUMN = { of: targetText, piped: scriptTarget, csv: scriptTarget };
+
 /** CSV masks an outline, since an import would store its tags as text. */
 export const PILLAR_COLUMNS: Columns<Pillar> = {
   PID: 'pid',
-  TARGET: targetText,
+  TARGET: TARGET_COLUMN,
   NAME: 'name',
   SECRET: SECRET_COLUMN,
   VALUE: { of: valueText, csv: ({ value, is_secret }) => valueText({ value, is_secret }) },
@@ -86,12 +92,15 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
   CHANGED: 'updated_at',
 };
 
-export function targetText({
-  tgt_type,
-  tgt_id,
-  pillarenv,
-}: Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>): string {
-  if (tgt_type === 'root') return pillarenv === 'base' ? 'root' : `env:${pillarenv}`;
+type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
+
+function scriptTarget(place: Place): string {
+  const text = targetText(place);
+  return text === 'base' ? 'root' : text;
+}
+
+export function targetText({ tgt_type, tgt_id, pillarenv }: Place): string {
+  if (tgt_type === 'root') return pillarenv === 'base' ? 'base' : `env:${pillarenv}`;
   // A minion's environment names its master, which its id alone does not.
   return tgt_type === 'minion' ? pillarenv : `${tgt_type}:${tgt_id}`;
 }

@@ -4,6 +4,8 @@ import { textWidth } from './text-width.cjs';
 export type Column<Row> = {
   title: string;
   of: (row: Row) => string;
+  /** What a pipe gets instead. */
+  piped?: (row: Row) => string;
   /** What CSV has instead. */
   csv?: (row: Row) => string;
   align?: 'right';

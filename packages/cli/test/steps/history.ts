@@ -42,7 +42,7 @@ export const HISTORY_STEPS: readonly Step[] = [
   {
     command: 'explain',
     args: (m) => ['all-mover', '--master', 'salt', '--at', m.kept.first ?? '', '--name', m.own('level')],
-    shows: /clock \d+ \(tasks of \d+\)[\s\S]*-level = \{"a":1,"b":1\.0\}[\s\S]*root {2}\S+ clock \d+/,
+    shows: /clock \d+ \(tasks of \d+\)[\s\S]*-level = \{"a":1,"b":1\.0\}[\s\S]*base {2}\S+ clock \d+/,
     reads: true,
   },
   {

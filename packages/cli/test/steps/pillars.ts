@@ -149,14 +149,14 @@ export const PILLAR_STEPS: readonly Step[] = [
   {
     command: 'explain',
     args: (m) => ['web-1', '--master', 'salt', '--name', m.own('motd')],
-    shows: /web-1 of salt, clock \d+, [\s\S]*-motd = "good evening"\n +└─ won {2}root/,
+    shows: /web-1 of salt, clock \d+, [\s\S]*-motd = "good evening"\n +└─ won {2}base/,
     reads: true,
   },
   {
     command: 'explain',
     args: (m) => ['web-1', '--master', 'salt', '--collection', 'shop', '--with', changesFile(m)],
     shows:
-      /-motd = "hello"\n.*├─ won {2}collection:shop {2}\(not saved\)\n.*└─ over root {2}[\s\S]*-pin = \*{7}/,
+      /-motd = "hello"\n.*├─ won {2}collection:shop {2}\(not saved\)\n.*└─ over base {2}[\s\S]*-pin = \*{7}/,
     reads: true,
   },
   { command: 'pillar delete', args: (m) => [m.own('motd'), '--root', ...yesIn(m)], types: YES, shows: /./ },
