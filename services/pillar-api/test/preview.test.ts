@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { route } from '@colonnade/bus';
-import { AUDIT_STREAM, ColonnadeError, mergerExplain } from '@colonnade/contracts';
+import { AUDIT_STREAM, ColonnadeError, type FormerPlace, mergerExplain } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
@@ -129,6 +129,37 @@ describe('what a preview asks of a merger', () => {
     for (const at of [-1, 1.5, 'noon', '2026-01-01', null]) {
       assertProblem(await preview({ at }), 422, 'unprocessable', 'at');
     }
+  });
+
+  test('a moved collection reaches the merger with its new parent, and stays where it is', async () => {
+    for (const [id, parent_id] of [['web'], ['shop', 'web'], ['db']])
+      await sendPlain(world.admin, 'POST', '/collections', { id, name: id, parent_id: parent_id ?? null });
+    await sendPlain(
+      world.admin,
+      'PUT',
+      '/masters/m1/minions/shop-1',
+      { collections: ['shop'] },
+      { 'if-none-match': '*' },
+    );
+    const move = (collection_id: string, parent_id: string | null, more = {}) =>
+      preview({ minion_id: 'shop-1', moved: { collection_id, parent_id }, ...more });
+    for (const parent of ['db', null]) {
+      assert.equal((await move('shop', parent)).status, 200);
+      const { collections, tree } = (asked.at(-1) as { former: FormerPlace }).former;
+      assert.deepEqual(
+        [collections, tree.find(({ id }) => id === 'shop')?.parent_id ?? null],
+        [['shop'], parent],
+      );
+      assert.equal(
+        tree.some(({ id }) => id === 'db'),
+        parent === 'db',
+      );
+    }
+    assert.equal(plain(await sendPlain(world.admin, 'GET', '/collections/shop')).parent_id, 'web');
+    assertProblem(await move('web', 'shop'), 422, 'unprocessable', 'moved.parent_id');
+    assertProblem(await move('web', 'none'), 422, 'unprocessable', 'moved.parent_id');
+    assertProblem(await move('none', 'db'), 422, 'unprocessable', 'moved.collection_id');
+    assertProblem(await move('shop', 'db', { at: 1 }), 422, 'unprocessable', 'moved');
   });
 
   test('roles for a part of the estate do not preview a whole pillar', async () => {

@@ -4,7 +4,7 @@ import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { MERGE_STRATEGIES } from '../merge-options.ts';
 import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zSupposedCollections } from '../merger.ts';
-import { zMasterId, zMinionId } from '../names.ts';
+import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { zExplainedPolicies } from '../policies.ts';
 import { secretField, secretIfMarked, zTime, zTimeAsked } from './common.ts';
 import { zPast, zTickText } from './history.ts';
@@ -126,6 +126,7 @@ export const zExplainPreview = z.strictObject({
     .optional(),
   collections: zSupposedCollections.optional(),
   with_rules: z.boolean('must be true or false').optional(),
+  moved: z.strictObject({ collection_id: zCollectionId, parent_id: zCollectionId.nullable() }).optional(),
 });
 
 export const EXPLAIN_OPERATIONS = [
@@ -158,6 +159,8 @@ export const EXPLAIN_OPERATIONS = [
       minion_id: 'The minion to explain.',
       pillarenv: 'As in `GET /explain`.',
       collections: 'Collections of the minion, instead of its present ones.',
+      moved:
+        'A collection below another parent: `collection_id`, and `parent_id` (`null` for the top). Not with `at`, `collections` or `with_rules`.',
       with_rules:
         'Membership rules add their collections to `collections`, as after a `PUT` of the minion. The minion need not be registered.',
     },

@@ -2,6 +2,8 @@ import type { Call, Explained, FormerPlace } from '@colonnade/contracts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
 import { requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
+import { placeAfterMove } from '../explain/supposed-move.ts';
+
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
 import { withGeneration, withPolicies } from '../policies/explain.ts';
@@ -33,7 +35,9 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
     }),
     // The same with changes that are not saved, and memberships the minion does not have.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
-      const { at, changes = [], collections, with_rules: withRules, ...rest } = body;
+      const { at, changes = [], collections, with_rules: withRules, moved, ...rest } = body;
+      if (moved && (at !== undefined || collections || withRules))
+        throw refuse('moved', 'does not go with at, collections or with_rules');
       if (collections !== undefined) await requireCollections(estate.store, collections);
       const suppose = (find: Parameters<typeof supposeChanges>[1]) =>
         supposeChanges(estate.store, find, changes, principal.sub);
@@ -44,6 +48,7 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
         ...askOf(rest),
         ...(collections && { collections }),
         ...(ruled && { collections: [...ruled.collections], former: ANY_PLACE }),
+        ...(moved && { former: await placeAfterMove(estate.store, rest, moved) }),
       };
       const found = await (at === undefined
         ? explainNow(depsOf(call), asked, suppose)

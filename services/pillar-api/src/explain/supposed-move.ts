@@ -1,0 +1,33 @@
+import { ColonnadeError, type FormerPlace } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+
+/**
+ * Where a minion would stand if a collection had another parent.
+ * @throws ColonnadeError `unknown_minion` | `unprocessable`
+ */
+export async function placeAfterMove(
+  store: Pick<EstateStore, 'getMinion' | 'getBranch' | 'getCollection'>,
+  { master, minion_id: minionId }: { master: string; minion_id: string },
+  { collection_id: movedId, parent_id: parentId }: { collection_id: string; parent_id: string | null },
+): Promise<FormerPlace> {
+  const minion = await store.getMinion(master, minionId);
+  if (minion === undefined)
+    throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+  if ((await store.getCollection(movedId)) === undefined)
+    throw refuse('moved.collection_id', 'no such collection');
+  const above = parentId === null ? [] : await store.getBranch(parentId);
+  if (parentId !== null && above.length === 0) throw refuse('moved.parent_id', 'no such collection');
+  if (above.some(({ id }) => id === movedId))
+    throw refuse('moved.parent_id', 'a collection cannot stand below itself');
+  const records = new Map(above.map((one) => [one.id, one]));
+  for (const id of minion.collections) for (const one of await store.getBranch(id)) records.set(one.id, one);
+  const tree = [...records.values()].map((one) => {
+    const parent = one.id === movedId ? parentId : one.parentId;
+    return { id: one.id, owner: one.owner, ...(parent && { parent_id: parent }) };
+  });
+  return {
+    collections: [...minion.collections],
+    ...(minion.byRule && { by_rule: [...minion.byRule] }),
+    tree,
+  };
+}
