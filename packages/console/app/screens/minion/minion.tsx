@@ -124,6 +124,9 @@ type TitleProps = { master: string; id: string; now?: Pillars; rows?: KeyRow[]; 
 function Title({ master, id, now, rows, policies }: TitleProps) {
   const host = hostOf(id);
   const memberships = now?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
+  // A row that is not set is no pillar of the minion, but its deletion can wait for a generation.
+  const countOf = ({ id, has }: (typeof VIEWS)[number]) =>
+    rows?.filter((row) => has(row) && (row.shown !== undefined || id === 'waiting')).length;
   return (
     <div class="title">
       <h1>
@@ -146,7 +149,7 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
           isOff={policies !== undefined && address.value.query.show === 'policies'}
         />
         {VIEWS.filter((view) => view.id !== 'waiting' || now?.generation).map((view) => (
-          <Chip key={view.label} id={view.id} label={view.label} count={rows?.filter(view.has).length} />
+          <Chip key={view.label} id={view.id} label={view.label} count={countOf(view)} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
         <Memberships master={master} id={id} />

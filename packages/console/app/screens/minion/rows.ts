@@ -4,7 +4,9 @@ import { isGeneratedName } from '@colonnade/value/outline';
 import type { Item } from '../../api/client.ts';
 import { contrast, showChange } from '../../lib/changes.ts';
 import { definitionOf } from '../../lib/policies.ts';
+import { describeScope } from '../../lib/scopes.ts';
 import { type Holder, isSame } from '../../lib/values.ts';
+import { describeChange } from './note.ts';
 
 type Key = Explained['keys'][number];
 type Layer = Key['winner'];
@@ -36,13 +38,19 @@ export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
   const rows = rowsByName(now);
   const changed = new Map<string, KeyRow>();
   const rankOf = (place: { pillarenv: string } | undefined) => now.scopes.indexOf(place?.pillarenv ?? '');
-  for (const change of changes.filter(({ clock, name }) => clock <= now.clock && !isGeneratedName(name))) {
+  const known = changes.filter(({ clock, name }) => clock <= now.clock && !isGeneratedName(name));
+  for (const change of known) {
     // A rename or a move also takes the key away from where it was.
     for (const place of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
       const row = rows.get(place.name) ?? missingRow(place.name);
       const lowest = row.isMerged ? 0 : Math.max(0, rankOf(row.layers[0]));
       if (changed.has(row.name) || rankOf(place) < lowest) continue;
-      changed.set(row.name, { ...row, change, tone: 'fresh', note: describeChange(row, change) });
+      const isLatest = !known.some(
+        (one) =>
+          one !== change && one.clock >= change.clock && [one.name, one.previous?.name].includes(row.name),
+      );
+      const note = describeChange(row, change, describeScope(change.pillarenv).short, isLatest);
+      changed.set(row.name, { ...row, change, tone: 'fresh', note });
     }
   }
   return [...changed.values(), ...[...rows.values()].filter(({ name }) => !changed.has(name))];
@@ -73,15 +81,6 @@ export function rowsBesideNow(other: Pillars, now: Pillars, tone: 'past' | 'draf
     return { ...row, tone, note };
   });
   return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
-}
-
-function describeChange({ shown, layers, isMerged }: KeyRow, change: Change): string {
-  const { op, previous } = change;
-  if (op === 'move') return previous?.name === change.name ? 'moved' : 'renamed';
-  if (previous === undefined && op !== 'create') return 'changed';
-  if (isMerged) return op === 'update' && previous ? contrast(change, 'was', previous) : 'one layer changed';
-  const before = previous === undefined || previous.op === 'delete' ? layers[1] : previous;
-  return before === undefined ? 'new' : contrast(shown ?? {}, 'was', before);
 }
 
 /** Rules, directives and techniques come last. */

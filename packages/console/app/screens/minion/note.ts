@@ -1,0 +1,29 @@
+import { contrast } from '../../lib/changes.ts';
+import { type Holder, showBriefly } from '../../lib/values.ts';
+
+type Row = { shown: Holder | undefined; layers: readonly Holder[]; isMerged?: boolean };
+type Version = Holder & { name: string };
+
+/**
+ * What stands beside a value that changed lately. A bare "was" says what the minion got. Where that is not known, the
+ * note names the layer, and speaks only of it.
+ * @param layer the name of the scope that changed
+ * @param isLatest no other layer has changed with it or since
+ */
+export function describeChange(
+  { shown, layers, isMerged }: Row,
+  change: Version & { previous?: Version },
+  layer: string,
+  isLatest: boolean,
+): string {
+  const { op, previous } = change;
+  if (op === 'move') return previous?.name === change.name ? 'moved' : 'renamed';
+  if (previous === undefined && op !== 'create') return 'changed';
+  const before = previous?.op === 'delete' ? undefined : previous;
+  // A deleted layer may have been merged with those that remain.
+  if (op === 'delete' && before) return `${layer} had ${showBriefly(before)}`;
+  if (isMerged || !isLatest)
+    return before ? `in ${layer}, ${contrast(change, 'was', before)}` : `new in ${layer}`;
+  const got = before ?? layers[1];
+  return got === undefined ? 'new' : contrast(shown ?? {}, 'was', got);
+}
