@@ -1,12 +1,16 @@
 import { showName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
+import { seesEstate } from '../../api/client.ts';
 import { type Collection, changeCollection, type Placement } from '../../api/fleet.ts';
+import { useLoad } from '../../api/load.ts';
 import { mayEverywhere } from '../../api/rights.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { TextField } from '../../parts/labelled.tsx';
 import { Modal } from '../../parts/modal.tsx';
 import { announce } from '../../parts/toast.tsx';
+import { findNameFault } from './create.tsx';
 import { findParents, ParentChoice } from './parent-choice.tsx';
+import { ReferenceCheck, tryMove } from './references.tsx';
 import { branchOf, type Tree } from './tree.ts';
 
 type Props = { tree: Tree; collection: Collection; onClose: () => void };
@@ -18,7 +22,13 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
   const { name, parent_id: parent } = { ...collection, ...draft };
   const parents = useMemo(() => findPlaces(tree, collection), [tree, collection]);
   const isMoved = parent !== collection.parent_id;
-  const isReady = name.trim() !== '' && (isMoved || name !== collection.name);
+  const trial = useLoad(
+    (signal) => (isMoved && seesEstate() ? tryMove(tree, collection.id, parent, signal) : undefined),
+    [isMoved, parent],
+  );
+  const isRenamed = name !== collection.name;
+  const fault = isRenamed ? findNameFault(name) : undefined;
+  const isReady = name.trim() !== '' && fault === undefined && (isMoved ? !trial.isStale : isRenamed);
   const shown = showName(collection.id);
   const save = async (reason: string) => {
     // Naming a parent needs the right on it, also if it stays the same.
@@ -43,12 +53,18 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
           onChange={(text) => setDraft({ ...draft, name: text })}
           hint={`The id ${shown} stays.`}
         />
+        {fault && (
+          <p class="alarm" role="alert">
+            {fault}
+          </p>
+        )}
         <ParentChoice
           parents={parents}
           value={parent}
           onChange={(id) => setDraft({ ...draft, parent_id: id })}
         />
         {isMoved && <Move from={branchOf(tree, collection.parent_id)} to={branchOf(tree, parent)} />}
+        {isMoved && <ReferenceCheck trial={trial} />}
       </Confirm>
     </Modal>
   );

@@ -31,7 +31,7 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   const [name, setName] = useState('');
   const [parent, setParent] = useState(parents.find((one) => one === below) ?? parents[0] ?? null);
   const id = typed.trim();
-  const fault = findFault(tree, id, parent);
+  const fault = (id && findFault(tree, id, parent)) || findNameFault(name);
   const save = async (reason: string) => {
     const created = await createCollection({ id, name: name.trim() || id, parent_id: parent }, reason);
     announce(`The collection ${showName(id)} is created.`, async () => {
@@ -50,7 +50,7 @@ export function CreateCollection({ tree, below, onClose }: Props) {
           onChange={setTyped}
           hint="Such as web-eu. It cannot be changed."
         />
-        {id && fault && (
+        {fault && (
           <p class="alarm" role="alert">
             {fault}
           </p>
@@ -62,8 +62,15 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   );
 }
 
+/** Why a display name cannot be saved. */
+export function findNameFault(typed: string): string | undefined {
+  const name = typed.trim();
+  return showName(name) === name ? undefined : `This name has an invisible character: ${showName(name)}`;
+}
+
 function findFault(tree: Tree, id: string, parent: string | null): string | undefined {
   if (tree.has(id)) return `The collection ${showName(id)} exists already.`;
+  if (id === 'base') return 'base is the scope of every minion. Choose another id.';
   if (/[:;,]/u.test(id)) return 'An id cannot have a colon, a semicolon or a comma.';
   if (showName(id) !== id) return `This id has an invisible character: ${showName(id)}`;
   if (!mayOnCollection('collection:write', parent ?? id))

@@ -48,6 +48,9 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
               {names.length > NAMED && ' and more'}. {remedy}
             </p>
           ))}
+          {!mayOnMinions('estate:read') && (
+            <p class="faint">Your role does not cover its members. If it has any, they must go first too.</p>
+          )}
           <ActionError error={error} />
         </Notice>
       )}

@@ -11,6 +11,7 @@ import { Confirm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { Modal } from '../../parts/modal.tsx';
 import { announce } from '../../parts/toast.tsx';
+import { ReferenceCheck, tryRule } from './references.tsx';
 import { RuleGroup } from './rule-form.tsx';
 import { describeRule, readDraft, toDraft, usesInventory } from './rules.ts';
 
@@ -33,6 +34,8 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
     [rested],
   );
   const isCurrent = rested === read && !preview.isStale;
+  const matches = isCurrent ? preview.data : undefined;
+  const trial = useLoad((signal) => matches && tryRule(id, matches, signal), [matches]);
   const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
@@ -48,7 +51,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
       <Confirm
         title={title}
         action={stored && draft.parts.length === 0 ? 'Remove the rule' : 'Save'}
-        onConfirm={isChanged && isCurrent && preview.data ? save : undefined}
+        onConfirm={isChanged && matches && !trial.isStale ? save : undefined}
         onCancel={onClose}
         otherButton={clear}
       >
@@ -70,6 +73,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
             preview.data && <Matches {...preview.data} />
           )}
         </div>
+        {matches && <ReferenceCheck trial={trial} />}
       </Confirm>
     </Modal>
   );

@@ -1,0 +1,116 @@
+// Tries a change of a collection on some of its minions, because the API checks no references for such a change.
+import type { Request } from '@colonnade/api-client/operations';
+import type { RulePreview } from '@colonnade/contracts';
+import { showName } from '@colonnade/value/json';
+import { call, seesEstate } from '../../api/client.ts';
+import type { Minion } from '../../api/fleet.ts';
+import type { Loaded } from '../../api/load.ts';
+import { formatCount, formatNumber } from '../../lib/format.ts';
+import { findBroken } from '../minions/compare.ts';
+import { readMinion } from '../minions/memberships.tsx';
+import { branchOf, type Tree } from './tree.ts';
+
+/** Each minion of the sample costs a merge. */
+const SAMPLE = 10;
+const PATHS_SHOWN = 5;
+
+type Supposed = NonNullable<Request<'POST /explain/preview'>['body']>;
+/** `tried` of `total` minions were merged. `broken` has those that would get no pillar. */
+type Trial = { total: number; tried: number; broken: { minion: string; paths: string[] }[] };
+
+/** Tries the minions that join or leave a collection by a rule. @throws ApiError */
+export async function tryRule(
+  collection: string,
+  { joining, leaving }: RulePreview,
+  signal: AbortSignal,
+): Promise<Trial> {
+  const suppose = async (key: string): Promise<Supposed> => {
+    const [master = '', ...rest] = key.split('/');
+    const {
+      id,
+      collections,
+      rule_collections = [],
+    } = await readMinion({ master, id: rest.join('/') }, signal);
+    const others = rule_collections.filter((one) => one !== collection);
+    // Memberships by rule come first, in the order of their ids.
+    const byRule = joining.minions.includes(key) ? [...others, collection].sort() : others;
+    return { master, minion_id: id, collections: [...new Set([...byRule, ...collections])] };
+  };
+  const sample = await Promise.all(takeTurns([joining.minions, leaving.minions]).map(suppose));
+  return await tryAll(sample, joining.count + leaving.count, signal);
+}
+
+/** Tries the minions in and below a collection, as if it had another parent. @throws ApiError */
+export async function tryMove(
+  tree: Tree,
+  id: string,
+  parent: string | null,
+  signal: AbortSignal,
+): Promise<Trial> {
+  const { collections: counts } = await call('GET /counts', { signal });
+  const below = counts.filter((one) => one.minions > 0 && branchOf(tree, one.id).includes(id));
+  // The smallest first: a collection without children has direct members for certain.
+  const read = below
+    .toSorted((a, b) => a.minions - b.minions)
+    .slice(0, SAMPLE)
+    .map((one) => call('GET /minions', { query: { collection: one.id, limit: String(SAMPLE) }, signal }));
+  const members = (await Promise.all(read)).map(({ items }) => items);
+  const moved = { collection_id: id, parent_id: parent };
+  const sample = takeTurns(members, keyOf).map((one) => ({ master: one.master, minion_id: one.id, moved }));
+  return await tryAll(sample, below.find((one) => one.id === id)?.minions ?? 0, signal);
+}
+
+function keyOf({ master, id }: Pick<Minion, 'master' | 'id'>): string {
+  return `${master}/${id}`;
+}
+
+/** A sample without repeats. The lists take turns, so that a long one does not fill it. */
+function takeTurns<T>(lists: readonly (readonly T[])[], keyOfItem: (item: T) => string = String): T[] {
+  const all = Array.from({ length: SAMPLE }, (_, at) =>
+    lists.flatMap((list) => list.slice(at, at + 1)),
+  ).flat();
+  return [...new Map(all.map((item) => [keyOfItem(item), item])).values()].slice(0, SAMPLE);
+}
+
+/** One minion that cannot be tried does not hide the others. @throws ApiError if none can */
+async function tryAll(sample: readonly Supposed[], total: number, signal: AbortSignal): Promise<Trial> {
+  const outcomes = await Promise.allSettled(
+    sample.map((body) => call('POST /explain/preview', { body, signal })),
+  );
+  const merges = outcomes.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  if (merges.length === 0 && outcomes[0]?.status === 'rejected') throw outcomes[0].reason;
+  const broken = merges
+    .map(({ master, minion_id: id, keys }) => ({ minion: keyOf({ master, id }), paths: findBroken(keys) }))
+    .filter(({ paths }) => paths.length > 0);
+  return { total, tried: merges.length, broken };
+}
+
+/** Warns of minions that would get no pillar, and says how many were tried. */
+export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loaded<Trial> }) {
+  if (!seesEstate())
+    return <p class="faint">Your role does not cover whether this breaks a reference for its minions.</p>;
+  if (isStale) return <p class="faint">Checking references…</p>;
+  if (error) return <p class="alarm">References are not checked: {error.message}.</p>;
+  if (data === undefined) return null;
+  const { total, tried, broken } = data;
+  const paths = [...new Set(broken.flatMap((one) => one.paths))];
+  return (
+    <>
+      {broken.length > 0 && (
+        <p class="alarm" role="alert">
+          <b>{formatCount(broken.length, 'minion')} would get no pillar:</b>{' '}
+          {broken.map(({ minion }) => showName(minion)).join(', ')}. Broken references:{' '}
+          {paths.slice(0, PATHS_SHOWN).map(showName).join(', ')}
+          {paths.length > PATHS_SHOWN && ` and ${paths.length - PATHS_SHOWN} more`}.
+        </p>
+      )}
+      {tried < total ? (
+        <p class="faint">
+          References are checked for only {formatNumber(tried)} of {formatCount(total, 'minion')}.
+        </p>
+      ) : (
+        tried > 0 && broken.length === 0 && <p class="faint">No reference breaks.</p>
+      )}
+    </>
+  );
+}
