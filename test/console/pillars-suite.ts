@@ -77,7 +77,9 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.go(`pillars/${pid}`);
       await tab.button('Rename').click();
       await tab.page.getByLabel('New name').fill('taken');
-      await confirm('Rename', '', 'Not done');
+      await confirm('Rename', '', 'sites already has a pillar taken');
+      await tab.page.getByLabel('New name').fill('gree\u200bting');
+      await tab.sees('holds an invisible character');
       await tab.page.getByLabel('New name').fill('greeting');
       await confirm('Rename', 'clearer', 'banner is renamed to greeting');
       assert.deepEqual(await newest(pid, 'name', 'reason'), ['greeting', 'clearer']);
@@ -87,6 +89,8 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
 
       await tab.go(`pillars/${pid}`);
       await tab.button('Move').click();
+      await tab.page.getByLabel('Move it to').fill('base');
+      await tab.sees('All minions will get this value');
       await tab.page.getByLabel('Move it to').fill('www');
       await tab.sees(`Choose a whole name, such as ${MASTER}/www-1`);
       assert.deepEqual(await findFlaws(tab.page), []);

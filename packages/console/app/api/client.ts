@@ -3,6 +3,7 @@ import type { OperationName, Permission, Problem } from '@colonnade/contracts';
 import { orderedText, parseValue, type Value } from '@colonnade/value/json';
 import { signal } from '@preact/signals';
 import type { z } from 'zod';
+import { withoutForce } from '../lib/refusals.ts';
 
 /** Unlike an answer on the wire, it has the API's own integers as numbers. */
 export type Answer<N extends OperationName> = z.output<OperationOf<N>['answer']>;
@@ -92,7 +93,7 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
   const { detail, instance, field }: Partial<Problem> = await response.json().catch(() => ({}));
   throw new ApiError(
     response.status,
-    detail ?? `HTTP status ${response.status}`,
+    withoutForce(detail ?? `HTTP status ${response.status}`),
     instance?.replace('urn:uuid:', ''),
     field,
   );

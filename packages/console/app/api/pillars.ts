@@ -1,7 +1,7 @@
 import type { PillarView } from '@colonnade/contracts';
-import type { Value } from '@colonnade/value/json';
-import { targetOf } from '../lib/scopes.ts';
-import { ApiError, call, type Item, seesEstate } from './client.ts';
+import { showName, type Value } from '@colonnade/value/json';
+import { describeScope, targetOf } from '../lib/scopes.ts';
+import { ApiError, call, hasStatus, type Item, seesEstate } from './client.ts';
 import { useLoad } from './load.ts';
 import { type Subject, write } from './write.ts';
 
@@ -63,7 +63,7 @@ export function saveOutline(
  * @throws as `write`, 412 if there is a newer version
  */
 export async function restore(
-  pillar: Subject & { pid: string },
+  pillar: Subject & { pid: string; name: string },
   seen: Standing,
   wanted: Standing,
   reason = '',
@@ -75,7 +75,8 @@ export async function restore(
     return wanted;
   }
   const body = { tick: BigInt(wanted) };
-  return (await write('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason)).clock;
+  const restored = write('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason);
+  return (await restored.catch(ifTaken(pillar))).clock;
 }
 
 type Seen = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
@@ -87,9 +88,21 @@ export async function relocate(
   reason = '',
 ): Promise<PillarView> {
   const request = { params: { pid: pillar.pid }, headers: await conditionOf(pillar.pid, pillar.clock) };
-  return name === pillar.name
-    ? await write('POST /pillars/:pid/move', { ...request, body: targetOf(pillarenv) }, pillar, reason)
-    : await write('POST /pillars/:pid/rename', { ...request, body: { name } }, pillar, reason);
+  const moved =
+    name === pillar.name
+      ? write('POST /pillars/:pid/move', { ...request, body: targetOf(pillarenv) }, pillar, reason)
+      : write('POST /pillars/:pid/rename', { ...request, body: { name } }, pillar, reason);
+  return await moved.catch(ifTaken({ pillarenv, name }));
+}
+
+/** A handler for `catch` that names the pillar which holds a place. The API gives only its pid. */
+function ifTaken({ pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>): (thrown: unknown) => never {
+  return (thrown) => {
+    if (!hasStatus(thrown, 409) || !(thrown as Error).message.includes('has a pillar of this name'))
+      throw thrown;
+    const scope = describeScope(pillarenv).name;
+    throw new ApiError(409, `${scope} already has a pillar ${showName(name)}, which keeps its value`);
+  };
 }
 
 /** Makes a plain pillar a secret, if it still is what the user saw. @throws as `restore` */

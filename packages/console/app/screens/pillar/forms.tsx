@@ -1,4 +1,5 @@
 // The forms that change a pillar's name, place or secrecy, or delete it.
+import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { doubtName, showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { relocate, restore, seal, useImpact, type Version } from '../../api/pillars.ts';
@@ -62,12 +63,24 @@ export function Move({ pillar: opened, onClose }: FormProps) {
     >
       {field}
       {place && !isCovered && <p class="alarm">Your role does not cover this scope.</p>}
+      {place && (
+        <p class={pillar.is_secret ? 'alarm' : undefined} role="status">
+          {describeReach(place.pillarenv)} will get this {pillar.is_secret ? 'secret' : 'value'}, unless a
+          later scope overrides it.
+        </p>
+      )}
       <Consequence
         pid={pillar.pid}
-        text="Those outside the new scope lose it, and every minion in the new scope gains it."
+        text={pillarenv === 'base' ? '' : 'Those outside the new scope lose it.'}
       />
     </Confirm>
   );
+}
+
+function describeReach(pillarenv: string): string {
+  const { name } = describeScope(pillarenv);
+  if (parseEnv(pillarenv).kind === 'minion') return `Only ${name}`;
+  return pillarenv === 'base' ? 'All minions' : `All minions in ${name}`;
 }
 
 async function put(pillar: FormProps['pillar'], place: Place, reason: string, done: string): Promise<void> {
