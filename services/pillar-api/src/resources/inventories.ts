@@ -14,6 +14,7 @@ import type { z } from 'zod';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { estateEvent, inventoryEvent } from '../estate/estate-events.ts';
+import { summarise } from '../estate/reasons.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
@@ -39,6 +40,8 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
     {
       ...implement('POST /inventories', async ({ principal, permission, body }) => {
         const { master, minion_id: id, ...facts } = body;
+        // The path of this request names no minion.
+        summarise(`minion: ${master}/${id}`);
         await requireOn(principal, permission, itself(id));
         const before = await estate.store.getInventory(master, id);
         const minion = await estate.store.getMinion(master, id);

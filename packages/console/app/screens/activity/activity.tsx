@@ -74,7 +74,7 @@ function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
   const { data, isStale } = useLoad(
     (signal) =>
       isWatched
-        ? readEntries({ ...filter, since: shown[0]?.at ?? filter.since }, undefined, signal)
+        ? readEntries({ ...filter, since: shown[0]?.at ?? filter.since }, undefined, signal, true)
         : undefined,
     [shown],
     settledClock === latestClock.value ? IDLE_MS : AFTER_CHANGE_MS,

@@ -5,6 +5,7 @@ import { mayEverywhere } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount } from '../../lib/format.ts';
 import { describeScope, TARGET_WORDS } from '../../lib/scopes.ts';
+import { describeDeed } from './deeds.ts';
 
 const PAGE = '50';
 const MAX_PILLARS = 500;
@@ -30,43 +31,23 @@ export type Entry = {
 export type EntryFilter = Partial<Record<'show' | 'user' | 'name' | 'since' | 'until', string>>;
 type Page = { items: Entry[]; next_cursor: string | null };
 
-/** The verb as in "tried to …", and in the past. */
-const DEEDS: Record<string, [string, string]> = {
-  create: ['create', 'created'],
-  update: ['change', 'changed'],
-  patch: ['change', 'changed'],
-  delete: ['delete', 'deleted'],
-  get: ['read', 'read'],
-  list: ['list', 'listed'],
-  watch: ['watch', 'watched'],
-  reveal: ['reveal', 'revealed'],
-  restore: ['put back', 'put back'],
-  replace: ['replace', 'replaced'],
-  rename: ['rename', 'renamed'],
-  move: ['move', 'moved'],
-  seal: ['seal', 'sealed'],
-  unseal: ['unseal', 'unsealed'],
-  purge: ['purge', 'purged'],
-  import: ['import', 'imported'],
-  rotate: ['rotate', 'rotated'],
-  run: ['run', 'ran'],
-};
-
-/** Parts of an object whose name in the API is no noun. */
-const PARTS: Partial<Record<string, string>> = { explain: 'pillars' };
-
-/** One page of entries, the newest first. A user without the audit log gets the last change of each pillar. @throws ApiError */
+/**
+ * One page of entries, the newest first. A user without the audit log gets the last change of each pillar.
+ * @param isPoll leaves the deleted pillars out of these, because finding them reads the whole history
+ * @throws ApiError
+ */
 export async function readEntries(
   { show, ...filter }: EntryFilter,
   cursor?: string,
   signal?: AbortSignal,
+  isPoll = false,
 ): Promise<Page> {
   const query = { cursor, limit: PAGE };
   if (show === 'hooks') return mapPage(await call('GET /hooks/runs', { query, signal }), fromRun);
   if (show === 'generations')
     return mapPage(await call('GET /generations', { query, signal }), fromGeneration);
   if (show === 'deleted') return await readDeleted(filter.name, signal);
-  if (show === 'pillars' || !mayEverywhere('audit:read')) return await readPillars(filter, signal);
+  if (show === 'pillars' || !mayEverywhere('audit:read')) return await readPillars(filter, isPoll, signal);
   const kind = show === 'all' ? undefined : (KINDS.find((one) => one === show) ?? 'notable');
   const find = (notes?: 'show') =>
     call('GET /audit', { query: { ...filter, ...query, kind, notes }, signal });
@@ -113,14 +94,25 @@ async function readDeleted(name: string | undefined, signal?: AbortSignal): Prom
   return { items, next_cursor: null };
 }
 
-async function readPillars({ user, name, until, since }: EntryFilter, signal?: AbortSignal): Promise<Page> {
+async function readPillars(
+  { user, name, until, since }: EntryFilter,
+  isPoll: boolean,
+  signal?: AbortSignal,
+): Promise<Page> {
   const dayBefore = new Date((until ? Date.parse(until) : Date.now()) - DAY_MS).toISOString();
   const body = { updated_by: user, name, until, since: since ?? dayBefore };
-  const pillars = await readPages(
-    (cursor) => call('POST /pillars/search', { body: { ...body, cursor }, signal }),
-    MAX_PILLARS,
-  );
-  return { items: pillars.sort((a, b) => b.clock - a.clock).map(fromPillar), next_cursor: null };
+  const [pillars, deleted] = await Promise.all([
+    readPages((cursor) => call('POST /pillars/search', { body: { ...body, cursor }, signal }), MAX_PILLARS),
+    isPoll ? undefined : readDeleted(name, signal),
+  ]);
+  const [fromMs, toMs] = [Date.parse(body.since), until ? Date.parse(until) : Number.POSITIVE_INFINITY];
+  const isAsked = (one: Entry) =>
+    (!user || one.user === user) && Date.parse(one.at) >= fromMs && Date.parse(one.at) < toMs;
+  const items = [
+    ...pillars.sort((a, b) => b.clock - a.clock).map(fromPillar),
+    ...(deleted?.items.filter(isAsked) ?? []),
+  ];
+  return { items: items.sort((a, b) => Date.parse(b.at) - Date.parse(a.at)), next_cursor: null };
 }
 
 type Written = Pick<PillarView, 'pid' | 'clock' | 'name' | 'pillarenv' | 'updated_at' | 'updated_by'>;
@@ -142,25 +134,16 @@ function fromPillar({ pid, clock, name, pillarenv, updated_at: at, updated_by: u
 }
 
 function fromAudit(record: AuditEntry): Entry {
-  const { audit_id: id, at, kind, user, verb, name, namespace, uid, uri, notes } = record;
-  const [resource = '', part = ''] = record.resource.split('/');
-  const isDeed = Object.hasOwn(DEEDS, part);
-  const word = isDeed ? part : record.status === 201 ? 'create' : verb;
-  const [attempt = word, done = word] = Object.hasOwn(DEEDS, word) ? (DEEDS[word] ?? []) : [];
-  const deed =
-    kind === 'refused' ? `was not allowed to ${attempt}` : kind === 'failed' ? `failed to ${attempt}` : done;
-  const noun = name === '' || resource === 'pillars' ? '' : resource.replace(/s$/u, '');
-  const isUnnamed = name === '' && kind === 'change' && Boolean(notes?.summary);
+  const { audit_id: id, at, kind, user, verb, namespace, uid, uri, notes } = record;
+  const [resource = ''] = record.resource.split('/');
   return {
     id: `${id} ${at} ${uri}`,
     at,
     kind,
     user,
-    deed: [deed, part && !isDeed && `the ${PARTS[part] ?? part} of`, noun].filter(Boolean).join(' '),
-    object: isUnnamed ? '' : name || resource || uri,
+    ...describeDeed(record),
     link: linkOf(resource, record),
     place: resource === 'pillars' ? notes?.minion || placeOfPillar(namespace) : namespace,
-    summary: notes?.summary,
     reason: notes?.reason,
     pid: resource === 'pillars' && kind === 'change' ? uid : undefined,
     details: {

@@ -1,0 +1,158 @@
+// The words for a record of the audit log.
+import type { AuditEntry } from '@colonnade/contracts';
+
+type Deed = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status' | 'notes'>;
+
+/** What people call the verbs of the API. */
+const VERBS = new Map([
+  ['update', 'change'],
+  ['patch', 'change'],
+  ['get', 'read'],
+  ['deletecollection', 'delete'],
+  ['restore', 'put back'],
+]);
+/** The past of those verbs that do not just end in "ed". */
+const PAST = new Map(
+  Object.entries({
+    read: 'read',
+    put: 'put',
+    make: 'made',
+    withdraw: 'withdrew',
+    run: 'ran',
+    send: 'sent',
+    begin: 'began',
+    enrol: 'enrolled',
+    plan: 'planned',
+    rewrap: 'rewrapped',
+  }),
+);
+/** Parts of a path that say what is done to the object. */
+const ACTS = new Set([
+  ...['acknowledge', 'apply', 'approve', 'close', 'destroy', 'erase', 'export', 'finish', 'import', 'move'],
+  ...['plan', 'pull', 'purge', 'rename', 'replace', 'restore', 'reveal', 'rewrap', 'rotate', 'run', 'seal'],
+  ...['search', 'unseal'],
+]);
+/** Resources and parts whose name in the API is not what people say. */
+const NOUNS = new Map(
+  Object.entries({
+    audit: 'the audit log',
+    auditevents: 'audit records',
+    'dead-letters': 'dead letters',
+    diff: 'differences',
+    explain: 'pillars',
+    review: 'the review setting',
+    rule: 'membership rule',
+    'shared-files': 'shared files',
+    tasktemplates: 'task templates',
+    'with-defaults': 'defaults',
+  }),
+);
+/** Requests that the rules above would put badly, by verb and resource. `*` stands for the record's name. */
+const PHRASES = new Map(
+  Object.entries({
+    'create inventories': 'send an inventory',
+    'create generations': 'begin a generation',
+    'create history/retention': 'remove old versions',
+    'deletecollection versions': 'remove old versions',
+    'create sign-in': 'sign in',
+    'create sign-in/device': 'begin a sign-in',
+    'delete sign-in': 'sign out',
+    'sign-in sign-ins': 'sign in',
+    'list sign-in': 'read the sign-in settings',
+    'create events': 'publish event *',
+    'create events/ack': 'acknowledge events',
+    'create events/next': 'fetch events',
+    'create events/retry-hooks': 'retry the hooks of event *',
+    'create hooks/run': 'run the hooks of *',
+    'get hooks/runs': 'list the runs of hooks',
+    'get generations/current': 'read the current generation',
+    'create identity/enrol': 'enrol',
+    'create identity/renew': 'renew an identity',
+    'create identity/token': 'fetch an identity token',
+    'get identity/minions/pillars': 'read the pillars of minion *',
+    'create keys/min-version': 'change the oldest usable version of key *',
+    'create keys/undestroy': 'withdraw the destruction of key *',
+    'create masters/enrolments': 'create an enrolment for master *',
+    'create masters/tokens': 'create a token for master *',
+    'delete masters/tokens': 'delete a token of master *',
+    'list pillars/deleted': 'list deleted pillars',
+    'list pillars/for-target': 'list pillars',
+    'update pillars/outline': 'change *',
+    'create pillars/purge-history': 'purge the history of *',
+    'generate pillars/generated': 'generate values',
+    'create services/dead-letters': 'replay dead letters of service *',
+    'delete services/dead-letters': 'discard dead letters of service *',
+    'create services/enrolments': 'create an enrolment for service *',
+    'delete services/enrolments': 'delete an enrolment of service *',
+    'create services/trusts': 'add a trust to service *',
+    'create services/webhook-secret': 'renew the webhook secret of service *',
+    'create shared-files': 'begin to share a file',
+    'create shared-files/open': 'open a shared file',
+    'update shared-files/pieces': 'send a piece of shared file *',
+    'create tasks/state': 'change the state of task *',
+    'create tasks/token': 'create a token for task *',
+    'create tokens/bootstrap': 'create the bootstrap token *',
+    'delete tokens/bootstrap': 'delete the bootstrap token *',
+  }),
+);
+
+/** The words between the user and the object, and the object. Without an object, a summary may follow. */
+export function describeDeed(record: Deed): { deed: string; object: string; summary?: string } {
+  const { kind, name, uri, notes } = record;
+  const summary = notes?.summary || undefined;
+  const phrase = phraseOf(record);
+  const [verb = '', ...rest] = phrase.split(' ').filter((word) => word !== '*');
+  const told =
+    kind === 'refused'
+      ? `was not allowed to ${verb}`
+      : kind === 'failed'
+        ? `failed to ${verb}`
+        : pastOf(verb);
+  const deed = [told, ...rest].join(' ');
+  if (phrase.endsWith('*')) return { deed, object: record.resource === '' ? uri : name, summary };
+  // After a bare verb, the summary is the object: "put back 1 pillar of collection web".
+  return { deed, object: '', summary: summary && (phrase === actOf(record) ? summary : `(${summary})`) };
+}
+
+/** What was done or tried, in the form that follows "failed to". */
+function phraseOf(record: Deed): string {
+  const { verb, name, kind, notes } = record;
+  const [resource = '', part] = record.resource.split('/');
+  // An import names the minion. A request of its own has only the last word of a path, or nothing.
+  if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))
+    return `${actOf(record)} the inventory of *`;
+  // crypto-kms records its part of `create keys/undestroy` with the verb `key.undestroy`.
+  const phrase = PHRASES.get(`${verb === `key.${part}` ? 'create' : verb} ${record.resource}`);
+  if (phrase !== undefined) return phrase;
+  const act = actOf(record);
+  if (resource === '') return `${act} *`;
+  const owned = part === undefined || ACTS.has(part) || part === verb ? '' : `the ${nounOf(part)} of `;
+  if (name !== '') return `${act} ${owned}${resource === 'pillars' ? '' : `${singular(nounOf(resource))} `}*`;
+  if (kind === 'change' && notes?.summary && part !== undefined) return act;
+  return `${act} ${owned}${act === 'create' ? withArticle(singular(nounOf(resource))) : nounOf(resource)}`;
+}
+
+function actOf({ verb, resource, status }: Deed): string {
+  const [, part = ''] = resource.split('/');
+  // crypto-kms puts the kind of object before its verbs: `key.rotate`.
+  const asked = status === 201 ? 'create' : (verb.split('.').at(-1) ?? verb);
+  const isAct = ACTS.has(part) && !(part === 'rewrap' && verb === 'get');
+  const word = isAct ? part : asked;
+  return VERBS.get(word) ?? word;
+}
+
+function pastOf(verb: string): string {
+  return PAST.get(verb) ?? `${verb.replace(/e$/u, '').replace(/(?<![aeiou])y$/u, 'i')}ed`;
+}
+
+function nounOf(word: string): string {
+  return NOUNS.get(word) ?? word;
+}
+
+function singular(noun: string): string {
+  return noun.replace(/ies$/u, 'y').replace(/(?<=ss)es$|(?<!s)s$/u, '');
+}
+
+function withArticle(noun: string): string {
+  return `${/^[aeiou]/u.test(noun) ? 'an' : 'a'} ${noun}`;
+}
