@@ -44,6 +44,8 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('New collection');
     await type('db');
     await tab.sees('The collection db exists already');
+    await field('Id').fill('base');
+    await tab.sees('base is the scope of every minion');
     await press('Control+a');
     await type('blog');
     await enter('Display name (optional)', 'Blogs');
@@ -246,6 +248,42 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Escape');
   });
 
+  test('a rule and a move name the minions that would get no pillar', async () => {
+    await tab.go('collections/proxies');
+    await activate('Membership rule…');
+    await enter('Pattern', '*-1');
+    await tab.sees(
+      `2 minions would get no pillar: ${MASTER}/db-1, ${MASTER}/new-1. Broken references: upstream`,
+    );
+    await press('Escape');
+    const target = { tgt_type: 'collection', collection_id: 'web-shop' };
+    const { pid } = await ask(world, 'POST', '/pillars', {
+      ...target,
+      name: 'uses',
+      outline: { '!ref': 'app_port' },
+    });
+    await tab.go('collections/web-shop');
+    await activate('Rename or move…');
+    await field('Below').selectOption('db');
+    await tab.sees(`1 minion would get no pillar: ${MASTER}/web-1. Broken references: uses`);
+    await field('Display name').fill('Sh\u200bop');
+    await tab.sees('This name has an invisible character');
+    await press('Escape');
+
+    await tab.go('collections/web');
+    await activate('Rename or move…');
+    await field('Below').selectOption('db');
+    await tab.sees('No reference breaks');
+    await press('Escape');
+    await ask(world, 'DELETE', `/pillars/${pid}`, undefined, { 'if-match': '*' });
+    await tab.go(`minions/${MASTER}/web-1`);
+    await tab.row(/^uses.*not set.*web-shop had/u).waitFor();
+    const { keys } = await get(`/explain?master=${MASTER}&minion_id=web-1`);
+    await tab.button(`All ${(keys as unknown[]).length}`).waitFor();
+    await tab.go('activity?show=change');
+    await tab.sees(`sent an inventory (minion: ${MASTER}/raced)`);
+  });
+
   test('a secret that changes at the end of a chain of hidden references is listed', async () => {
     await writeEstate(world.api).collection('vault');
     const [root, vault] = [{ tgt_type: 'root' }, { tgt_type: 'collection', collection_id: 'vault' }];
@@ -360,7 +398,12 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await type('cart');
     await press('Enter');
     await tab.page.locator('h2', { hasText: 'web-shop / cart' }).waitFor();
+    await tab.go('overview');
+    await tab.sees('deleted uses in web-shop');
     await tab.go('collections/web');
+    await activate('Delete…');
+    await tab.sees('Your role does not cover its members');
+    await press('Escape');
     await activate('Rename or move…');
     await field('Display name').fill('Web');
     await press('Enter');
@@ -418,7 +461,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Rename or move…');
     await field('Below').selectOption('db');
     await enter('Reason (optional)', 'Shops are databases');
-    await press('Enter');
+    await activate('Save');
     await tab.sees('Your change of the collection web-shop is not saved yet');
     await activate('Propose');
     await tab.sees('1 change proposed, not saved');

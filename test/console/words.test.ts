@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeRequest } from '@colonnade/audit';
+import { OPERATIONS } from '@colonnade/contracts';
+import { withoutForce } from '../../packages/console/app/lib/refusals.ts';
+import { describeDeed } from '../../packages/console/app/screens/activity/deeds.ts';
+import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
+
+const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
+
+test('a note says "was" alone only of what the minion got', () => {
+  const [four, five, eight] = [
+    version('update', { workers: 4n }),
+    version('update', { workers: 5n }),
+    version('create', { workers: 8n }),
+  ];
+  const update = { ...five, previous: four };
+  assert.equal(describeChange({ shown: five, layers: [five] }, update, 'web', true), 'workers was 4');
+  const overridden = { shown: eight, layers: [eight, five] };
+  assert.equal(
+    describeChange({ ...overridden, isMerged: true }, update, 'web', true),
+    'in web, workers was 4',
+  );
+  assert.equal(describeChange(overridden, eight, 'shop', true), 'workers was 5');
+  // The layer below got its 5 only after it was overridden.
+  assert.equal(describeChange(overridden, eight, 'shop', false), 'new in shop');
+});
+
+test('the note of a deleted layer says nothing of the fields that other layers give', () => {
+  const whole = version('create', { port: 5432n, pool: 9n });
+  const change = { op: 'delete', name: 'nginx', previous: version('create', { port: 6000n }) };
+  assert.equal(
+    describeChange({ shown: whole, layers: [whole] }, change, 'shop-2', true),
+    'shop-2 had {"port": 6000}',
+  );
+});
+
+test('a refusal suggests no flag of the command', () => {
+  for (const [kept = '', advice] of [
+    ['Nothing was written. Mend these first', ', or write anyway with --force (?force=true)'],
+    ['Nothing was written', '. To write anyway, add --force (?force=true)'],
+    ['change fewer pillars at once', '. --force skips the check of references, but not that of schemas'],
+    ['there is no pillar --force', ''],
+  ])
+    assert.equal(withoutForce(kept + advice), kept);
+});
+
+function tell(request: string, more: Partial<Parameters<typeof describeDeed>[0]> = {}): string {
+  const [method = '', route = ''] = request.split(' ');
+  const params = Object.fromEntries([...route.matchAll(/:(\w+)/gu)].map(([, key]) => [key, 'N']));
+  const { verb, objectRef } = describeRequest({ method, route, params, query: {} });
+  const resource = [objectRef?.resource, objectRef?.subresource].filter(Boolean).join('/');
+  const record = {
+    kind: 'change',
+    verb,
+    resource,
+    name: objectRef?.name ?? '',
+    uri: route,
+    status: 200,
+  } as const;
+  const { deed, object, summary } = describeDeed({ ...record, ...more });
+  return [deed, object, summary].filter(Boolean).join(' ');
+}
+
+test('a record of the audit log is told in plain words', () => {
+  const notes = { summary: 'minion: east/db-2', reason: '', minion: '' };
+  for (const [told, expected] of [
+    [
+      tell('POST /inventories', { name: 'inventory', status: 201, notes }),
+      'sent an inventory (minion: east/db-2)',
+    ],
+    [tell('POST /inventories', { kind: 'failed' }), 'failed to send an inventory'],
+    [tell('POST /inventories', { uri: '/import', name: 'db-2' }), 'created the inventory of db-2'],
+    [tell('POST /authorities/:name/rotate'), 'rotated authority N'],
+    [tell('PUT /repositories/:id'), 'changed repository N'],
+    [tell('POST /collections', { kind: 'refused' }), 'was not allowed to create a collection'],
+    [tell('POST /proposals/:id/apply'), 'applied proposal N'],
+    [tell('POST /masters/:id/tokens', { status: 201 }), 'created a token for master N'],
+    [tell('PUT /pillars/:pid/outline'), 'changed N'],
+    [tell('DELETE /sign-in'), 'signed out'],
+    [tell('POST /keys/:name/undestroy', { verb: 'key.undestroy' }), 'withdrew the destruction of key N'],
+  ])
+    assert.equal(told, expected);
+});
+
+test('no operation is told with a clipped plural, or as the creation of a verb', () => {
+  for (const { name } of OPERATIONS) {
+    assert.doesNotMatch(tell(name), /ie\b|^created the |undefined/u, name);
+  }
+});
