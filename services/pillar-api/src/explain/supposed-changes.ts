@@ -101,7 +101,7 @@ function withoutSecrets(sent: Value): Value {
   });
 }
 
-function refuse(field: string, why: string): ColonnadeError {
+export function refuse(field: string, why: string): ColonnadeError {
   return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
 }
 

@@ -1,5 +1,6 @@
 import { ColonnadeError, type FormerPlace } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
+import { refuse } from './supposed-changes.ts';
 
 /**
  * Where a minion would stand if a collection had another parent.

@@ -1,7 +1,7 @@
 import type { Call, Explained, FormerPlace } from '@colonnade/contracts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
-import { requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
+import { refuse, requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
 import { placeAfterMove } from '../explain/supposed-move.ts';
 
 import { implement, type Route } from '../http/route.ts';
