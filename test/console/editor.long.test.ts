@@ -195,6 +195,17 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('mail'), '{"host":"mail-1","port":587}');
   });
 
+  test('an overridden layer that is hidden does not hide an override unasked', async () => {
+    await postOutline(ROOT, 'relay', { host: 'relay-0' }, true);
+    await write.pillar(SHOPS, 'relay', fromPlain({ host: 'relay-1', port: 25 }));
+    await open('relay', 'Set here for shop-1.example');
+    await tab.sees('minions get relay only through references, because it is hidden in base');
+    await field().fill('host: relay-1\nport: 587');
+    await save();
+    assert.ok(!(await keyOf('relay'))?.hidden);
+    assert.equal(await gets('relay'), '{"host":"relay-1","port":587}');
+  });
+
   test('the override of a hidden pillar is hidden, and its new secret leaves the page only when it is saved', async () => {
     await postOutline(SHOPS, 'shared', { password: { '!secret': 'old' } }, true);
     await open('shared', 'Set here for shop-1.example');

@@ -43,10 +43,10 @@ export function useMerge(
   const isMerged = data.options === undefined;
   if (Array.isArray(start) && !appends) return off;
   if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return off;
-  const uncovered = isMerged ? [] : ((task as CreateTask).secretsBelow ?? []);
+  const { secretsBelow = [], hiddenBelow = [] } = isMerged ? {} : (task as CreateTask);
+  const isHarmless = secretsBelow.length === 0 && hiddenBelow.length === 0;
   // In a collection, merging also changes what the overrides of its minions mean.
-  const isOn =
-    choices.onlyChanges ?? (isMerged || (minionOf(pillarenv) !== undefined && uncovered.length === 0));
+  const isOn = choices.onlyChanges ?? (isMerged || (minionOf(pillarenv) !== undefined && isHarmless));
   const notice = (
     <>
       <Check isOn={isOn} onChange={(onlyChanges) => update({ choices: { ...choices, onlyChanges } })}>
@@ -57,10 +57,15 @@ export function useMerge(
           The layers of {showName(name)} are merged{appends && ', and their lists are appended'}.
         </p>
       )}
-      {uncovered.length > 0 && (
+      {secretsBelow.length > 0 && (
         <p class={isOn ? 'alarm' : 'faint'}>
-          With this box, minions can also get the overridden secrets of{' '}
-          {uncovered.map((scope) => describeScope(scope).name).join(', ')}.
+          With this box, minions can also get the overridden secrets of {nameScopes(secretsBelow)}.
+        </p>
+      )}
+      {hiddenBelow.length > 0 && (
+        <p class={isOn ? 'alarm' : 'faint'}>
+          With this box, minions get {showName(name)} only through references, because it is hidden in{' '}
+          {nameScopes(hiddenBelow)}.
         </p>
       )}
       {isOn && !isMerged && (
@@ -79,4 +84,8 @@ export function useMerge(
     options: isOn ? data.options : undefined,
     notice,
   };
+}
+
+function nameScopes(scopes: readonly string[]): string {
+  return scopes.map((scope) => describeScope(scope).name).join(', ');
 }

@@ -18,6 +18,8 @@ export type CreateTask = {
   hidden?: boolean;
   /** The scopes of overridden layers that hold a secret. A merge would give it out. */
   secretsBelow?: readonly string[];
+  /** The scopes of overridden layers that are hidden. A merge would hide the whole pillar. */
+  hiddenBelow?: readonly string[];
 };
 
 /** What the editor is opened for. */

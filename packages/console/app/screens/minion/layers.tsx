@@ -94,7 +94,7 @@ function taskOf(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefi
 function inheritedFrom(
   { layers, shown, isMerged }: KeyRow,
   lower: string[],
-): Pick<CreateTask, 'start' | 'inherits' | 'hidden' | 'secretsBelow'> {
+): Pick<CreateTask, 'start' | 'inherits' | 'hidden' | 'secretsBelow' | 'hiddenBelow'> {
   const below = layers.filter(({ pillarenv }) => lower.includes(pillarenv));
   const [nearest] = below;
   const hasSecretFields = layers.some(({ outline }) => sealedIn(outline ?? null).length > 0);
@@ -110,6 +110,7 @@ function inheritedFrom(
       .slice(1)
       .filter((layer) => isWholeSecret(layer) || mayGiveSecret(layer.outline ?? null))
       .map(({ pillarenv }) => pillarenv),
+    hiddenBelow: hidden ? [] : below.filter((layer) => layer.hidden).map(({ pillarenv }) => pillarenv),
   };
 }
 
