@@ -11,8 +11,8 @@ const write = (value: Value | undefined) => (value === undefined ? undefined : o
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
 const [OLD, NEW] = [sealed('a'), sealed('b')];
 
-/** Base, mine, theirs, and what keeps both. */
-const MERGES: Record<string, [string, string, string, string?]> = {
+/** Base, mine, theirs, what keeps both, and where mine wins. */
+const MERGES: Record<string, [string, string, string, string?, string[][]?]> = {
   'nested fields': [
     '{"a":{"x":1,"y":1}}',
     '{"a":{"x":2,"y":1}}',
@@ -35,22 +35,40 @@ const MERGES: Record<string, [string, string, string, string?]> = {
     `{"p":${NEW},"n":2}`,
   ],
   'a field named like a method': ['{"a":1}', '{"a":1,"toString":1}', '{"a":2}', '{"a":2,"toString":1}'],
-  'the same field': ['{"a":1}', '{"a":2}', '{"a":3}'],
-  'an integer and a float': ['{"a":1}', '{"a":2}', '{"a":2.0}'],
-  'a change in a deleted field': ['{"a":{"x":1}}', '{"a":{"x":2}}', '{}'],
-  'two items of a list': ['{"a":[1,1]}', '{"a":[2,1]}', '{"a":[1,2]}'],
-  'both sides move fields': ['{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'],
+  'two new mappings of one name': ['{}', '{"a":{"x":1}}', '{"a":{"y":1}}', '{"a":{"x":1,"y":1}}'],
+  'the same field': ['{"a":1,"b":1}', '{"a":2,"b":1}', '{"a":3,"b":3}', '{"a":2,"b":3}', [['a']]],
+  'the same nested field': [
+    '{"a":{"x":1}}',
+    '{"a":{"x":2}}',
+    '{"a":{"x":3,"y":3}}',
+    '{"a":{"x":2,"y":3}}',
+    [['a', 'x']],
+  ],
+  'an integer and a float': ['{"a":1}', '{"a":2}', '{"a":2.0}', '{"a":2}', [['a']]],
+  'a change in a field that they deleted': ['{"a":{"x":1}}', '{"a":{"x":2}}', '{}', '{"a":{"x":2}}', [['a']]],
+  'a change in a field that I deleted': ['{"a":1}', '{}', '{"a":2,"b":2}', '{"b":2}', [['a']]],
+  'two items of a list': ['{"a":[1,1]}', '{"a":[2,1]}', '{"a":[1,2]}', '{"a":[2,1]}', [['a']]],
+  'both sides move fields': [
+    '{"a":1,"b":1,"c":1}',
+    '{"b":1,"a":1,"c":1}',
+    '{"a":1,"c":2,"b":1}',
+    '{"b":1,"a":1,"c":2}',
+    [[]],
+  ],
   'a copy of a replaced secret': [`{"p":${OLD}}`, `{"p":${OLD},"q":${OLD}}`, `{"p":${NEW}}`],
   'two options of a recipe': [
     '{"!generate":{"length":16,"every":"1d"}}',
     '{"!generate":{"length":20,"every":"1d"}}',
     '{"!generate":{"length":16,"every":"2d"}}',
+    '{"!generate":{"length":20,"every":"1d"}}',
+    [[]],
   ],
 };
 
-for (const [name, [base, mine, theirs, both]] of Object.entries(MERGES)) {
+for (const [name, [base, mine, theirs, both, clashes = []]] of Object.entries(MERGES)) {
   test(`keeping both ${both === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
-    assert.equal(write(keepBoth(parseValue(base), parseValue(mine), parseValue(theirs))), both);
+    const kept = keepBoth(parseValue(base), parseValue(mine), parseValue(theirs));
+    assert.deepEqual([write(kept?.outline), kept?.clashes ?? []], [both, clashes]);
   });
 }
 
@@ -95,8 +113,8 @@ test('changes of different fields are all kept, and the fields of the base stay 
     const after = (...sides: Side[]) => carryOut(plan, sides) ?? null;
     const [base, wanted] = [after(), after('mine', 'theirs')];
     const both = keepBoth(base, after('mine'), after('theirs'));
-    assert.deepEqual(both, wanted);
-    assert.deepEqual(shapeIn(both ?? null, base), shapeIn(wanted, base));
+    assert.deepEqual(both, { outline: wanted, clashes: [] });
+    assert.deepEqual(shapeIn(both?.outline ?? null, base), shapeIn(wanted, base));
   });
   fc.assert(property, { numRuns: generatedCases(6000) });
 });

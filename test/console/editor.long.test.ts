@@ -339,6 +339,26 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('sites'), JSON.stringify({ ...theirs, site1: { ...SITES.site1, listen: 4430 } }));
   });
 
+  test('where both changed a field, mine wins, and their other fields stay unless I drop them', async () => {
+    const { pid } = await write.pillar(SHOPS, 'nginx', fromPlain({ workers: 1, keepalive_s: 1 }));
+    const clash = async (mine: string, theirs: object) => {
+      await open('nginx');
+      await field().fill(mine);
+      await write.update(pid, fromPlain(theirs));
+      await tab.button(/^Save for/u).click();
+      await tab.sees('You both changed nginx:workers.');
+    };
+    await clash('workers: 2\nkeepalive_s: 1', { workers: 3, keepalive_s: 3 });
+    await tab.button('Keep their other changes').click();
+    await closed();
+    assert.equal(await gets('nginx'), '{"workers":2,"keepalive_s":3}');
+    await clash('workers: 4\nkeepalive_s: 3', { workers: 5, keepalive_s: 5 });
+    await tab.page.getByLabel('Drop their change').check();
+    await tab.button('Save mine over it').click();
+    await closed();
+    assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
+  });
+
   test('a save without an answer keeps the text, and "Save all" takes a reason and tells what it saved', async () => {
     await open('ntp');
     await field().fill('new');

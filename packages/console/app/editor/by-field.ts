@@ -13,42 +13,54 @@ import { isMarker, sealedIn } from '@colonnade/value/outline';
 /** Undefined: the field is not set. */
 type Field = Value | undefined;
 
-const CONFLICT = Symbol('conflict');
+/** `clashes`: the paths where both sides changed the value, or the order of the fields. */
+export type Combined = { outline: Value; clashes: string[][] };
 
 /** Whether an outline is a mapping that a merge goes into. */
 export function hasFields(outline: Field): outline is ValueObject {
   return isMapping(outline) && !isMarker(outline);
 }
 
-/** `base` with the changes of both sides. Undefined: both changed the same field, or the order of the same fields. */
-export function keepBoth(base: Value, mine: Value, theirs: Value): Value | undefined {
-  const merged = mergeField(base, mine, theirs);
-  if (merged === CONFLICT || merged === undefined) return undefined;
+/** `base` with the changes of both sides. Mine wins a clash. Undefined: that needs a secret which they replaced. */
+export function keepBoth(base: Value, mine: Value, theirs: Value): Combined | undefined {
+  const clashes: string[][] = [];
+  const outline = mergeField(base, mine, theirs, [], clashes) ?? null;
   // Only the secrets of the stored version can be kept.
   const stored = new Set(sealedIn(theirs).map(({ id }) => id));
-  return sealedIn(merged).every(({ id }) => stored.has(id)) ? merged : undefined;
+  return sealedIn(outline).every(({ id }) => stored.has(id)) ? { outline, clashes } : undefined;
 }
 
-function mergeField(base: Field, mine: Field, theirs: Field): Field | typeof CONFLICT {
+function mergeField(base: Field, mine: Field, theirs: Field, path: string[], clashes: string[][]): Field {
   if (isIdentical(mine, base) || isIdentical(mine, theirs)) return theirs;
   if (isIdentical(theirs, base)) return mine;
-  if (!hasFields(base) || !hasFields(mine) || !hasFields(theirs)) return CONFLICT;
-  const order = mergeOrder(keysOf(base), keysOf(mine), keysOf(theirs));
-  if (order === CONFLICT) return CONFLICT;
-  const members: [string, Value][] = [];
-  for (const key of order) {
-    const member = mergeField(fieldOf(base, key), fieldOf(mine, key), fieldOf(theirs, key));
-    if (member === CONFLICT) return CONFLICT;
-    if (member !== undefined) members.push([key, member]);
+  // Two new mappings of one name may hold different fields.
+  const old = base === undefined ? objectOf([]) : base;
+  if (!hasFields(old) || !hasFields(mine) || !hasFields(theirs)) {
+    clashes.push(path);
+    return mine;
   }
+  const keys = [keysOf(old), keysOf(mine), keysOf(theirs)] as const;
+  if (hasTwoNewOrders(...keys)) clashes.push(path);
+  const members = mergeOrder(...keys).flatMap((key) => {
+    const member = mergeField(
+      fieldOf(old, key),
+      fieldOf(mine, key),
+      fieldOf(theirs, key),
+      [...path, key],
+      clashes,
+    );
+    return member === undefined ? [] : [[key, member] as const];
+  });
   return objectOf(members);
 }
 
-/** The keys of both sides, in the order of the side that moved some. The other side's keys follow their neighbours. */
-function mergeOrder(base: string[], mine: string[], theirs: string[]): string[] | typeof CONFLICT {
-  const hasMovedMine = !isInSameOrder(base, mine);
-  if (hasMovedMine && !isInSameOrder(base, theirs) && !isInSameOrder(mine, theirs)) return CONFLICT;
-  const [leading, following] = hasMovedMine ? [mine, theirs] : [theirs, mine];
+function hasTwoNewOrders(base: string[], mine: string[], theirs: string[]): boolean {
+  return !isInSameOrder(base, mine) && !isInSameOrder(base, theirs) && !isInSameOrder(mine, theirs);
+}
+
+/** The keys of both sides, in my order if I moved some, or else in theirs. The other side's keys follow their neighbours. */
+function mergeOrder(base: string[], mine: string[], theirs: string[]): string[] {
+  const [leading, following] = isInSameOrder(base, mine) ? [theirs, mine] : [mine, theirs];
   const order = [...leading];
   let next = 0;
   for (const key of following) {

@@ -1,6 +1,6 @@
 import type { PillarView } from '@colonnade/contracts';
 import { describeValue, showName, type Value } from '@colonnade/value/json';
-import { outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
+import { outlineOf, plainOf, showPath, withoutState } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
 import { call, hasStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
@@ -12,7 +12,7 @@ import { Button } from '../parts/controls.tsx';
 import { Difference } from '../parts/difference.tsx';
 import { Await } from '../parts/states.tsx';
 import { announce } from '../parts/toast.tsx';
-import { keepBoth } from './by-field.ts';
+import { type Combined, keepBoth } from './by-field.ts';
 import { Check } from './choices.tsx';
 import {
   DraftForm,
@@ -33,6 +33,8 @@ import { ValueField } from './value-field.tsx';
 import { describeDraft } from './waiting.tsx';
 
 type Content = { outline: Value; hidden: boolean };
+
+const CLASHES_SHOWN = 3;
 
 /** Edits the value of a pillar, with the difference as one types. It never saves over a version that it has not shown. */
 export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
@@ -64,10 +66,7 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
   const isResealed = isWholeSecret(pillar) !== isSecret;
   const both = hasConflict && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
   const wanted = both && !overwrites ? both : mine;
-  const isChanged =
-    wanted !== undefined &&
-    !isResealed &&
-    (isSecret || !isSame(wanted.outline, stored.outline) || wanted.hidden !== stored.hidden);
+  const isChanged = wanted !== undefined && !isResealed && (isSecret || !isSameContent(wanted, stored));
   const change = isChanged ? toChange(pillar, wanted) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
   const type = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
@@ -93,7 +92,9 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
     closeEditor();
   };
   const offersPreview = minion !== undefined && !isSecret;
-  const conflictAction = both && !overwrites ? 'Keep both' : 'Save mine over it';
+  const clashes = both?.clashes.map((path) => showPath([pillar.name, ...path])) ?? [];
+  const keepAction = clashes.length > 0 ? 'Keep their other changes' : 'Keep both';
+  const conflictAction = both && !overwrites ? keepAction : 'Save mine over it';
   return (
     <DraftForm
       draft={draft}
@@ -112,7 +113,7 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
           <div class="alarm" role="alert">
             <b>Not saved:</b> {pillar.updated_by} saved another value {formatAgo(pillar.updated_at)}.{' '}
             {isResealed && 'The pillar was sealed or unsealed, so discard this draft and begin again.'}
-            {both && 'You changed different fields, so both changes can stay.'}
+            {both && describeClashes(clashes)}
             {both && (
               <Check isOn={overwrites} onChange={setOverwrites}>
                 Drop their change
@@ -149,6 +150,12 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
   );
 }
 
+function describeClashes(paths: string[]): string {
+  if (paths.length === 0) return 'You changed different fields, so both changes can stay.';
+  const more = paths.length > CLASHES_SHOWN ? ` and ${paths.length - CLASHES_SHOWN} more` : '';
+  return `You both changed ${paths.slice(0, CLASHES_SHOWN).join(', ')}${more}. Yours wins there, and their other changes can stay.`;
+}
+
 function beginDraft(task: ChangeTask, pillar: PillarView): Draft {
   const { outline, hidden } = contentOf(pillar);
   const { name, pillarenv } = pillar;
@@ -162,10 +169,16 @@ function contentOf({ outline, value, hidden = false }: PillarView): Content {
   return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
 }
 
-function combine(base: Content, mine: Content, theirs: Content): Content | undefined {
-  const outline = keepBoth(base.outline, mine.outline, theirs.outline);
-  const hidden = mine.hidden === base.hidden ? theirs.hidden : mine.hidden;
-  return outline === undefined ? undefined : { outline, hidden };
+/** Undefined: nothing of their change can stay. */
+function combine(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
+  const combined = keepBoth(base.outline, mine.outline, theirs.outline);
+  if (combined === undefined) return undefined;
+  const both = { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };
+  return both.clashes.length > 0 && isSameContent(both, mine) ? undefined : both;
+}
+
+function isSameContent(a: Content, b: Content): boolean {
+  return isSame(a.outline, b.outline) && a.hidden === b.hidden;
 }
 
 /** A plain pillar that stays plain is saved as a value, which also tasks and policy definitions take. */
