@@ -359,6 +359,48 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
   });
 
+  const relocate = async (pid: string, how: 'move' | 'rename', body: ValueObject) => {
+    const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
+    await world.api.call('POST', `/pillars/${pid}/${how}`, body, { 'if-match': etag });
+  };
+
+  test('a move and a new name are told before a save follows the pillar', async () => {
+    await write.minion(MASTER, 'other.example', []);
+    const { pid } = await write.pillar(SHOPS, 'pool', fromPlain({ min: 1, max: 1 }));
+    await open('pool');
+    await field().fill('min: 1\nmax: 2');
+    await relocate(pid, 'move', ROOT);
+    await tab.button('Save for 2 minions').click();
+    await tab.sees(/was moved from shops to base\..*in force on 3 minions/u);
+    assert.doesNotMatch(await tab.page.getByRole('alert').innerText(), /value|fields/u);
+    await relocate(pid, 'rename', { name: 'pools' });
+    await write.update(pid, fromPlain({ min: 0, max: 1 }));
+    await tab.button('Save pool for base').click();
+    await tab.sees('moved from shops to base and renamed from pool to pools. Its value changed too.');
+    await tab.button('Keep both').click();
+    await closed();
+    assert.equal(await gets('pools', 'other.example'), '{"min":0,"max":2}');
+  });
+
+  const replaceField = async (name: string) => {
+    await postOutline(SHOPS, name, { password: { '!secret': 'old' } });
+    const pid = String(await pidOf(name));
+    await tab.go(`pillars/${pid}`);
+    await tab.button(/^Replace/u).click();
+    await field().fill('new');
+    return pid;
+  };
+
+  test('a move is told before a secret field is replaced', async () => {
+    await relocate(await replaceField('ldap'), 'move', ROOT);
+    await tab.button(/^Save for/u).click();
+    await tab.sees('was moved from shops to base');
+    assert.deepEqual(await revealed('ldap'), { password: 'old' });
+    await tab.button('Save ldap:password for base').click();
+    await closed();
+    assert.deepEqual(await revealed('ldap'), { password: 'new' });
+  });
+
   test('a save without an answer keeps the text, and "Save all" takes a reason and tells what it saved', async () => {
     await open('ntp');
     await field().fill('new');

@@ -25,6 +25,7 @@ import {
 } from './draft-form.tsx';
 import { type Draft, findDraft, keepInMemory } from './drafts.ts';
 import { readEntry, toEntry } from './entry.ts';
+import { describeMove, Reach } from './meanwhile.tsx';
 import { hasNewSecret, hasSecretFields, remarkOnChange, remarkOnText } from './remarks.ts';
 import { type Change, saveChange } from './save.ts';
 import { useSecretType } from './secret-type.tsx';
@@ -64,7 +65,10 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
   const mine = isGiven ? { outline: reading.value ?? null, hidden: draft.hidden } : undefined;
   const hasConflict = pillar.clock !== base.clock;
   const isResealed = isWholeSecret(pillar) !== isSecret;
-  const both = hasConflict && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
+  const move = describeMove(base, pillar);
+  // Two secrets cannot be compared.
+  const hasTheirValue = hasConflict && (isSecret || isResealed || !isSameContent(contentOf(base), stored));
+  const both = hasTheirValue && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
   const wanted = both && !overwrites ? both : mine;
   const isChanged = wanted !== undefined && !isResealed && (isSecret || !isSameContent(wanted, stored));
   const change = isChanged ? toChange(pillar, wanted) : undefined;
@@ -99,7 +103,7 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
     <DraftForm
       draft={draft}
       title={`Change ${describeDraft(pillar)}`}
-      action={hasConflict ? conflictAction : label}
+      action={hasTheirValue ? conflictAction : move ? `Save ${describeDraft(pillar)}` : label}
       onSave={change && type.isSettled && readable.isSettled ? (reason) => save(change, reason) : undefined}
       otherButton={
         offersPreview && (
@@ -111,7 +115,8 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
       head={
         hasConflict && (
           <div class="alarm" role="alert">
-            <b>Not saved:</b> {pillar.updated_by} saved another value {formatAgo(pillar.updated_at)}.{' '}
+            <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
+            {move && <Reach key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
             {isResealed && 'The pillar was sealed or unsealed, so discard this draft and begin again.'}
             {both && describeClashes(clashes)}
             {both && (
@@ -126,7 +131,7 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
         <>
           {type.notice}
           {readable.notice}
-          {isChanged && !isSecret && <h4>{hasConflict ? 'Changes to their value' : 'Changes'}</h4>}
+          {isChanged && !isSecret && <h4>{hasTheirValue ? 'Changes to their value' : 'Changes'}</h4>}
           {isChanged && !isSecret && <Difference before={toHolder(stored)} after={toHolder(wanted)} />}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
           {!isSecret && <MarkerHint draft={draft} />}
@@ -148,6 +153,17 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
       />
     </DraftForm>
   );
+}
+
+function describeConflict(pillar: PillarView, move: string, hasTheirValue: boolean): string {
+  const [who, when] = [pillar.updated_by, formatAgo(pillar.updated_at)];
+  if (move === '')
+    return hasTheirValue
+      ? `${who} saved another value ${when}.`
+      : `${who} saved it ${when}, with the value that you began with.`;
+  const value = isWholeSecret(pillar) ? ' Its value may have changed too.' : ' Its value changed too.';
+  // The last change need not be the move.
+  return `the pillar was ${move}.${hasTheirValue ? value : ''} ${who} changed it last, ${when}.`;
 }
 
 function describeClashes(paths: string[]): string {

@@ -9,23 +9,21 @@ import { useSaveLabel } from '../parts/confirm.tsx';
 import { Await } from '../parts/states.tsx';
 import { announce } from '../parts/toast.tsx';
 import { DraftForm, endDraft, useDraft } from './draft-form.tsx';
-import { type Draft, findDraft } from './drafts.ts';
+import { findDraft } from './drafts.ts';
 import { readEntry, toEntry } from './entry.ts';
+import { describeMove, type Place, Reach } from './meanwhile.tsx';
 import { remarkOnText } from './remarks.ts';
 import { useSecretType } from './secret-type.tsx';
 import type { FieldTask } from './task.ts';
 import { ValueField } from './value-field.tsx';
 import { describeDraft } from './waiting.tsx';
 
-type Place = Pick<Draft, 'name' | 'pillarenv'>;
-
 /** Gives one secret field a new value, if it is still the field that the user saw. */
 export function FieldForm({ task }: { task: FieldTask }) {
   const [waiting] = useState(findDraft(task));
   const loaded = useLoad(async (signal): Promise<Place> => {
     if (waiting !== undefined) return waiting;
-    const { name, pillarenv } = await call('GET /pillars/:pid', { params: { pid: task.pid }, signal });
-    return { name: task.field === '' ? name : `${name}:${task.field}`, pillarenv };
+    return placeOf(await call('GET /pillars/:pid', { params: { pid: task.pid }, signal }), task.field);
   }, []);
   return (
     <Await loaded={loaded} what="the pillar">
@@ -34,15 +32,21 @@ export function FieldForm({ task }: { task: FieldTask }) {
   );
 }
 
-function Form({ task, ...place }: Place & { task: FieldTask }) {
+function placeOf({ name, pillarenv }: Place, field: string): Place {
+  return { name: field === '' ? name : `${name}:${field}`, pillarenv };
+}
+
+function Form({ task, ...opened }: Place & { task: FieldTask }) {
   const { pid, field, marker } = task;
   const [draft, update] = useDraft(task, () => ({
     task,
-    ...place,
+    ...opened,
     entry: toEntry(''),
     hidden: false,
     isSecret: true,
   }));
+  const [place, setPlace] = useState(opened);
+  const move = describeMove(opened, place);
   const reading = readEntry(draft.entry, true);
   const value = reading.isEmpty ? undefined : (reading.value ?? undefined);
   const label = useSaveLabel(pid);
@@ -52,6 +56,8 @@ function Form({ task, ...place }: Place & { task: FieldTask }) {
     const [outline, keys] = [pillar.outline ?? null, parsePath(field)];
     if (!isSame(findField(outline, keys)?.value, marker))
       throw new ApiError(412, `${pillar.updated_by} changed this field meanwhile`);
+    // The user must see a new place before the secret goes there.
+    if (describeMove(place, placeOf(pillar, field)) !== '') return setPlace(placeOf(pillar, field));
     await saveOutline(pillar, setField(outline, keys, markerOf('!secret', value ?? null)), reason);
     announce(`${escapeInvisible(field) || 'the value'} is saved: ${describeValue(value ?? null)}.`);
     endDraft(task);
@@ -60,8 +66,16 @@ function Form({ task, ...place }: Place & { task: FieldTask }) {
     <DraftForm
       draft={draft}
       title={`Replace ${describeDraft(place)}`}
-      action={label}
+      action={move ? `Save ${describeDraft(place)}` : label}
       onSave={value !== undefined && type.isSettled ? save : undefined}
+      head={
+        move && (
+          <div class="alarm" role="alert">
+            <b>Not saved:</b> the pillar was {move}.{' '}
+            <Reach key={move} pid={pid} pillarenv={place.pillarenv} />
+          </div>
+        )
+      }
       outcome={type.notice}
     >
       <ValueField
