@@ -401,6 +401,51 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.deepEqual(await revealed('ldap'), { password: 'new' });
   });
 
+  test('the draft of a deleted pillar is kept, and is saved once the pillar is restored', async () => {
+    const { pid } = await write.pillar(SHOPS, 'banner', 'old');
+    await open('banner');
+    await field().fill('mine');
+    await write.remove(pid);
+    await tab.button(/^Save for/u).click();
+    await tab.sees(/deleted this pillar .*Your draft is kept/u);
+    assert.equal(await maySave(), false);
+    assert.deepEqual(await findFlaws(tab.page), []);
+    await press('Escape');
+    await resume('banner for shops');
+    await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
+    await tab.button('Restore').click();
+    await tab.button(/^Save/u).click();
+    await tab.sees('banner is put back');
+    await resume('banner for shops');
+    await tab.sees('with the value that you began with');
+    await save();
+    assert.equal(await gets('banner'), '"mine"');
+  });
+
+  test('"Replace" and "Save all" tell that the pillar is gone, and keep the draft', async () => {
+    await write.remove(await replaceField('radius'));
+    await tab.button(/^Save for/u).click();
+    await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
+    await tab.button('Restore').waitFor();
+    await resume('radius:password for shops');
+    await tab.button('Discard draft').click();
+
+    const { pid } = await write.pillar(SHOPS, 'footer', 'old');
+    await open('footer');
+    await field().fill('mine');
+    const previewed = tab.page.waitForResponse('**/explain/preview*');
+    await tab.button('Preview').click();
+    await previewed;
+    const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
+    await world.api.call('POST', `/pillars/${pid}/purge`, undefined, { 'if-match': etag });
+    await tab.button('Save all').click();
+    await tab.sees('footer is gone. Open its draft');
+    await resume('footer for shops');
+    await tab.sees('you can copy it into a new pillar');
+    assert.equal(await editorText(tab.page), 'mine');
+    await tab.button('Discard draft').click();
+  });
+
   test('a save without an answer keeps the text, and "Save all" takes a reason and tells what it saved', async () => {
     await open('ntp');
     await field().fill('new');

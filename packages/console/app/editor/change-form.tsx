@@ -25,7 +25,7 @@ import {
 } from './draft-form.tsx';
 import { type Draft, findDraft, keepInMemory } from './drafts.ts';
 import { readEntry, toEntry } from './entry.ts';
-import { describeMove, Reach } from './meanwhile.tsx';
+import { describeMove, Reach, useGone } from './meanwhile.tsx';
 import { hasNewSecret, hasSecretFields, remarkOnChange, remarkOnText } from './remarks.ts';
 import { type Change, saveChange } from './save.ts';
 import { useSecretType } from './secret-type.tsx';
@@ -48,15 +48,21 @@ export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
   const data = loaded.data ?? (loaded.error && findDraft(task)?.base);
   return (
     <Await loaded={data ? { ...loaded, data, error: undefined } : loaded} what="the pillar">
-      {(opened) => <Form task={task} minion={minion} opened={opened} />}
+      {(opened) => <Form task={task} minion={minion} opened={opened} isGone={hasStatus(loaded.error, 404)} />}
     </Await>
   );
 }
 
-function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarView }) {
+function Form({
+  task,
+  minion,
+  opened,
+  isGone,
+}: Opening<ChangeTask> & { opened: PillarView; isGone: boolean }) {
   const [pillar, setPillar] = useState(opened);
   const [draft, update] = useDraft(task, () => beginDraft(task, opened));
   const [overwrites, setOverwrites] = useState(false);
+  const gone = useGone(task.pid, isGone);
   const { entry, base = opened } = draft;
   const isSecret = isWholeSecret(base);
   const stored = contentOf(pillar);
@@ -70,7 +76,11 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
   const hasTheirValue = hasConflict && (isSecret || isResealed || !isSameContent(contentOf(base), stored));
   const both = hasTheirValue && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
   const wanted = both && !overwrites ? both : mine;
-  const isChanged = wanted !== undefined && !isResealed && (isSecret || !isSameContent(wanted, stored));
+  const isChanged =
+    wanted !== undefined &&
+    gone.notice === undefined &&
+    !isResealed &&
+    (isSecret || !isSameContent(wanted, stored));
   const change = isChanged ? toChange(pillar, wanted) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
   const type = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
@@ -104,7 +114,11 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
       draft={draft}
       title={`Change ${describeDraft(pillar)}`}
       action={hasTheirValue ? conflictAction : move ? `Save ${describeDraft(pillar)}` : label}
-      onSave={change && type.isSettled && readable.isSettled ? (reason) => save(change, reason) : undefined}
+      onSave={
+        change && type.isSettled && readable.isSettled
+          ? (reason) => save(change, reason).catch(gone.onFailure)
+          : undefined
+      }
       otherButton={
         offersPreview && (
           <Button disabled={!isChanged || sealsField || !readable.isSettled} onClick={showPreview}>
@@ -113,7 +127,8 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
         )
       }
       head={
-        hasConflict && (
+        gone.notice ??
+        (hasConflict && (
           <div class="alarm" role="alert">
             <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
             {move && <Reach key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
@@ -125,7 +140,7 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
               </Check>
             )}
           </div>
-        )
+        ))
       }
       outcome={
         <>

@@ -11,7 +11,7 @@ import { announce } from '../parts/toast.tsx';
 import { DraftForm, endDraft, useDraft } from './draft-form.tsx';
 import { findDraft } from './drafts.ts';
 import { readEntry, toEntry } from './entry.ts';
-import { describeMove, type Place, Reach } from './meanwhile.tsx';
+import { describeMove, type Place, Reach, useGone } from './meanwhile.tsx';
 import { remarkOnText } from './remarks.ts';
 import { useSecretType } from './secret-type.tsx';
 import type { FieldTask } from './task.ts';
@@ -47,6 +47,7 @@ function Form({ task, ...opened }: Place & { task: FieldTask }) {
   }));
   const [place, setPlace] = useState(opened);
   const move = describeMove(opened, place);
+  const gone = useGone(pid);
   const reading = readEntry(draft.entry, true);
   const value = reading.isEmpty ? undefined : (reading.value ?? undefined);
   const label = useSaveLabel(pid);
@@ -67,14 +68,19 @@ function Form({ task, ...opened }: Place & { task: FieldTask }) {
       draft={draft}
       title={`Replace ${describeDraft(place)}`}
       action={move ? `Save ${describeDraft(place)}` : label}
-      onSave={value !== undefined && type.isSettled ? save : undefined}
+      onSave={
+        value !== undefined && type.isSettled && gone.notice === undefined
+          ? (reason) => save(reason).catch(gone.onFailure)
+          : undefined
+      }
       head={
-        move && (
+        gone.notice ??
+        (move && (
           <div class="alarm" role="alert">
             <b>Not saved:</b> the pillar was {move}.{' '}
             <Reach key={move} pid={pid} pillarenv={place.pillarenv} />
           </div>
-        )
+        ))
       }
       outcome={type.notice}
     >
