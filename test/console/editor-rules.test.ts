@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { changedFields, keepBoth, keptFields } from '../../packages/console/app/editor/by-field.ts';
+import { readEntry, readFile } from '../../packages/console/app/editor/entry.ts';
 import { hasDoubtfulTag } from '../../packages/console/app/editor/secrecy.ts';
 import { buildConsole } from '../../packages/console/src/build.ts';
 import { generatedCases } from '../support/generated-cases.ts';
@@ -135,6 +136,28 @@ test('where lists are appended, an override holds the new items, and the inherit
   assert.equal(write(changedFields(inherited, wanted, true)), '{"l":[1.0,null]}');
   assert.deepEqual(keptFields(inherited, wanted, true), [['l'], ['m', 'x']]);
   assert.deepEqual(keptFields(inherited, wanted, false), [['m', 'x']]);
+});
+
+const valueOfFile = async (name: string, text: string, isSecret = false) =>
+  readEntry(await readFile(new File([text], name), isSecret), isSecret).value;
+
+test('a byte order mark and CRLF change nothing in JSON, YAML or one line of text', async () => {
+  for (const [name, text, json, isSecret] of [
+    ['a.json', '{\n"a": 1\n}\n', '{"a":1}', false],
+    ['a.JSON', '{\n"a": 1\n}\n', '{"a":1}', true],
+    ['a.yaml', 'a: |\n  b\n  c\n', '{"a":"b\\nc\\n"}', false],
+    ['a.txt', 'word\n', '"word"', false],
+    ['a.txt', 'word\n', '"word"', true],
+  ] as const) {
+    const crlf = text.replaceAll('\n', '\r\n');
+    for (const saved of [text, crlf, `\ufeff${text}`, `\ufeff${crlf}`])
+      assert.equal(write(await valueOfFile(name, saved, isSecret)), json, JSON.stringify(saved));
+  }
+});
+
+test('a text file of several lines stays byte for byte', async () => {
+  const text = '\ufeffa\r\nb\r\n';
+  for (const isSecret of [false, true]) assert.equal(await valueOfFile('a.conf', text, isSecret), text);
 });
 
 test('text may hold a secret if it has any tag but the harmless ones', () => {

@@ -73,12 +73,14 @@ function findMarker(text: string, outline: Value, message: string): number | und
   }
 }
 
-/** What a file holds. Its name says whether it is YAML or JSON. @throws Error */
+/** What a file holds. Its name says whether it is YAML or JSON. Text is read as on the command line. @throws Error */
 export async function readFile(file: File, isSecret: boolean): Promise<Entry> {
   const text = decode(await file.arrayBuffer());
-  const lines = text.replaceAll(/\r\n?/gu, '\n');
+  const lines = text.replace(/^\ufeff/u, '').replaceAll(/\r\n?/gu, '\n');
   if (/\.json$/iu.test(file.name)) return { text: lines, syntax: 'json' };
-  return !isSecret && /\.ya?ml$/iu.test(file.name) ? { text: lines, syntax: 'yaml' } : toEntry(text);
+  return !isSecret && /\.ya?ml$/iu.test(file.name)
+    ? { text: lines, syntax: 'yaml' }
+    : toEntry(asText(text).value);
 }
 
 function decode(bytes: ArrayBuffer): string {
