@@ -229,6 +229,21 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await revealed('shared-pin'), 'new');
   });
 
+  test('a secret mapping or list cannot be hidden, and the form says so before the save', async () => {
+    await begin('vault');
+    await tab.page.getByLabel('Secret', { exact: true }).check();
+    await tab.page.getByLabel('JSON', { exact: true }).check();
+    await tab.page.getByLabel('Hidden').check();
+    for (const json of ['[1]', 'null', '{"a": "b"}']) {
+      await field().fill(json);
+      await tab.sees('A hidden secret is one text, number or boolean');
+      assert.equal(await maySave(), false);
+    }
+    await tab.page.getByLabel('Hidden').uncheck();
+    await save();
+    assert.deepEqual(await revealed('vault'), { a: 'b' });
+  });
+
   test('where lists are appended, an override holds the new items, and says what it cannot remove', async () => {
     await write.pillar(ROOT, 'colonnade_merge', fromPlain({ users: 'deep_append', ports: 'deep_append' }));
     await write.pillar(SHOPS, 'users', fromPlain({ names: ['a', 'b'], shell: 'sh' }));

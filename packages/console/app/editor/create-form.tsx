@@ -59,8 +59,8 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
   const typed = reading.isEmpty ? undefined : reading.value;
   const written = merge.isOn && typed !== undefined ? changedFields(start, typed, merge.appends) : typed;
   const value = choices.sort === 'generated' ? toMarker(choices.recipe) : written;
-  const missing = isSecret ? [] : missingSecrets(value ?? null);
-  const body = value === undefined || missing.length > 0 ? undefined : toBody(value, isSecret, hidden);
+  const faults = isSecret ? faultsOfSecret(value, hidden) : missingSecrets(value ?? null);
+  const body = value === undefined || faults.length > 0 ? undefined : toBody(value, isSecret, hidden);
   const creation = body && { pillarenv, name, body, merges: merge.isOn };
   const nameFault = findNameFault(draft, task);
   const type = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
@@ -121,7 +121,7 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
           isSecret={isSecret}
           remarks={[
             ...remarkOnText(entry, reading, isSecret),
-            ...missing,
+            ...faults,
             ...kept.map((path) => ({
               text: `A merge removes nothing, so ${showPath([name, ...path])} keeps what it inherits`,
             })),
@@ -219,6 +219,13 @@ function toBody(value: Value, isSecret: boolean, hidden: boolean): Body {
   if (isSecret) return hidden ? { outline: markerOf('!secret', value), hidden } : { value, is_secret: true };
   const plain = hidden ? undefined : plainOf(value);
   return plain === undefined ? { outline: value, hidden } : { value: plain };
+}
+
+/** A hidden secret is stored as one `!secret`, which holds no more than a scalar. */
+function faultsOfSecret(value: Value | undefined, hidden: boolean): Remark[] {
+  const text =
+    'A hidden secret is one text, number or boolean. Clear “Hidden”, or choose “Plain” and mark each field with !secret';
+  return hidden && typeof value === 'object' ? [{ text }] : [];
 }
 
 function missingSecrets(outline: Value): Remark[] {
