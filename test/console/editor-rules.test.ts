@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { changedFields, keepBoth, keptFields } from '../../packages/console/app/editor/by-field.ts';
+import {
+  changedFields,
+  keepBoth,
+  keptFields,
+  reorderedLists,
+} from '../../packages/console/app/editor/by-field.ts';
 import { readEntry, readFile } from '../../packages/console/app/editor/entry.ts';
 import { hasDoubtfulTag } from '../../packages/console/app/editor/secrecy.ts';
 import { buildConsole } from '../../packages/console/src/build.ts';
@@ -136,6 +141,13 @@ test('where lists are appended, an override holds the new items, and the inherit
   assert.equal(write(changedFields(inherited, wanted, true)), '{"l":[1.0,null]}');
   assert.deepEqual(keptFields(inherited, wanted, true), [['l'], ['m', 'x']]);
   assert.deepEqual(keptFields(inherited, wanted, false), [['m', 'x']]);
+});
+
+test('an appended list can neither change its order nor get a new item in front', () => {
+  const reordered = (list: string) =>
+    reorderedLists(parseValue('{"m":{"l":[1,2]}}'), parseValue(`{"m":{"l":${list}}}`));
+  for (const list of ['[2,1]', '[0,1,2]', '[1,3,2]']) assert.deepEqual(reordered(list), [['m', 'l']], list);
+  for (const list of ['[1,2]', '[1,2,1]', '[2]', '"text"']) assert.deepEqual(reordered(list), [], list);
 });
 
 const valueOfFile = async (name: string, text: string, isSecret = false) =>

@@ -255,6 +255,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await save();
     assert.equal(await gets('users'), '{"names":["a","b","c"],"shell":"sh"}');
     await open('ports', 'Set here for shop-1.example');
+    await field().fill('[https, http]');
+    await tab.sees('ports keeps its order, and new items come last');
     await field().fill('[http, https]');
     await shown('https');
     await save();

@@ -97,12 +97,31 @@ export function changedFields(inherited: Field, wanted: Value, appends = false):
 
 /** The paths of what a merge keeps although `wanted` lacks it: fields, and lists that lost an item. */
 export function keptFields(inherited: Field, wanted: Field, appends: boolean): string[][] {
-  if (wanted === undefined) return [[]];
-  if (Array.isArray(inherited) && Array.isArray(wanted))
-    return appends && itemsBeyond(inherited, wanted).length > 0 ? [[]] : [];
-  if (!hasFields(inherited) || !hasFields(wanted)) return [];
+  return findPaths(inherited, wanted, (old, now) =>
+    Array.isArray(old) && Array.isArray(now)
+      ? appends && itemsBeyond(old, now).length > 0
+      : now === undefined,
+  );
+}
+
+/** The paths of the lists that lost no item, but whose order appending cannot give. */
+export function reorderedLists(inherited: Field, wanted: Field): string[][] {
+  return findPaths(
+    inherited,
+    wanted,
+    (old, now) =>
+      Array.isArray(old) &&
+      Array.isArray(now) &&
+      itemsBeyond(old, now).length === 0 &&
+      !valuesIdentical(old, now.slice(0, old.length)),
+  );
+}
+
+/** The paths of the inherited fields that pass a test. It goes into the mappings that both sides have. */
+function findPaths(inherited: Field, wanted: Field, test: (old: Field, now: Field) => boolean): string[][] {
+  if (!hasFields(inherited) || !hasFields(wanted)) return test(inherited, wanted) ? [[]] : [];
   return entriesOf(inherited).flatMap(([key, member]) =>
-    keptFields(member, fieldOf(wanted, key), appends).map((path) => [key, ...path]),
+    findPaths(member, fieldOf(wanted, key), test).map((path) => [key, ...path]),
   );
 }
 

@@ -16,7 +16,7 @@ import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { showFully } from '../lib/values.ts';
 import { announce } from '../parts/toast.tsx';
-import { changedFields, keptFields } from './by-field.ts';
+import { changedFields, keptFields, reorderedLists } from './by-field.ts';
 import { Choice } from './choices.tsx';
 import { type Body, type Creation, create } from './create.ts';
 import {
@@ -66,6 +66,7 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
   const type = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
   const readable = useReadableSecret(entry, choices.sort === 'plain', start);
   const kept = merge.isMerged && typed !== undefined ? keptFields(start, typed, merge.appends) : [];
+  const reordered = merge.appends ? reorderedLists(start, typed) : [];
   const isReady =
     name !== '' && nameFault === undefined && merge.isKnown && type.isSettled && readable.isSettled;
   const minion = minionOf(pillarenv) ?? shown;
@@ -124,6 +125,9 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
             ...faults,
             ...kept.map((path) => ({
               text: `A merge removes nothing, so ${showPath([name, ...path])} keeps what it inherits`,
+            })),
+            ...reordered.map((path) => ({
+              text: `A merge appends, so ${showPath([name, ...path])} keeps its order, and new items come last`,
             })),
             ...unsealedFields(isSecret ? null : (start ?? null), value ?? null).map((path) => ({
               text: `${path} would not be secret here`,
