@@ -389,7 +389,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await relocate(pid, 'move', ROOT);
     await tab.button('Save for 2 minions').click();
     await tab.sees(/was moved from shops to base\..*in force on 3 minions/u);
-    assert.doesNotMatch(await tab.page.getByRole('alert').innerText(), /value|fields/u);
+    assert.doesNotMatch((await tab.page.getByRole('alert').textContent()) ?? '', /value|fields/u);
     await relocate(pid, 'rename', { name: 'pools' });
     await write.update(pid, fromPlain({ min: 0, max: 1 }));
     await tab.button('Save pool for base').click();

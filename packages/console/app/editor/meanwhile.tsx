@@ -54,19 +54,19 @@ function Gone({ pid }: { pid: string }) {
     refresh();
   };
   return (
-    <div class="alarm" role="alert">
+    <p class="alarm" role="alert">
       <b>Not saved:</b>{' '}
       {last?.op === 'delete' && !last.purged ? (
         <>
           {last.by} deleted this pillar {formatAgo(last.at)}. Your draft is kept. To save it, first{' '}
-          <a class="link" href={linkTo(['pillars', pid])} onClick={leave}>
+          <a href={linkTo(['pillars', pid])} onClick={leave}>
             restore the pillar
           </a>
           , then open the draft from the top bar.
         </>
       ) : (
-        'this pillar is gone, or your role no longer covers it. Your draft is kept, so you can copy it into a new pillar.'
+        'this pillar is gone. Your draft is kept, so you can copy it into a new pillar.'
       )}
-    </div>
+    </p>
   );
 }
