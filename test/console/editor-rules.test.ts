@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { changedFields, keepBoth, keptFields } from '../../packages/console/app/editor/by-field.ts';
+import {
+  changedFields,
+  keepBoth,
+  keptFields,
+  reorderedLists,
+} from '../../packages/console/app/editor/by-field.ts';
+import { readEntry, readFile } from '../../packages/console/app/editor/entry.ts';
 import { hasDoubtfulTag } from '../../packages/console/app/editor/secrecy.ts';
 import { buildConsole } from '../../packages/console/src/build.ts';
 import { generatedCases } from '../support/generated-cases.ts';
@@ -11,8 +17,8 @@ const write = (value: Value | undefined) => (value === undefined ? undefined : o
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
 const [OLD, NEW] = [sealed('a'), sealed('b')];
 
-/** Base, mine, theirs, and what keeps both. */
-const MERGES: Record<string, [string, string, string, string?]> = {
+/** Base, mine, theirs, what keeps both, and where mine wins. */
+const MERGES: Record<string, [string, string, string, string?, string[][]?]> = {
   'nested fields': [
     '{"a":{"x":1,"y":1}}',
     '{"a":{"x":2,"y":1}}',
@@ -35,22 +41,40 @@ const MERGES: Record<string, [string, string, string, string?]> = {
     `{"p":${NEW},"n":2}`,
   ],
   'a field named like a method': ['{"a":1}', '{"a":1,"toString":1}', '{"a":2}', '{"a":2,"toString":1}'],
-  'the same field': ['{"a":1}', '{"a":2}', '{"a":3}'],
-  'an integer and a float': ['{"a":1}', '{"a":2}', '{"a":2.0}'],
-  'a change in a deleted field': ['{"a":{"x":1}}', '{"a":{"x":2}}', '{}'],
-  'two items of a list': ['{"a":[1,1]}', '{"a":[2,1]}', '{"a":[1,2]}'],
-  'both sides move fields': ['{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'],
+  'two new mappings of one name': ['{}', '{"a":{"x":1}}', '{"a":{"y":1}}', '{"a":{"x":1,"y":1}}'],
+  'the same field': ['{"a":1,"b":1}', '{"a":2,"b":1}', '{"a":3,"b":3}', '{"a":2,"b":3}', [['a']]],
+  'the same nested field': [
+    '{"a":{"x":1}}',
+    '{"a":{"x":2}}',
+    '{"a":{"x":3,"y":3}}',
+    '{"a":{"x":2,"y":3}}',
+    [['a', 'x']],
+  ],
+  'an integer and a float': ['{"a":1}', '{"a":2}', '{"a":2.0}', '{"a":2}', [['a']]],
+  'a change in a field that they deleted': ['{"a":{"x":1}}', '{"a":{"x":2}}', '{}', '{"a":{"x":2}}', [['a']]],
+  'a change in a field that I deleted': ['{"a":1}', '{}', '{"a":2,"b":2}', '{"b":2}', [['a']]],
+  'two items of a list': ['{"a":[1,1]}', '{"a":[2,1]}', '{"a":[1,2]}', '{"a":[2,1]}', [['a']]],
+  'both sides move fields': [
+    '{"a":1,"b":1,"c":1}',
+    '{"b":1,"a":1,"c":1}',
+    '{"a":1,"c":2,"b":1}',
+    '{"b":1,"a":1,"c":2}',
+    [[]],
+  ],
   'a copy of a replaced secret': [`{"p":${OLD}}`, `{"p":${OLD},"q":${OLD}}`, `{"p":${NEW}}`],
   'two options of a recipe': [
     '{"!generate":{"length":16,"every":"1d"}}',
     '{"!generate":{"length":20,"every":"1d"}}',
     '{"!generate":{"length":16,"every":"2d"}}',
+    '{"!generate":{"length":20,"every":"1d"}}',
+    [[]],
   ],
 };
 
-for (const [name, [base, mine, theirs, both]] of Object.entries(MERGES)) {
+for (const [name, [base, mine, theirs, both, clashes = []]] of Object.entries(MERGES)) {
   test(`keeping both ${both === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
-    assert.equal(write(keepBoth(parseValue(base), parseValue(mine), parseValue(theirs))), both);
+    const kept = keepBoth(parseValue(base), parseValue(mine), parseValue(theirs));
+    assert.deepEqual([write(kept?.outline), kept?.clashes ?? []], [both, clashes]);
   });
 }
 
@@ -95,8 +119,8 @@ test('changes of different fields are all kept, and the fields of the base stay 
     const after = (...sides: Side[]) => carryOut(plan, sides) ?? null;
     const [base, wanted] = [after(), after('mine', 'theirs')];
     const both = keepBoth(base, after('mine'), after('theirs'));
-    assert.deepEqual(both, wanted);
-    assert.deepEqual(shapeIn(both ?? null, base), shapeIn(wanted, base));
+    assert.deepEqual(both, { outline: wanted, clashes: [] });
+    assert.deepEqual(shapeIn(both?.outline ?? null, base), shapeIn(wanted, base));
   });
   fc.assert(property, { numRuns: generatedCases(6000) });
 });
@@ -117,6 +141,35 @@ test('where lists are appended, an override holds the new items, and the inherit
   assert.equal(write(changedFields(inherited, wanted, true)), '{"l":[1.0,null]}');
   assert.deepEqual(keptFields(inherited, wanted, true), [['l'], ['m', 'x']]);
   assert.deepEqual(keptFields(inherited, wanted, false), [['m', 'x']]);
+});
+
+test('an appended list can neither change its order nor get a new item in front', () => {
+  const reordered = (list: string) =>
+    reorderedLists(parseValue('{"m":{"l":[1,2]}}'), parseValue(`{"m":{"l":${list}}}`));
+  for (const list of ['[2,1]', '[0,1,2]', '[1,3,2]']) assert.deepEqual(reordered(list), [['m', 'l']], list);
+  for (const list of ['[1,2]', '[1,2,1]', '[2]', '"text"']) assert.deepEqual(reordered(list), [], list);
+});
+
+const valueOfFile = async (name: string, text: string, isSecret = false) =>
+  readEntry(await readFile(new File([text], name), isSecret), isSecret).value;
+
+test('a byte order mark and CRLF change nothing in JSON, YAML or one line of text', async () => {
+  for (const [name, text, json, isSecret] of [
+    ['a.json', '{\n"a": 1\n}\n', '{"a":1}', false],
+    ['a.JSON', '{\n"a": 1\n}\n', '{"a":1}', true],
+    ['a.yaml', 'a: |\n  b\n  c\n', '{"a":"b\\nc\\n"}', false],
+    ['a.txt', 'word\n', '"word"', false],
+    ['a.txt', 'word\n', '"word"', true],
+  ] as const) {
+    const crlf = text.replaceAll('\n', '\r\n');
+    for (const saved of [text, crlf, `\ufeff${text}`, `\ufeff${crlf}`])
+      assert.equal(write(await valueOfFile(name, saved, isSecret)), json, JSON.stringify(saved));
+  }
+});
+
+test('a text file of several lines stays byte for byte', async () => {
+  const text = '\ufeffa\r\nb\r\n';
+  for (const isSecret of [false, true]) assert.equal(await valueOfFile('a.conf', text, isSecret), text);
 });
 
 test('text may hold a secret if it has any tag but the harmless ones', () => {

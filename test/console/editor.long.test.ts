@@ -195,6 +195,17 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('mail'), '{"host":"mail-1","port":587}');
   });
 
+  test('an overridden layer that is hidden does not hide an override unasked', async () => {
+    await postOutline(ROOT, 'relay', { host: 'relay-0' }, true);
+    await write.pillar(SHOPS, 'relay', fromPlain({ host: 'relay-1', port: 25 }));
+    await open('relay', 'Set here for shop-1.example');
+    await tab.sees('minions get relay only through references, because it is hidden in base');
+    await field().fill('host: relay-1\nport: 587');
+    await save();
+    assert.ok(!(await keyOf('relay'))?.hidden);
+    assert.equal(await gets('relay'), '{"host":"relay-1","port":587}');
+  });
+
   test('the override of a hidden pillar is hidden, and its new secret leaves the page only when it is saved', async () => {
     await postOutline(SHOPS, 'shared', { password: { '!secret': 'old' } }, true);
     await open('shared', 'Set here for shop-1.example');
@@ -218,6 +229,21 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await revealed('shared-pin'), 'new');
   });
 
+  test('a secret mapping or list cannot be hidden, and the form says so before the save', async () => {
+    await begin('vault');
+    await tab.page.getByLabel('Secret', { exact: true }).check();
+    await tab.page.getByLabel('JSON', { exact: true }).check();
+    await tab.page.getByLabel('Hidden').check();
+    for (const json of ['[1]', 'null', '{"a": "b"}']) {
+      await field().fill(json);
+      await tab.sees('A hidden secret is one text, number or boolean');
+      assert.equal(await maySave(), false);
+    }
+    await tab.page.getByLabel('Hidden').uncheck();
+    await save();
+    assert.deepEqual(await revealed('vault'), { a: 'b' });
+  });
+
   test('where lists are appended, an override holds the new items, and says what it cannot remove', async () => {
     await write.pillar(ROOT, 'colonnade_merge', fromPlain({ users: 'deep_append', ports: 'deep_append' }));
     await write.pillar(SHOPS, 'users', fromPlain({ names: ['a', 'b'], shell: 'sh' }));
@@ -229,6 +255,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await save();
     assert.equal(await gets('users'), '{"names":["a","b","c"],"shell":"sh"}');
     await open('ports', 'Set here for shop-1.example');
+    await field().fill('[https, http]');
+    await tab.sees('ports keeps its order, and new items come last');
     await field().fill('[http, https]');
     await shown('https');
     await save();
@@ -326,6 +354,113 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Keep both').click();
     await closed();
     assert.equal(await gets('sites'), JSON.stringify({ ...theirs, site1: { ...SITES.site1, listen: 4430 } }));
+  });
+
+  test('where both changed a field, mine wins, and their other fields stay unless I drop them', async () => {
+    const { pid } = await write.pillar(SHOPS, 'nginx', fromPlain({ workers: 1, keepalive_s: 1 }));
+    const clash = async (mine: string, theirs: object) => {
+      await open('nginx');
+      await field().fill(mine);
+      await write.update(pid, fromPlain(theirs));
+      await tab.button(/^Save for/u).click();
+      await tab.sees('You both changed nginx:workers.');
+    };
+    await clash('workers: 2\nkeepalive_s: 1', { workers: 3, keepalive_s: 3 });
+    await tab.button('Keep their other changes').click();
+    await closed();
+    assert.equal(await gets('nginx'), '{"workers":2,"keepalive_s":3}');
+    await clash('workers: 4\nkeepalive_s: 3', { workers: 5, keepalive_s: 5 });
+    await tab.page.getByLabel('Drop their change').check();
+    await tab.button('Save mine over it').click();
+    await closed();
+    assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
+  });
+
+  const relocate = async (pid: string, how: 'move' | 'rename', body: ValueObject) => {
+    const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
+    await world.api.call('POST', `/pillars/${pid}/${how}`, body, { 'if-match': etag });
+  };
+
+  test('a move and a new name are told before a save follows the pillar', async () => {
+    await write.minion(MASTER, 'other.example', []);
+    const { pid } = await write.pillar(SHOPS, 'pool', fromPlain({ min: 1, max: 1 }));
+    await open('pool');
+    await field().fill('min: 1\nmax: 2');
+    await relocate(pid, 'move', ROOT);
+    await tab.button('Save for 2 minions').click();
+    await tab.sees(/was moved from shops to base\..*in force on 3 minions/u);
+    assert.doesNotMatch((await tab.page.getByRole('alert').textContent()) ?? '', /value|fields/u);
+    await relocate(pid, 'rename', { name: 'pools' });
+    await write.update(pid, fromPlain({ min: 0, max: 1 }));
+    await tab.button('Save pool for base').click();
+    await tab.sees('moved from shops to base and renamed from pool to pools. Its value changed too.');
+    await tab.button('Keep both').click();
+    await closed();
+    assert.equal(await gets('pools', 'other.example'), '{"min":0,"max":2}');
+  });
+
+  const replaceField = async (name: string) => {
+    await postOutline(SHOPS, name, { password: { '!secret': 'old' } });
+    const pid = String(await pidOf(name));
+    await tab.go(`pillars/${pid}`);
+    await tab.button(/^Replace/u).click();
+    await field().fill('new');
+    return pid;
+  };
+
+  test('a move is told before a secret field is replaced', async () => {
+    await relocate(await replaceField('ldap'), 'move', ROOT);
+    await tab.button(/^Save for/u).click();
+    await tab.sees('was moved from shops to base');
+    assert.deepEqual(await revealed('ldap'), { password: 'old' });
+    await tab.button('Save ldap:password for base').click();
+    await closed();
+    assert.deepEqual(await revealed('ldap'), { password: 'new' });
+  });
+
+  test('the draft of a deleted pillar is kept, and is saved once the pillar is restored', async () => {
+    const { pid } = await write.pillar(SHOPS, 'banner', 'old');
+    await open('banner');
+    await field().fill('mine');
+    await write.remove(pid);
+    await tab.button(/^Save for/u).click();
+    await tab.sees(/deleted this pillar .*Your draft is kept/u);
+    assert.equal(await maySave(), false);
+    assert.deepEqual(await findFlaws(tab.page), []);
+    await press('Escape');
+    await resume('banner for shops');
+    await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
+    await tab.button('Restore').click();
+    await tab.button(/^Save/u).click();
+    await tab.sees('banner is put back');
+    await resume('banner for shops');
+    await tab.sees('with the value that you began with');
+    await save();
+    assert.equal(await gets('banner'), '"mine"');
+  });
+
+  test('"Replace" and "Save all" tell that the pillar is gone, and keep the draft', async () => {
+    await write.remove(await replaceField('radius'));
+    await tab.button(/^Save for/u).click();
+    await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
+    await tab.button('Restore').waitFor();
+    await resume('radius:password for shops');
+    await tab.button('Discard draft').click();
+
+    const { pid } = await write.pillar(SHOPS, 'footer', 'old');
+    await open('footer');
+    await field().fill('mine');
+    const previewed = tab.page.waitForResponse('**/explain/preview*');
+    await tab.button('Preview').click();
+    await previewed;
+    const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
+    await world.api.call('POST', `/pillars/${pid}/purge`, undefined, { 'if-match': etag });
+    await tab.button('Save all').click();
+    await tab.sees('footer is gone. Open its draft');
+    await resume('footer for shops');
+    await tab.sees('you can copy it into a new pillar');
+    assert.equal(await editorText(tab.page), 'mine');
+    await tab.button('Discard draft').click();
   });
 
   test('a save without an answer keeps the text, and "Save all" takes a reason and tells what it saved', async () => {

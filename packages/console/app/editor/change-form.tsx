@@ -1,6 +1,6 @@
 import type { PillarView } from '@colonnade/contracts';
 import { describeValue, showName, type Value } from '@colonnade/value/json';
-import { outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
+import { outlineOf, plainOf, showPath, withoutState } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
 import { call, hasStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
@@ -12,7 +12,7 @@ import { Button } from '../parts/controls.tsx';
 import { Difference } from '../parts/difference.tsx';
 import { Await } from '../parts/states.tsx';
 import { announce } from '../parts/toast.tsx';
-import { keepBoth } from './by-field.ts';
+import { type Combined, keepBoth } from './by-field.ts';
 import { Check } from './choices.tsx';
 import {
   DraftForm,
@@ -25,6 +25,7 @@ import {
 } from './draft-form.tsx';
 import { type Draft, findDraft, keepInMemory } from './drafts.ts';
 import { readEntry, toEntry } from './entry.ts';
+import { describeMove, Reach, useGone } from './meanwhile.tsx';
 import { hasNewSecret, hasSecretFields, remarkOnChange, remarkOnText } from './remarks.ts';
 import { type Change, saveChange } from './save.ts';
 import { useSecretType } from './secret-type.tsx';
@@ -33,6 +34,8 @@ import { ValueField } from './value-field.tsx';
 import { describeDraft } from './waiting.tsx';
 
 type Content = { outline: Value; hidden: boolean };
+
+const CLASHES_SHOWN = 3;
 
 /** Edits the value of a pillar, with the difference as one types. It never saves over a version that it has not shown. */
 export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
@@ -45,15 +48,21 @@ export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
   const data = loaded.data ?? (loaded.error && findDraft(task)?.base);
   return (
     <Await loaded={data ? { ...loaded, data, error: undefined } : loaded} what="the pillar">
-      {(opened) => <Form task={task} minion={minion} opened={opened} />}
+      {(opened) => <Form task={task} minion={minion} opened={opened} isGone={hasStatus(loaded.error, 404)} />}
     </Await>
   );
 }
 
-function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarView }) {
+function Form({
+  task,
+  minion,
+  opened,
+  isGone,
+}: Opening<ChangeTask> & { opened: PillarView; isGone: boolean }) {
   const [pillar, setPillar] = useState(opened);
   const [draft, update] = useDraft(task, () => beginDraft(task, opened));
   const [overwrites, setOverwrites] = useState(false);
+  const gone = useGone(task.pid, isGone);
   const { entry, base = opened } = draft;
   const isSecret = isWholeSecret(base);
   const stored = contentOf(pillar);
@@ -62,12 +71,16 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
   const mine = isGiven ? { outline: reading.value ?? null, hidden: draft.hidden } : undefined;
   const hasConflict = pillar.clock !== base.clock;
   const isResealed = isWholeSecret(pillar) !== isSecret;
-  const both = hasConflict && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
+  const move = describeMove(base, pillar);
+  // Two secrets cannot be compared.
+  const hasTheirValue = hasConflict && (isSecret || isResealed || !isSameContent(contentOf(base), stored));
+  const both = hasTheirValue && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
   const wanted = both && !overwrites ? both : mine;
   const isChanged =
     wanted !== undefined &&
+    gone.notice === undefined &&
     !isResealed &&
-    (isSecret || !isSame(wanted.outline, stored.outline) || wanted.hidden !== stored.hidden);
+    (isSecret || !isSameContent(wanted, stored));
   const change = isChanged ? toChange(pillar, wanted) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
   const type = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
@@ -93,13 +106,19 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
     closeEditor();
   };
   const offersPreview = minion !== undefined && !isSecret;
-  const conflictAction = both && !overwrites ? 'Keep both' : 'Save mine over it';
+  const clashes = both?.clashes.map((path) => showPath([pillar.name, ...path])) ?? [];
+  const keepAction = clashes.length > 0 ? 'Keep their other changes' : 'Keep both';
+  const conflictAction = both && !overwrites ? keepAction : 'Save mine over it';
   return (
     <DraftForm
       draft={draft}
       title={`Change ${describeDraft(pillar)}`}
-      action={hasConflict ? conflictAction : label}
-      onSave={change && type.isSettled && readable.isSettled ? (reason) => save(change, reason) : undefined}
+      action={hasTheirValue ? conflictAction : move ? `Save ${describeDraft(pillar)}` : label}
+      onSave={
+        change && type.isSettled && readable.isSettled
+          ? (reason) => save(change, reason).catch(gone.onFailure)
+          : undefined
+      }
       otherButton={
         offersPreview && (
           <Button disabled={!isChanged || sealsField || !readable.isSettled} onClick={showPreview}>
@@ -108,24 +127,26 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
         )
       }
       head={
-        hasConflict && (
+        gone.notice ??
+        (hasConflict && (
           <div class="alarm" role="alert">
-            <b>Not saved:</b> {pillar.updated_by} saved another value {formatAgo(pillar.updated_at)}.{' '}
+            <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
+            {move && <Reach key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
             {isResealed && 'The pillar was sealed or unsealed, so discard this draft and begin again.'}
-            {both && 'You changed different fields, so both changes can stay.'}
+            {both && describeClashes(clashes)}
             {both && (
               <Check isOn={overwrites} onChange={setOverwrites}>
                 Drop their change
               </Check>
             )}
           </div>
-        )
+        ))
       }
       outcome={
         <>
           {type.notice}
           {readable.notice}
-          {isChanged && !isSecret && <h4>{hasConflict ? 'Changes to their value' : 'Changes'}</h4>}
+          {isChanged && !isSecret && <h4>{hasTheirValue ? 'Changes to their value' : 'Changes'}</h4>}
           {isChanged && !isSecret && <Difference before={toHolder(stored)} after={toHolder(wanted)} />}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
           {!isSecret && <MarkerHint draft={draft} />}
@@ -149,6 +170,23 @@ function Form({ task, minion, opened }: Opening<ChangeTask> & { opened: PillarVi
   );
 }
 
+function describeConflict(pillar: PillarView, move: string, hasTheirValue: boolean): string {
+  const [who, when] = [pillar.updated_by, formatAgo(pillar.updated_at)];
+  if (move === '')
+    return hasTheirValue
+      ? `${who} saved another value ${when}.`
+      : `${who} saved it ${when}, with the value that you began with.`;
+  const value = isWholeSecret(pillar) ? ' Its value may have changed too.' : ' Its value changed too.';
+  // The last change need not be the move.
+  return `the pillar was ${move}.${hasTheirValue ? value : ''} ${who} changed it last, ${when}.`;
+}
+
+function describeClashes(paths: string[]): string {
+  if (paths.length === 0) return 'You changed different fields, so both changes can stay.';
+  const more = paths.length > CLASHES_SHOWN ? ` and ${paths.length - CLASHES_SHOWN} more` : '';
+  return `You both changed ${paths.slice(0, CLASHES_SHOWN).join(', ')}${more}. Yours wins there, and their other changes can stay.`;
+}
+
 function beginDraft(task: ChangeTask, pillar: PillarView): Draft {
   const { outline, hidden } = contentOf(pillar);
   const { name, pillarenv } = pillar;
@@ -162,10 +200,16 @@ function contentOf({ outline, value, hidden = false }: PillarView): Content {
   return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
 }
 
-function combine(base: Content, mine: Content, theirs: Content): Content | undefined {
-  const outline = keepBoth(base.outline, mine.outline, theirs.outline);
-  const hidden = mine.hidden === base.hidden ? theirs.hidden : mine.hidden;
-  return outline === undefined ? undefined : { outline, hidden };
+/** Undefined: nothing of their change can stay. */
+function combine(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
+  const combined = keepBoth(base.outline, mine.outline, theirs.outline);
+  if (combined === undefined) return undefined;
+  const both = { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };
+  return both.clashes.length > 0 && isSameContent(both, mine) ? undefined : both;
+}
+
+function isSameContent(a: Content, b: Content): boolean {
+  return isSame(a.outline, b.outline) && a.hidden === b.hidden;
 }
 
 /** A plain pillar that stays plain is saved as a value, which also tasks and policy definitions take. */

@@ -16,7 +16,7 @@ import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { showFully } from '../lib/values.ts';
 import { announce } from '../parts/toast.tsx';
-import { changedFields, keptFields } from './by-field.ts';
+import { changedFields, keptFields, reorderedLists } from './by-field.ts';
 import { Choice } from './choices.tsx';
 import { type Body, type Creation, create } from './create.ts';
 import {
@@ -59,13 +59,14 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
   const typed = reading.isEmpty ? undefined : reading.value;
   const written = merge.isOn && typed !== undefined ? changedFields(start, typed, merge.appends) : typed;
   const value = choices.sort === 'generated' ? toMarker(choices.recipe) : written;
-  const missing = isSecret ? [] : missingSecrets(value ?? null);
-  const body = value === undefined || missing.length > 0 ? undefined : toBody(value, isSecret, hidden);
+  const faults = isSecret ? faultsOfSecret(value, hidden) : missingSecrets(value ?? null);
+  const body = value === undefined || faults.length > 0 ? undefined : toBody(value, isSecret, hidden);
   const creation = body && { pillarenv, name, body, merges: merge.isOn };
   const nameFault = findNameFault(draft, task);
   const type = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
   const readable = useReadableSecret(entry, choices.sort === 'plain', start);
   const kept = merge.isMerged && typed !== undefined ? keptFields(start, typed, merge.appends) : [];
+  const reordered = merge.appends ? reorderedLists(start, typed) : [];
   const isReady =
     name !== '' && nameFault === undefined && merge.isKnown && type.isSettled && readable.isSettled;
   const minion = minionOf(pillarenv) ?? shown;
@@ -121,9 +122,12 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
           isSecret={isSecret}
           remarks={[
             ...remarkOnText(entry, reading, isSecret),
-            ...missing,
+            ...faults,
             ...kept.map((path) => ({
               text: `A merge removes nothing, so ${showPath([name, ...path])} keeps what it inherits`,
+            })),
+            ...reordered.map((path) => ({
+              text: `A merge appends, so ${showPath([name, ...path])} keeps its order, and new items come last`,
             })),
             ...unsealedFields(isSecret ? null : (start ?? null), value ?? null).map((path) => ({
               text: `${path} would not be secret here`,
@@ -219,6 +223,13 @@ function toBody(value: Value, isSecret: boolean, hidden: boolean): Body {
   if (isSecret) return hidden ? { outline: markerOf('!secret', value), hidden } : { value, is_secret: true };
   const plain = hidden ? undefined : plainOf(value);
   return plain === undefined ? { outline: value, hidden } : { value: plain };
+}
+
+/** A hidden secret is stored as one `!secret`, which holds no more than a scalar. */
+function faultsOfSecret(value: Value | undefined, hidden: boolean): Remark[] {
+  const text =
+    'A hidden secret is one text, number or boolean. Clear “Hidden”, or choose “Plain” and mark each field with !secret';
+  return hidden && typeof value === 'object' ? [{ text }] : [];
 }
 
 function missingSecrets(outline: Value): Remark[] {
