@@ -179,7 +179,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await operator.refused('colonnade backup restore monday --replace', /has volumes already/u);
     await operator.run('kubectl -n pillars delete statefulsets,deployments,replicasets,jobs,pods --all');
     await describeAs('drill');
-    await operator.run('colonnade backup restore monday --verify');
+    await operator.run('rm -r hooks.d; colonnade backup restore monday --verify');
     assert.match(await operator.run('colonnade pillar reveal first --root'), /s3cret/u);
     assert.doesNotMatch(await operator.run('colonnade pillar list'), /later/u);
     await operator.run('colonnade pillar create third --root --value 3');

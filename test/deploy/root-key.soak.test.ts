@@ -124,7 +124,8 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
   });
 
   test('recover brings the protected files back', async () => {
-    await operator.run('rm -r lost; mv secrets lost; colonnade deploy recover --yes');
+    await operator.run('rm -r lost; mv secrets lost; mv files lost; colonnade deploy recover --yes');
+    await operator.run('diff -r lost/files files');
     await operator.run(
       'for ending in age wrapped id; do cmp lost/root-key.$ending secrets/root-key.$ending; done',
     );

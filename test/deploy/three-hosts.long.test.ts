@@ -244,8 +244,10 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       ports: { api: 443, redis: 7380, 'crypto-kms': 9082 },
     });
     await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-* secrets');
+    await operator.run('mv hooks.d lost');
     const told = await runExample('backup restore backups/monday', '2>&1');
     assert.match(told, /The master salt-east gets no pillars yet\. Run "colonnade deploy master salt-east"/u);
+    await operator.run('diff -r lost/hooks.d hooks.d');
     await site.assertRestored(b, backedUp, 'second');
     assert.match(await auditOf(b), /"resource":"tokens".*"subresource":"bootstrap"/u);
   });
@@ -260,11 +262,12 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('a lost folder of secrets is rebuilt from the host, and the master goes on with its files', async () => {
-    await operator.run('rm -r lost; mv secrets lost');
+    await operator.run('rm -r lost; mv secrets lost; mv hooks.d lost');
     await operator.refused('colonnade deploy recover', /no host holds .*operator\.nk.*ca\.key.*add --yes/su);
     await runExample('deploy recover --yes');
     await operator.run('cmp lost/root-key secrets/root-key; colonnade pillar reveal password --root');
-    await operator.run('cp -r lost/masters secrets');
+    await operator.run('diff -r lost/hooks.d hooks.d; cp -r lost/masters secrets');
+    await b.sh('test -x /var/lib/colonnade/hook-runner/hooks.d/pillar-changed/10-note');
     await site.untilSaltGets('second');
     await site.untilRuns('colonnade status');
   });

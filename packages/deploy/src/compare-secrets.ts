@@ -2,7 +2,7 @@
 import { globSync } from 'node:fs';
 import { OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import { isOwnAuthority } from './certificates.ts';
-import { DOCTOR_KEY } from './config/sign-in.ts';
+import { CLIENT_SECRET, DOCTOR_KEY } from './config/sign-in.ts';
 import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
 import { hostsOf, type Installation, isRetiring } from './installation.ts';
@@ -38,7 +38,7 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const mayGo = (name: string) =>
     name.startsWith('masters/') ||
     isOfRootKey(name) ||
-    name === 'oidc-client-secret' ||
+    name === CLIENT_SECRET ||
     name === OLD_BRIDGE_KEY ||
     isLeafCertificate(name);
   const keyIds = heldKeyIds(held);
@@ -46,14 +46,23 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
   const differs = ({ name, fits }: Credential) =>
     secrets.has(name) && !isLeafCertificate(name) && !isOfRootKey(name) && !fits(secrets.get(name));
+  // Nothing says whether it was lost, or the client is public now. So a person is asked.
+  const dropsClientSecret = missing.includes(CLIENT_SECRET) && site.description.sign_in?.people !== undefined;
   const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
   const masters = globSync('masters/*/users.acl', { cwd: secrets.path('') }).map((file) =>
     String(file.split('/')[1]),
   );
   return {
     lost: [...missing.filter((name) => !mayGo(name)), ...(isKeyLost ? ['root-key'] : [])],
-    changed: [...namesOf(held.filter(differs)), ...(isKeyChanged ? ['root-key'] : [])],
+    changed: [
+      ...namesOf(held.filter(differs)),
+      ...(isKeyChanged ? ['root-key'] : []),
+      ...(dropsClientSecret ? [CLIENT_SECRET] : []),
+    ],
     notes: [
+      ...(dropsClientSecret
+        ? [{ name: CLIENT_SECRET, outcome: 'people can then sign in only if the client is public' }]
+        : []),
       ...missing.filter(isLeafCertificate).flatMap((name) => lacks(name, 'it is issued again')),
       ...lostAuthorityKeys(site, held).flatMap((name) =>
         lacks(name, 'no certificate can be renewed. Bring the file, or run "colonnade deploy recover"'),

@@ -45,6 +45,10 @@ const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> =
   },
 };
 
+/** Whether a file in the folder of a service has the name of one of its credentials. */
+export const isCredentialOf = (service: Service, file: string): boolean =>
+  Object.hasOwn(OF_SERVICES[service], file);
+
 const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;
 
 /** The credentials in the configuration folder of a process. */

@@ -10,7 +10,7 @@ export { signInWithRootKey } from './key-sign-ins.ts';
 export type { Finding } from './look.ts';
 export { addMaster } from './masters.ts';
 export { listChanges, makePlan, questionOf } from './plan.ts';
-export { recoverSecrets } from './recover.ts';
+export { recoverFiles } from './recover.ts';
 export { checkRetirement, forgetAdminToken } from './retirement.ts';
 export { deletePlainKeys, plainKeysOf } from './root-key/protect.ts';
 export { writeFiles } from './write-files.ts';

@@ -9,12 +9,14 @@ import { droppedHosts, findInstalled, type Installed, readInstalled } from './ho
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
+import { checkOwnFilesKept, ownFilesIn } from './lost-own-files.ts';
 import { checkMastersKept } from './masters.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
 import { checkRetirement, retiredSecretsOf } from './retirement.ts';
 import { plainKeysOf } from './root-key/protect.ts';
 import { scratch } from './scratch.ts';
 import { openSecrets } from './secrets.ts';
+import type { Files } from './text.ts';
 
 export type Plan = {
   release: Release;
@@ -39,7 +41,7 @@ export function requireHosts(site: Installation): void {
 /**
  * Looks at the hosts, and changes nothing.
  * @param renewed files of `secrets` to make anew
- * @throws ColonnadeError `misconfigured`, also if the hosts hold a credential that the folder lacks
+ * @throws ColonnadeError `misconfigured`, also if the folder lacks a credential of the hosts, or a file of theirs that the description names
  */
 export async function makePlan(site: Installation, renewed: readonly string[] = []): Promise<Plan> {
   requireHosts(site);
@@ -63,6 +65,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   }
   for (const { name, outcome } of notes)
     if (!renewed.includes(name)) site.say(`${site.secrets.path(name)} is missing: ${outcome}`);
+  checkOwnFilesKept(site, installed);
   await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
   return { release, installed, renewed, replaced, dropped: droppedHosts(site, installed) };
@@ -118,15 +121,28 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
   ];
 }
 
-function changeOf(
+/** What `apply` does to a process, in words. Undefined: nothing. */
+export function changeOf(
   { files, wanted, reloads }: ReturnType<typeof wantedOf>,
   found: Installed | undefined,
 ): string | undefined {
   if (found === undefined) return 'install';
-  const changed = Object.keys({ ...files, ...found.files }).filter(
-    (name) => files[name] !== found.files[name],
+  const [next, last] = [byOwnNames({ ...found, files }), byOwnNames(found)];
+  const changed = Object.keys(next).filter((name) => next[name] !== last[name]);
+  const removed = Object.keys(last).filter((name) => !Object.hasOwn(next, name));
+  if (found.started === wanted)
+    return changed.length + removed.length > 0 ? `update ${[...changed, ...removed].join(', ')}` : undefined;
+  if (reloads) return 'reload: its rights changed';
+  const reasons = Object.entries({ changed, removed }).flatMap(([how, names]) =>
+    names.length > 0 ? `${names.join(', ')} ${how}` : [],
   );
-  if (found.started !== wanted && reloads) return 'reload: its rights changed';
-  if (found.started !== wanted) return `restart: ${changed.join(', ') || 'its release or unit'} changed`;
-  return changed.length > 0 ? `update ${changed.join(', ')}` : undefined;
+  return `restart: ${reasons.join('; ') || 'its release or unit changed'}`;
+}
+
+/** The files of a process, with the operator's own under the names that they have beside the description. */
+function byOwnNames(one: Installed): Files {
+  const own = ownFilesIn(one);
+  return Object.fromEntries(
+    Object.entries(one.files).map(([file, text]) => [own.get(file)?.name ?? file, text]),
+  );
 }

@@ -3,15 +3,16 @@ import { compareSecrets, heldCredentials, lostAuthorityKeys } from './compare-se
 import { heldKeyIds } from './credentials.ts';
 import { readInstalled } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
+import { lostOwnFiles, writeOwnFiles } from './lost-own-files.ts';
 import { requireHosts } from './plan.ts';
 import { keyIdsOf } from './root-key/keys.ts';
 
 /**
- * Writes the files of `secrets` that are missing and that the hosts hold. It changes no host, and no file that is there.
- * @returns their names, those of the files that only new ones can replace, and those of which the hosts hold another text
+ * Writes the files of `secrets`, `files` and `hooks.d` that are missing and that the hosts hold. It changes no host, and no file that is there.
+ * @returns their names, those of the secrets that only new ones can replace, and those of which the hosts hold another text
  * @throws ColonnadeError `misconfigured` if the hosts are empty, or belong to another installation
  */
-export async function recoverSecrets(
+export async function recoverFiles(
   site: Installation,
 ): Promise<{ recovered: string[]; lost: string[]; changed: string[] }> {
   requireHosts(site);
@@ -38,6 +39,12 @@ export async function recoverSecrets(
     // After an interrupted `apply`, some hosts still hold the plain file of a protected key.
     if (secrets.has(`${name}.id`)) continue;
     secrets.put(name, text);
+    recovered.push(name);
+  }
+  const own = lostOwnFiles(site, installed);
+  writeOwnFiles(site, own);
+  for (const { name } of own) {
+    site.say(`recovered ${name}`);
     recovered.push(name);
   }
   const { lost, changed } = compareSecrets(site, held);

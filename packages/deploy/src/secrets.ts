@@ -77,7 +77,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
 }
 
 /** Writes a file whole or not at all, for its owner alone. */
-export function writePrivate(file: string, text: string | Uint8Array): void {
+export function writePrivate(file: string, text: string | Uint8Array, mode = 0o600): void {
   mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
-  replaceFileSync(file, text, { mode: 0o600 });
+  replaceFileSync(file, text, { mode });
 }

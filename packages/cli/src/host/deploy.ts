@@ -56,12 +56,12 @@ export const DEPLOY = [
     path: 'deploy recover',
     summary: 'rebuild a lost folder "secrets" from the hosts',
     details:
-      "Writes each missing file that the hosts hold, the root key too. No host holds the keys of the CAs, or the operator's own keys and passwords. After asking, the command makes those anew and applies the description, which restarts the servers. Salt masters keep their credentials.",
+      'Writes each missing file that the hosts hold, the root key too, and those of "files" and "hooks.d". No host holds the keys of the CAs, or the operator\'s own keys and passwords. After asking, the command makes those anew and applies the description, which restarts the servers. Salt masters keep their credentials.',
     options: { ...FILE, ...YES_OPTION },
     examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
     async run(session, { options }) {
       const opened = await open(session, options, { createSecrets: true });
-      const { recovered, lost, changed } = await opened.deploy.recoverSecrets(opened.site);
+      const { recovered, lost, changed } = await opened.deploy.recoverFiles(opened.site);
       session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
       // After an interruption, the new files are here and not yet on the hosts.
       if (lost.length + changed.length === 0)
@@ -218,7 +218,7 @@ export const DEPLOY = [
     path: 'backup restore',
     summary: 'install colonnade.yaml with the data of a backup',
     details:
-      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The root key in the folder "secrets" is enough, or with "root_key" a recovery key: the command makes the other files anew, and lists what each master needs. It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
+      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The root key in the folder "secrets" is enough, or with "root_key" a recovery key: the command makes the other files anew, and lists what each master needs. Without a folder "hooks.d", it takes that of the backup. It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
     args: { dir: { help: 'folder of "backup create"' } },
     options: {
       ...FILE,

@@ -14,6 +14,7 @@ import { claimOf, manifestsOf, workloadOf } from '../runtimes/kubernetes.ts';
 import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/pods.ts';
 import { digest, messageOf } from '../text.ts';
 import { ESTATE, type Folder, foldersOf, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
+import { prepareOwnFiles } from './own-files.ts';
 import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
 import type { Source } from './source.ts';
 
@@ -81,6 +82,7 @@ export async function restoreInCluster(
   }
   seedBridgeKey(site.secrets);
   protectRootKeys(site);
+  await prepareOwnFiles(site, dir);
   const groups = manifestsOf(site);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));

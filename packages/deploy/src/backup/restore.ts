@@ -15,6 +15,7 @@ import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate, mastersIn } from './estate.ts';
 import { restoreInCluster } from './kubernetes.ts';
 import { foldersOf, type Manifest, readManifest, verifyFiles } from './manifest.ts';
+import { prepareOwnFiles } from './own-files.ts';
 import type { Proof } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
 import { isInbox, loadStreams } from './streams.ts';
@@ -68,6 +69,7 @@ async function restoreOnHosts(
   checkStaysRetired(site, installed);
   await prepareImages(site);
   prepareSecrets(site);
+  await prepareOwnFiles(site, dir);
   await proveRootKeys(site, release);
   if (replace) {
     for (const host of droppedHosts(site, installed))

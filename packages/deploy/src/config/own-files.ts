@@ -7,6 +7,14 @@ import { type Installation, stateDir } from '../installation.ts';
 import { configDir, type Service } from '../parts.ts';
 import { type Files, quote } from '../text.ts';
 
+/** The folder beside the description, and in hook-runner's state folder. */
+export const HOOKS = 'hooks.d';
+/** The file in hook-runner's state folder with the path of each hook that came from the operator's folder. */
+export const DEPLOYED_HOOKS = 'deployed-hooks';
+
+/** `mode` is as `chmod` takes it. */
+export type OwnFile = { name: string; text: string; mode: string };
+
 /** The files of `files/SERVICE`, such as an audit policy. @throws ColonnadeError `misconfigured` */
 export function ownFiles(site: Installation, service: Service): Files {
   const files = readTexts(path.join(site.dir, 'files', service));
@@ -21,8 +29,8 @@ export function ownFiles(site: Installation, service: Service): Files {
 
 /** A script that puts the files of `hooks.d` into HOOKS_DIR, and removes those of its last run. @throws ColonnadeError `misconfigured` */
 export function ownHooks(site: Installation): { files: Files; script: string } {
-  const hooks = readTexts(path.join(site.dir, 'hooks.d'));
-  const list = `${stateDir(site, 'hook-runner')}/deployed-hooks`;
+  const hooks = readTexts(path.join(site.dir, HOOKS));
+  const list = `${stateDir(site, 'hook-runner')}/${DEPLOYED_HOOKS}`;
   const installs = hooks.map(({ name, mode }, index) => {
     const target = `"$HOOKS_DIR"/${quote(name)}`;
     return `echo ${target} >>${list}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
@@ -33,8 +41,23 @@ export function ownHooks(site: Installation): { files: Files; script: string } {
   };
 }
 
-function readTexts(dir: string) {
+const INSTALLS_HOOK = /install -D -m (\d+) \S+\/(hook-\d+) "\$HOOKS_DIR"\/'((?:[^']|'\\'')*)'$/gmu;
+
+/** Reads back what `ownHooks` has written. @returns each hook by the name of its file among these */
+export function hooksIn(files: Files): Map<string, OwnFile> {
+  const found = [...(files.start ?? '').matchAll(INSTALLS_HOOK)];
+  return new Map(
+    found.flatMap(([, mode = '', file = '', quoted = '']) => {
+      const text = files[file];
+      return text === undefined ? [] : [[file, { name: quoted.replaceAll("'\\''", "'"), text, mode }]];
+    }),
+  );
+}
+
+/** The files below a folder, by their names in it. @throws ColonnadeError `misconfigured` */
+export function readTexts(dir: string, isWanted = (_name: string) => true): OwnFile[] {
   return globSync('**', { cwd: dir })
+    .filter(isWanted)
     .sort()
     .flatMap((name) => {
       const file = path.join(dir, name);

@@ -7,7 +7,7 @@ import { configDir, DEFAULT_PORTS, type Service } from '../parts.ts';
 import { type Files, quote } from '../text.ts';
 import { DATABASE, mongodbUrl } from './mongodb.ts';
 import { natsUrl } from './nats.ts';
-import { ownFiles, ownHooks } from './own-files.ts';
+import { HOOKS, ownFiles, ownHooks } from './own-files.ts';
 import { protectedKeyFiles, rootKeySettings } from './root-key.ts';
 import { signInSettings } from './sign-in.ts';
 
@@ -78,7 +78,11 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
     case 'audit-sink':
       return { AUDIT_LOG_PATH: `${state}/audit.log`, AUDIT_LOG_COPY: String(!isFirst) };
     case 'hook-runner':
-      return { HOOKS_DIR: `${state}/hooks.d`, HOOKS_STATE_DIR: `${state}/state`, HOOKS_HISTORY_COPY: 'true' };
+      return {
+        HOOKS_DIR: `${state}/${HOOKS}`,
+        HOOKS_STATE_DIR: `${state}/state`,
+        HOOKS_HISTORY_COPY: 'true',
+      };
     case 'crypto-kms':
       return {
         KMS_STATE: 'stream',

@@ -5,7 +5,7 @@ import type { Service } from '../parts.ts';
 import type { Secrets } from '../secrets.ts';
 
 /** The operator brings this file of `secrets` from the issuer. Without it, the client is public. */
-const CLIENT_SECRET = 'oidc-client-secret';
+export const CLIENT_SECRET = 'oidc-client-secret';
 
 /** The file of `secrets` that signs in as an auditor once the bootstrap token is retired. */
 export const DOCTOR_KEY = 'doctor-key';

@@ -1,5 +1,5 @@
 import { connectBus, connectInspector, exchangeUser } from '@colonnade/bus';
-import { ColonnadeError, RESTART_NATS } from '@colonnade/contracts';
+import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP } from '../backup/manifest.ts';
@@ -141,5 +141,6 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
     backupAt: site.secrets.find(LAST_BACKUP) || undefined,
     certificates: listUnseenCertificates(site),
   });
-  if (plan.changes.length > 0) site.say(`NATS: ${plan.changes.length} changes to streams and readers`);
+  if (plan.changes.length > 0)
+    site.say(`NATS: ${quantity(plan.changes.length, 'change')} to streams and readers`);
 }

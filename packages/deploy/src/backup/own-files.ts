@@ -1,0 +1,65 @@
+// What a restore needs of the operator's folder, beside the secrets.
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import path from 'node:path';
+import { filesOf } from '../config/files.ts';
+import { DEPLOYED_HOOKS, HOOKS, type OwnFile, readTexts } from '../config/own-files.ts';
+import { CLIENT_SECRET } from '../config/sign-in.ts';
+import { type Installation, instancesOf, stateDir } from '../installation.ts';
+import { requireNamedFiles, writeOwnFiles } from '../lost-own-files.ts';
+import type { Service } from '../parts.ts';
+import { readOutput, startProgram } from '../program.ts';
+import { scratch } from '../scratch.ts';
+
+/**
+ * Completes the operator's folder from a backup, and names what no backup holds. The secrets must exist.
+ * @throws ColonnadeError `misconfigured` if a file that the description names is missing; `unavailable` if tar fails
+ */
+export async function prepareOwnFiles(site: Installation, dir: string): Promise<void> {
+  const lacks = (service: Service, file: string) =>
+    instancesOf(site, [service]).some((one) => !Object.hasOwn(filesOf(site, one), file));
+  requireNamedFiles(site, lacks, 'No backup holds "files": bring your copy');
+  await takeHooksOf(site, path.join(dir, 'hook-runner.tar.gz'));
+  if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET))
+    site.say(
+      `warning: ${site.secrets.path(CLIENT_SECRET)} is missing. Unless the issuer knows Colonnade as a public client, people cannot sign in until you bring the file and apply`,
+    );
+}
+
+/**
+ * Takes `hooks.d` from a backup if the operator has no such folder. One that is there stays as it is,
+ * because a hook that it lacks may have been removed on purpose.
+ * @param archive hook-runner's state folder
+ * @throws ColonnadeError `misconfigured`; `unavailable` if tar fails
+ */
+async function takeHooksOf(site: Installation, archive: string): Promise<void> {
+  const lost = (await readDeployedHooks(site, archive))
+    .map((hook) => ({ ...hook, name: `${HOOKS}/${hook.name}` }))
+    .filter(({ name }) => !existsSync(path.join(site.dir, name)));
+  if (lost.length === 0) return;
+  const names = lost.map(({ name }) => name).join(', ');
+  if (existsSync(path.join(site.dir, HOOKS))) {
+    site.say(`warning: the restore leaves out these hooks of the backup, which your folder lacks: ${names}`);
+    return;
+  }
+  writeOwnFiles(site, lost);
+  site.say(`took from the backup: ${names}`);
+}
+
+async function readDeployedHooks(site: Installation, archive: string): Promise<OwnFile[]> {
+  const tar = (...args: string[]) => readOutput(startProgram('tar', args, { signal: site.signal }));
+  const wanted = [`./${DEPLOYED_HOOKS}`, `./${HOOKS}/`];
+  const members = (await tar('-tzf', archive)).split('\n');
+  if (!wanted.every((member) => members.includes(member))) return [];
+  await using copy = await scratch();
+  await tar('-xzf', archive, '--no-same-owner', '-C', copy.dir, ...wanted);
+  const root = realpathSync(copy.dir);
+  const deployed = readFileSync(path.join(root, DEPLOYED_HOOKS), 'utf8').split('\n');
+  // Hooks can write to that folder. A link of theirs must not send a file of this machine to a host.
+  const isPlain = (file: string) => existsSync(file) && realpathSync(file) === file;
+  return readTexts(
+    path.join(root, HOOKS),
+    (name) =>
+      deployed.includes(`${stateDir(site, 'hook-runner')}/${HOOKS}/${name}`) &&
+      isPlain(path.join(root, HOOKS, name)),
+  );
+}

@@ -1,0 +1,74 @@
+// What `files` and `hooks.d` beside the description lack, of what the hosts hold.
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { HOOKS, hooksIn, type OwnFile } from './config/own-files.ts';
+import { isCredentialOf } from './credentials.ts';
+import type { Installed } from './hosts/installed.ts';
+import type { Installation } from './installation.ts';
+import { configDir, isService, SERVICES, type Service } from './parts.ts';
+import { writePrivate } from './secrets.ts';
+
+const ownPathOf = (service: Service, file: string) => `files/${service}/${file}`;
+
+/** The operator's files of a process, by their names in its folder. Each `name` is the path beside the description. */
+export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): Map<string, OwnFile> {
+  if (!isService(part)) return new Map();
+  const hooks = hooksIn(files);
+  // The operator's settings are quoted, and those that name a file of ours are not.
+  const isOurs = (file: string) =>
+    file === 'start' ||
+    (part === 'hook-runner' && /^hook-\d+$/u.test(file)) ||
+    isCredentialOf(part, file) ||
+    files.start?.includes(`=${configDir(part)}/${file}\n`);
+  // An interrupted write leaves a draft whose name ends with a number.
+  const others = Object.entries(files).filter(([file]) => !isOurs(file.replace(/\.\d+$/u, '')));
+  return new Map([
+    ...others.map(([file, text]) => [file, { name: ownPathOf(part, file), text, mode: '600' }] as const),
+    ...[...hooks].map(([file, hook]) => [file, { ...hook, name: `${HOOKS}/${hook.name}` }] as const),
+  ]);
+}
+
+/** The operator's files that the hosts hold and the folder lacks, each once. `apply` removes them from the hosts. */
+export function lostOwnFiles({ dir }: Installation, installed: readonly Installed[]): OwnFile[] {
+  const held = installed.flatMap((one) => [...ownFilesIn(one).values()]);
+  return [...new Map(held.map((file) => [file.name, file])).values()].filter(
+    // The names come from a host, so none may lead out of the folder.
+    ({ name }) => !name.split('/').includes('..') && !existsSync(path.join(dir, name)),
+  );
+}
+
+/** Names what `apply` removes from the hosts. @throws ColonnadeError `misconfigured` if the description still names such a file */
+export function checkOwnFilesKept(site: Installation, installed: readonly Installed[]): void {
+  const lost = lostOwnFiles(site, installed).map(({ name }) => name);
+  const lacks = (service: Service, file: string) => lost.includes(ownPathOf(service, file));
+  requireNamedFiles(site, lacks, 'Bring them, or run "colonnade deploy recover"');
+  for (const name of lost)
+    site.say(`${path.join(site.dir, name)} is missing: apply removes it from the hosts`);
+}
+
+/** Writes files beside the description. They may hold credentials, so only their owner reads them. */
+export function writeOwnFiles({ dir }: Installation, files: readonly OwnFile[]): void {
+  for (const { name, text, mode } of files)
+    writePrivate(path.join(dir, name), text, mode === '700' ? 0o700 : 0o600);
+}
+
+/**
+ * Checks the files in the services' folders that the description names, as in a setting.
+ * @throws ColonnadeError `misconfigured` with the advice, if a service `lacks` one
+ */
+export function requireNamedFiles(
+  { description }: Installation,
+  lacks: (service: Service, file: string) => boolean,
+  advice: string,
+): void {
+  const missing = SERVICES.flatMap((service) => {
+    const named = JSON.stringify(description).match(new RegExp(`(?<=${configDir(service)}/)[\\w.-]+`, 'gu'));
+    return [...new Set(named)].filter((file) => lacks(service, file)).map((file) => ownPathOf(service, file));
+  });
+  if (missing.length > 0)
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was changed: the description names files that are missing beside it: ${missing.join(', ')}. ${advice}`,
+    );
+}

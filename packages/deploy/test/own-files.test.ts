@@ -1,0 +1,150 @@
+// The operator's `files` and `hooks.d`, beside what the hosts or a backup have. test/deploy does the same with real hosts.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { prepareOwnFiles } from '../src/backup/own-files.ts';
+import { seedBridgeKey } from '../src/bridge-keys.ts';
+import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
+import { filesOf } from '../src/config/files.ts';
+import { wantedOf } from '../src/hosts/install.ts';
+import type { Installed } from '../src/hosts/installed.ts';
+import { instancesOf, openInstallation } from '../src/installation.ts';
+import { checkOwnFilesKept, lostOwnFiles, writeOwnFiles } from '../src/lost-own-files.ts';
+import { changeOf } from '../src/plan.ts';
+import { writePrivate } from '../src/secrets.ts';
+
+const DESCRIPTION = `hosts: [a.example]
+settings:
+  crypto-kms: {PIN_FILE: /etc/colonnade/crypto-kms/pin, OUR_CA: /etc/colonnade/crypto-kms/nats-ca}
+sign_in: {people: {issuer: "https://id.example", client_id: colonnade, roles: [{group: a, role: admin}]}}`;
+
+const OWN = [
+  { name: 'files/audit-sink/policy.1', text: 'rules: []\r\n\n', mode: '600' },
+  { name: 'files/crypto-kms/pin', text: '1234', mode: '600' },
+  { name: 'hooks.d/pillar-changed/10-note', text: '#!/bin/sh\n', mode: '700' },
+  { name: "hooks.d/pillar-changed/it's $odd.txt", text: 'read me', mode: '600' },
+];
+
+/** A folder with all of `OWN`, and what `apply` would put on its host. */
+async function install(t: TestContext) {
+  const dir = await tempDir('own-files');
+  t.after(() => dir[Symbol.asyncDispose]());
+  const at = (name: string) => path.join(dir.path, name);
+  writeFileSync(at('colonnade.yaml'), DESCRIPTION);
+  for (const { name, text, mode } of OWN) writePrivate(at(name), text, Number.parseInt(mode, 8));
+  const told: string[] = [];
+  const site = openInstallation(at('colonnade.yaml'), {
+    version: '1',
+    signal: new AbortController().signal,
+    say: (text) => told.push(text),
+    createSecrets: true,
+  });
+  seedBridgeKey(site.secrets);
+  site.secrets.put('oidc-client-secret', 'from-the-issuer');
+  const installed: Installed[] = instancesOf(site).map((one) => ({
+    ...one,
+    files: filesOf(site, one),
+    started: '',
+  }));
+  const lose = (name: string) => rmSync(at(name), { recursive: true });
+  return { site, installed, told, at, lose };
+}
+
+test('the hosts give back every own file, and nothing else', async (t) => {
+  const { site, installed, at, lose } = await install(t);
+  assert.deepEqual(lostOwnFiles(site, installed), []);
+  lose('files');
+  lose('hooks.d');
+  const draft: Installed = { part: 'crypto-kms', host: 'a', files: { 'kms-root-key.77': 'k' }, started: '' };
+  const lost = lostOwnFiles(site, [...installed, ...installed, draft]);
+  assert.deepEqual(
+    lost.toSorted((a, b) => a.name.localeCompare(b.name)),
+    OWN,
+  );
+  writeOwnFiles(site, lost);
+  for (const one of installed) assert.deepEqual(filesOf(site, one), one.files);
+  assert.equal(statSync(at('files/crypto-kms/pin')).mode & 0o777, 0o600);
+});
+
+test('no name from a host leads out of the folder', async (t) => {
+  const { site, installed } = await install(t);
+  const changed = installed.map((one) => ({
+    ...one,
+    files: {
+      ...one.files,
+      start: String(one.files.start).replace("pillar-changed/10-note'\n", "../../x'\n"),
+    },
+  }));
+  assert.notDeepEqual(changed, installed);
+  assert.deepEqual(lostOwnFiles(site, changed), []);
+});
+
+test('apply names a hook that it removes, and refuses to remove a file that a setting names', async (t) => {
+  const { site, installed, told, at, lose } = await install(t);
+  lose('hooks.d/pillar-changed/10-note');
+  checkOwnFilesKept(site, installed);
+  assert.deepEqual(told, [
+    `${at('hooks.d/pillar-changed/10-note')} is missing: apply removes it from the hosts`,
+  ]);
+  const runner = installed.find(({ part }) => part === 'hook-runner') as Installed;
+  assert.equal(
+    changeOf(wantedOf(site, runner, { folder: '/opt' }), runner),
+    'restart: start changed; hooks.d/pillar-changed/10-note removed',
+  );
+  lose('files');
+  assert.throws(() => checkOwnFilesKept(site, installed), {
+    code: 'misconfigured',
+    message: /missing beside it: files\/crypto-kms\/pin\. .*deploy recover/u,
+  });
+});
+
+test('apply asks before it takes the client secret from the hosts', async (t) => {
+  const { site, installed } = await install(t);
+  site.secrets.remove('oidc-client-secret');
+  const { changed, notes } = compareSecrets(site, heldCredentials(site, installed));
+  assert.deepEqual(
+    [changed, notes.map(({ name }) => name)],
+    [['oidc-client-secret'], ['oidc-client-secret']],
+  );
+});
+
+/** Packs hook-runner's folder as a backup does, after `script` has run in it. */
+function backUp(dir: string, script: string): string {
+  mkdirSync(path.join(dir, 'state'), { recursive: true });
+  execFileSync('sh', ['-ec', `cd state; ${script}; tar -czf ../hook-runner.tar.gz -C . .`], { cwd: dir });
+  return dir;
+}
+
+const THREE_HOOKS = `mkdir -p hooks.d/a; echo one >hooks.d/a/deployed; chmod 700 hooks.d/a/deployed
+echo two >hooks.d/a/by-hand; ln -s "$PWD/../../colonnade.yaml" hooks.d/a/link
+printf '/var/lib/colonnade/hook-runner/hooks.d/a/%s\\n' deployed link >deployed-hooks`;
+
+test('a restore without hooks.d takes the deployed hooks of the backup, and follows no link', async (t) => {
+  const { site, told, at, lose } = await install(t);
+  lose('hooks.d');
+  await prepareOwnFiles(site, backUp(at('backup'), THREE_HOOKS));
+  assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
+  assert.equal(readFileSync(at('hooks.d/a/deployed'), 'utf8'), 'one\n');
+  assert.equal(statSync(at('hooks.d/a/deployed')).mode & 0o777, 0o700);
+});
+
+test('a restore leaves a hooks.d as it is, and names what is missing', async (t) => {
+  const { site, told, at, lose } = await install(t);
+  await prepareOwnFiles(site, backUp(at('empty'), 'true'));
+  assert.deepEqual(told, []);
+  site.secrets.remove('oidc-client-secret');
+  await prepareOwnFiles(site, backUp(at('backup'), THREE_HOOKS));
+  assert.match(
+    told.join('\n'),
+    /leaves out .*: hooks\.d\/a\/deployed\nwarning: .*oidc-client-secret is missing/u,
+  );
+  assert.equal(existsSync(at('hooks.d/a')), false);
+  lose('files');
+  await assert.rejects(prepareOwnFiles(site, at('backup')), {
+    code: 'misconfigured',
+    message: /missing beside it: files\/crypto-kms\/pin\. No backup holds/u,
+  });
+});
