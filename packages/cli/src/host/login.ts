@@ -228,8 +228,11 @@ async function tokenFrom(file: string | undefined): Promise<string> {
         ? await askHidden('Token: ')
         : await readText(process.stdin);
   const trimmed = token?.trim() ?? '';
-  if (trimmed === '')
-    throw usageError('there is no token: type it, or give it on standard input or with --token-file');
+  if (trimmed === '') {
+    const hint =
+      file === undefined && !canAsk() ? '. Without a terminal, a person signs in with --device' : '';
+    throw usageError(`there is no token: type it, or give it on standard input or with --token-file${hint}`);
+  }
   if (/[^\x21-\x7e]/u.test(trimmed))
     throw usageError('this is not a token: it contains blanks or other characters');
   return trimmed;

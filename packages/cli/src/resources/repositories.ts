@@ -172,9 +172,10 @@ function scopesOf({ all, base, env, collection, master }: Options<typeof SCOPE_O
 
 function scopesText({ owns }: Repository): string {
   return owns
-    .map((scope) =>
-      'id' in scope ? `${scope.kind} ${scope.id}` : scope.kind === 'root' ? 'base' : scope.kind,
-    )
+    .map((scope) => {
+      if ('id' in scope) return `${scope.kind} ${scope.id}`;
+      return scope.kind === 'root' ? 'base' : scope.kind;
+    })
     .join(', ');
 }
 
