@@ -78,12 +78,12 @@ test('three copies become one and three again, with those of the consumers, and 
   await using bus = await startRealBus({ cluster: true, auditWebhook: true, maxFileBytes: 256 * 1024 ** 2 });
   const api = await bus.as('pillar-api');
   const message = { subject: auditSubject('pillar-api'), msgId: 'kept', payload: Buffer.from('kept') };
-  await api.publishDurable(message, startCall(5000));
+  await api.publishDurable(message, startCall(WAIT.limitMs));
   const provisioner = await bus.as('provisioner');
   const manager = await jetstreamManager(await bus.witness());
   // As consumers were once made: with a number of their own.
   for (const { stream, durable } of CONSUMERS)
-    await manager.consumers.update(stream, durable, { num_replicas: 3 });
+    await waitFor(durable, () => manager.consumers.update(stream, durable, { num_replicas: 3 }), WAIT);
   for (const replicas of [1, 3, 1, 3]) {
     await provisioner.provisionStreams({ replicas });
     const copies = async () => {
@@ -98,7 +98,8 @@ test('three copies become one and three again, with those of the consumers, and 
       );
     };
     await waitFor(`${replicas} copies`, async () => (await copies()).every((n) => n === replicas), WAIT);
-    assert.equal((await manager.streams.info(AUDIT_STREAM)).state.messages, 1);
+    const { state } = await waitFor('the leader of AUDIT', () => manager.streams.info(AUDIT_STREAM), WAIT);
+    assert.equal(state.messages, 1);
   }
 });
 

@@ -25,6 +25,7 @@ import {
   wantedConsumer,
   wantedStreams,
 } from './streams.ts';
+import { untilLed } from './until-led.ts';
 
 /** One difference between what is there and what should be. */
 export type StreamChange = {
@@ -40,12 +41,18 @@ export type ProvisioningPlan = {
   apply(): Promise<void>;
 };
 
-type Step = { changes: readonly StreamChange[]; run(manager: JetStreamManager): Promise<unknown> };
+/** A cluster may drop a request, so a step is repeated unless it `runsOnce`. */
+type Step = {
+  changes: readonly StreamChange[];
+  run(manager: JetStreamManager): Promise<unknown>;
+  runsOnce?: true;
+};
 
 /** No record is lost: the reader of the first log keeps those that it lacks. */
 const REMOVE_AUDIT_COPY: Step = {
   changes: [{ text: `${AUDIT_STREAM} ${auditCopyConsumer.durable}: removed` }],
-  run: (manager) => manager.consumers.delete(AUDIT_STREAM, auditCopyConsumer.durable),
+  run: (manager) =>
+    manager.consumers.delete(AUDIT_STREAM, auditCopyConsumer.durable).catch(undefinedIfNotFound),
 };
 
 /**
@@ -77,8 +84,8 @@ export async function planStreams(
   return {
     changes: steps.flatMap(({ changes }) => changes),
     async apply() {
-      for (const { changes, run } of steps)
-        if (changes.length > 0) await run(manager).catch(explainSpace(streams));
+      for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
+        await (runsOnce ? run(manager) : untilLed(() => run(manager))).catch(explainSpace(streams));
     },
   };
 }
@@ -101,14 +108,14 @@ function explainSpace(streams: readonly WantedStream[]): (cause: Error) => never
 async function readStreams(manager: JetStreamManager): Promise<PresentStreams> {
   const present = new Map<string, StreamConfig>();
   for (const name of POSSIBLE_STREAMS) {
-    const info = await manager.streams.info(name).catch(undefinedIfNotFound);
+    const info = await untilLed(() => manager.streams.info(name)).catch(undefinedIfNotFound);
     if (info !== undefined) present.set(name, info.config);
   }
   return present;
 }
 
 function infoOf(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {
-  return manager.consumers.info(stream, durable).catch(undefinedIfNotFound);
+  return untilLed(() => manager.consumers.info(stream, durable)).catch(undefinedIfNotFound);
 }
 
 function stepForStream(wanted: WantedStream, present: PresentStreams): Step {
@@ -162,6 +169,8 @@ function stepForRemoval(connection: NatsConnection, consumer: ConsumerDefinition
   return {
     changes: [{ text, removedBy: 'auditWebhook' }],
     run: (manager) => removeWebhookReader(connection, manager),
+    // A second try could lose the gap record, or write another.
+    runsOnce: true,
   };
 }
 

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { JetStreamApiError } from '@nats-io/jetstream';
+import { errors } from '@nats-io/transport-node';
+import { untilLed } from './until-led.ts';
+
+const refusal = (err_code: number) => new JetStreamApiError({ code: 503, err_code, description: 'no' });
+
+/** Throws these, one for each call, and then answers. */
+const failingWith =
+  (...faults: Error[]) =>
+  async () => {
+    const fault = faults.shift();
+    if (fault) throw fault;
+    return 'answered';
+  };
+
+test('a request that a cluster drops or puts off is sent again', async () => {
+  assert.equal(await untilLed(failingWith(new errors.TimeoutError(), refusal(10008))), 'answered');
+});
+
+test('another refusal is final, and so is a timeout after the budget', async () => {
+  await assert.rejects(untilLed(failingWith(refusal(10047))), { code: 10047 });
+  await assert.rejects(untilLed(failingWith(new errors.TimeoutError()), 0), errors.TimeoutError);
+});
