@@ -1,6 +1,8 @@
 // The lists of all operations, routes, commands and settings. They are made from the folders, so that a new file needs no line elsewhere.
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
+import type { Command } from '../packages/cli/src/command.ts';
+import type { Operation } from '../packages/contracts/src/index.ts';
 
 const root = path.dirname(import.meta.dirname);
 const HEAD = '// Written by `npm run generate`.';
@@ -32,6 +34,31 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
       "export type OperationName = (typeof OPERATIONS)[number]['name'];",
     ]);
   },
+  async 'packages/api-client/src/traits.generated.ts'() {
+    const { OPERATIONS }: { OPERATIONS: readonly Operation[] } = await import(
+      '../packages/contracts/src/index.ts'
+    );
+    const namesOf = (has: (one: Operation) => unknown) =>
+      OPERATIONS.filter(has).map(({ name }) => `  '${name}',`);
+    return textOf([
+      '// What clients must know of the operations. Their schemas take long to build, and no client needs them.',
+      '',
+      '/** The operations whose writes a protection may hold. */',
+      'export const REVIEWABLE: ReadonlySet<string> = new Set([',
+      ...namesOf(({ reviewable }) => reviewable),
+      ']);',
+      '',
+      '/** The operations that check references before they write, unless their query has `force`. */',
+      'export const FORCEABLE: ReadonlySet<string> = new Set([',
+      ...namesOf(({ query }) => 'shape' in query && Object.hasOwn(query.shape as object, 'force')),
+      ']);',
+      '',
+      '/** For each operation that takes If-Match, the path of the record with that ETag. */',
+      'export const ETAG_PATHS: ReadonlyMap<string, string> = new Map([',
+      ...OPERATIONS.flatMap(({ name, ifMatch }) => (ifMatch ? `  ['${name}', '${ifMatch}'],` : [])),
+      ']);',
+    ]);
+  },
   async 'services/pillar-api/src/resources/index.generated.ts'(folder) {
     const { imports, names } = await findExports(folder, sourcesIn(folder), (name) =>
       name.endsWith('Routes'),
@@ -49,13 +76,23 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
   },
   async 'packages/cli/src/commands.generated.ts'(folder) {
     const files = ['files', 'host', 'policies', 'resources'].flatMap((below) => sourcesIn(folder, below));
-    const { imports, names } = await findExports(folder, files, (_, value) => isCommand([value].flat()[0]));
+    const rows: string[] = [];
+    for (const file of files) {
+      for (const [name, value] of Object.entries<unknown>(await import(path.join(folder, file)))) {
+        const commands = [value].flat().filter(isCommand);
+        if (commands.length === 0) continue;
+        const words = [...new Set(commands.map((one) => `'${one.path[0]}'`))];
+        rows.push(`  [[${words.join(', ')}], async () => (await import('./${file}')).${name}],`);
+      }
+    }
     return textOf([
-      ...imports,
+      "import type { Command } from './command.ts';",
       '',
-      'export const FOUND_COMMANDS = [',
-      ...names.map((name) => `  ${name},`),
-      '].flat();',
+      'type Source = readonly [firstWords: string[], load: () => Promise<Command | readonly Command[]>];',
+      '',
+      'export const COMMAND_SOURCES: readonly Source[] = [',
+      ...rows,
+      '];',
     ]);
   },
   async 'packages/embedded/src/setting-names.generated.ts'() {
@@ -88,20 +125,20 @@ function sourcesIn(folder: string, below = '.'): string[] {
 async function findExports(
   folder: string,
   files: readonly string[],
-  isWanted: (name: string, value: unknown) => boolean,
+  isWanted: (name: string) => boolean,
 ): Promise<{ imports: string[]; names: string[] }> {
   const imports: string[] = [];
   const names: string[] = [];
   for (const file of files) {
     const exported: Record<string, unknown> = await import(path.join(folder, file));
-    const wanted = Object.keys(exported).filter((name) => isWanted(name, exported[name]));
+    const wanted = Object.keys(exported).filter(isWanted);
     if (wanted.length > 0) imports.push(`import { ${wanted.join(', ')} } from './${file}';`);
     names.push(...wanted);
   }
   return { imports, names };
 }
 
-function isCommand(value: unknown): boolean {
+function isCommand(value: unknown): value is Command {
   return typeof value === 'object' && value !== null && 'examples' in value && 'run' in value;
 }
 

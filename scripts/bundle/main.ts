@@ -9,6 +9,7 @@ import { buildConsole } from '../../packages/console/src/build.ts';
 import { PACKAGE_ROOT, PROGRAMS } from '../../packages/service-kit/src/programs.ts';
 import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
 import { billOf } from './bill.ts';
+import { DIRECT_IMPORTS } from './direct-imports.ts';
 import { licencesOf } from './licences.ts';
 import { BESIDE_SOURCES, BUNDLE_OPTIONS, ENGLISH_ONLY } from './options.ts';
 import { distinct, packagesIn } from './packages.ts';
@@ -32,6 +33,8 @@ const LOAD_ON_DEMAND: Plugin = {
   },
 };
 
+const PLUGINS = [BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND];
+
 type File = readonly [name: string, content: string | Uint8Array];
 
 /** One other character would double the memory of the text. esbuild escapes them, except in regular expressions. */
@@ -42,7 +45,7 @@ const toAscii = (text: string) =>
 async function bundle(entryPoints: Record<string, string>, more: BuildOptions = {}) {
   const { outputFiles = [], metafile } = await build({
     ...BUNDLE_OPTIONS,
-    plugins: [BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND],
+    plugins: PLUGINS,
     // Logs name the class of an error.
     keepNames: true,
     // A process keeps the whole text in its memory. Names stay, for stack traces.
@@ -84,7 +87,7 @@ const libraries = ON_DEMAND.map(({ name, library, user }) => {
   return [name, createRequire(manifest).resolve(library)];
 });
 const bundles = await Promise.all([
-  bundle({ colonnade }, { keepNames: false }),
+  bundle({ colonnade }, { keepNames: false, plugins: [DIRECT_IMPORTS, ...PLUGINS] }),
   bundle({ ...services, ...WORKERS }),
   bundle(Object.fromEntries(libraries), { plugins: [] }),
 ]);

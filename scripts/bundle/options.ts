@@ -44,7 +44,7 @@ export const ENGLISH_ONLY: Plugin = {
 export const BESIDE_SOURCES: Plugin = {
   name: 'beside the sources',
   setup({ onLoad }) {
-    onLoad({ filter: /\.ts$/ }, async ({ path: file }) => {
+    onLoad({ filter: /\.ts$/, namespace: 'file' }, async ({ path: file }) => {
       const text = await readFile(file, 'utf8');
       if (!text.includes('import.meta.')) return undefined;
       return { contents: relocate(text, path.relative(PACKAGE_ROOT, file)), loader: 'ts' };

@@ -1,9 +1,11 @@
 import type { ArgumentSpec, Command } from '../../packages/cli/src/command.ts';
-import { COMMANDS } from '../../packages/cli/src/commands.ts';
+import { loadCommands } from '../../packages/cli/src/commands.ts';
 import { EXIT, EXIT_MEANING } from '../../packages/cli/src/errors.ts';
 import { ENVIRONMENT } from '../../packages/cli/src/host/profiles.ts';
 import { TASKS } from '../../packages/cli/src/terminal/tasks.ts';
 import { code, page, table } from './markdown.ts';
+
+const COMMANDS = await loadCommands();
 
 export function commandsPage(): string {
   const exits = Object.entries(EXIT_MEANING).map(([name, meaning]) => [

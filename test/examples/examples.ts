@@ -1,6 +1,8 @@
 // The examples in the help of the commands, grouped by what they need.
-import { COMMANDS } from '../../packages/cli/src/index.ts';
+import { loadCommands } from '../../packages/cli/src/index.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
+
+const COMMANDS = await loadCommands();
 
 function groupOf(example: string) {
   if (/^(?:colonnade )?(?:deploy|doctor|backup)\b/u.test(example)) return 'onHosts';

@@ -1,3 +1,4 @@
 export { type ApiAnswer, type ApiClient, type ApiClientOptions, createApiClient } from './api-client.ts';
 export type { Answer, Body, Item, OperationOf, Params, Query, Request } from './operations.ts';
-export { type Api, createApi, ProposalWaits, REVIEWABLE, type ReviewWay } from './typed-client.ts';
+export { ETAG_PATHS, FORCEABLE, REVIEWABLE } from './traits.generated.ts';
+export { type Api, createApi, ProposalWaits, type ReviewWay } from './typed-client.ts';

@@ -1,7 +1,8 @@
-import { ColonnadeError, LIMITS, OPERATIONS, type OperationName } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, type OperationName } from '@colonnade/contracts';
 import { isMapping, parseValue } from '@colonnade/value';
 import { type ApiAnswer, type ApiClientOptions, createApiClient } from './api-client.ts';
 import { type Answer, type Item, type Query, type Request, toHttpRequest } from './operations.ts';
+import { REVIEWABLE } from './traits.generated.ts';
 
 type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> & {
   body?: ReadableStream<Uint8Array>;
@@ -44,11 +45,6 @@ export class ProposalWaits extends Error {
 
 /** How the writes of a client get past protections. */
 export type ReviewWay = 'propose' | 'emergency';
-
-/** The operations whose writes a protection may hold. */
-export const REVIEWABLE: ReadonlySet<string> = new Set(
-  OPERATIONS.flatMap(({ name, reviewable }) => (reviewable ? name : [])),
-);
 
 /** @param baseUrl where pillar-api is; a path in it is kept before every route */
 export function createApi(

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, ERROR_CODES, type ErrorCode } from '@colonnade/contracts';
 import { adviceFor } from './advice.ts';
-import { COMMANDS } from './commands.ts';
+import { loadCommands } from './commands.ts';
 import { refusal, usageError } from './errors.ts';
+
+const COMMANDS = await loadCommands();
 
 const hasCommand = (words: string) => COMMANDS.some(({ path }) => path.join(' ') === words);
 const ofApi = (command: string, code: ErrorCode, message = '') =>

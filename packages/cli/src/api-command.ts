@@ -1,5 +1,14 @@
-import type { Answer, Api, Body, Item, OperationOf, Params, Query } from '@colonnade/api-client';
-import { OPERATIONS, type Operation, type OperationName } from '@colonnade/contracts';
+import {
+  type Answer,
+  type Api,
+  type Body,
+  ETAG_PATHS,
+  type Item,
+  type OperationOf,
+  type Params,
+  type Query,
+} from '@colonnade/api-client';
+import type { OperationName } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import type { ArgumentSpec, Arguments, Command, OptionSpec, Options } from './command.ts';
 import { makeToken, SAVE_OPTION } from './host/token-files.ts';
@@ -66,7 +75,7 @@ export function apiCommand<
 >(path: string, command: ApiCommand<A, O, Name>): Command {
   const { args, options, calls, find, body, asks, effect, mayBeMissing, ...rest } = command;
   const { idField = 'id', makesToken, columns, query, fields, shows, ...texts } = rest;
-  const { path: route, ifMatch } = operationOf(calls);
+  const ifMatch = ETAG_PATHS.get(calls);
   return {
     ...texts,
     calls,
@@ -86,7 +95,7 @@ export function apiCommand<
       const sent = await body?.(given, session.out);
       const api = session.api();
       const ids = (find === undefined ? Object.values(untyped.args) : [await find(api, given)]) as string[];
-      const names = route.match(/(?<=:)\w+/gu) ?? [];
+      const names = calls.match(/(?<=:)\w+/gu) ?? [];
       const params = Object.fromEntries(names.map((name, at) => [name, ids[at]])) as Params<Name>;
       const asked = query?.(given);
       if (columns !== undefined)
@@ -118,12 +127,6 @@ export function apiCommand<
   };
 }
 
-function operationOf(name: OperationName): Operation {
-  const found = OPERATIONS.find((one) => one.name === name);
-  if (found === undefined) throw new Error(`there is no operation ${name}`);
-  return found;
-}
-
 /** The record whose ETag an operation takes. Undefined if it takes none, or if the record may be missing and is. */
 async function readTagged<Name extends OperationName>(
   api: Api,
@@ -131,7 +134,7 @@ async function readTagged<Name extends OperationName>(
   params: Params<Name>,
   mayBeMissing = false,
 ): Promise<(Tagged<Name> & { etag: string }) | undefined> {
-  const { ifMatch } = operationOf(name);
+  const ifMatch = ETAG_PATHS.get(name);
   if (ifMatch === undefined) return undefined;
   const record = await api[mayBeMissing ? 'tryCall' : 'call'](`GET ${ifMatch}` as OperationName, { params });
   return record as (Tagged<Name> & { etag: string }) | undefined;

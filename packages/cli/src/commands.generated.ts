@@ -1,119 +1,65 @@
 // Written by `npm run generate`.
-import { PLAN_AND_APPLY } from './files/plan-apply.ts';
-import { pullCommand } from './files/pull.ts';
-import { adoptCommand } from './host/adopt.ts';
-import { auditImport } from './host/audit-import.ts';
-import { auditFind, auditTail } from './host/audit-log.ts';
-import { AUDIT_POLICY } from './host/audit-policy.ts';
-import { auditReplay } from './host/audit-replay.ts';
-import { auditVerify } from './host/audit-verify.ts';
-import { bridgeKey } from './host/bridge-key.ts';
-import { busCreds } from './host/bus-creds.ts';
-import { busExchange } from './host/bus-exchange.ts';
-import { DEAD_LETTERS } from './host/dead-letters.ts';
-import { DEPLOY } from './host/deploy.ts';
-import { PROFILES } from './host/login.ts';
-import { saltModule } from './host/salt-module.ts';
-import { start } from './host/start.ts';
-import { status } from './host/status.ts';
-import { STORES } from './host/store.ts';
-import { TLS } from './host/tls.ts';
-import { compliance } from './policies/compliance.ts';
-import { TECHNIQUE_EDITOR } from './policies/editor.ts';
-import { RULES } from './policies/rules.ts';
-import { TECHNIQUES } from './policies/techniques.ts';
-import { AUTHORITIES } from './resources/authorities.ts';
-import { changes } from './resources/changes.ts';
-import { COLLECTIONS } from './resources/collections.ts';
-import { EVENTS_AS_SERVICE } from './resources/events-as-service.ts';
-import { EVENTS } from './resources/events.ts';
-import { explain } from './resources/explain.ts';
-import { exportCommand } from './resources/export.ts';
-import { exposure } from './resources/exposure.ts';
-import { GENERATIONS } from './resources/generations.ts';
-import { HISTORY } from './resources/history.ts';
-import { HOOKS } from './resources/hooks.ts';
-import { importCommand } from './resources/import.ts';
-import { KEYS } from './resources/keys.ts';
-import { MASTERS } from './resources/masters.ts';
-import { MEMBERSHIPS } from './resources/memberships.ts';
-import { MINIONS } from './resources/minions.ts';
-import { OVERVIEW } from './resources/overview.ts';
-import { pillarEdit } from './resources/pillar-edit.ts';
-import { PILLAR_ROTATION } from './resources/pillar-rotate.ts';
-import { PILLAR_SEALING } from './resources/pillar-sealing.ts';
-import { PILLAR_SECRETS } from './resources/pillar-secrets.ts';
-import { PILLAR_VALUES } from './resources/pillar-values.ts';
-import { PILLARS } from './resources/pillars.ts';
-import { PROPOSALS } from './resources/proposals.ts';
-import { PROTECTIONS } from './resources/protections.ts';
-import { usedByCommand } from './resources/references.ts';
-import { REPOSITORIES } from './resources/repositories.ts';
-import { SCHEMAS } from './resources/schemas.ts';
-import { scopeRestore } from './resources/scope-restore.ts';
-import { SERVICES } from './resources/services.ts';
-import { TASKS } from './resources/tasks.ts';
-import { TEMPLATES } from './resources/templates.ts';
-import { TOKENS } from './resources/tokens.ts';
-import { UNDO } from './resources/undo.ts';
+import type { Command } from './command.ts';
 
-export const FOUND_COMMANDS = [
-  PLAN_AND_APPLY,
-  pullCommand,
-  adoptCommand,
-  auditImport,
-  auditFind,
-  auditTail,
-  AUDIT_POLICY,
-  auditReplay,
-  auditVerify,
-  bridgeKey,
-  busCreds,
-  busExchange,
-  DEAD_LETTERS,
-  DEPLOY,
-  PROFILES,
-  saltModule,
-  start,
-  status,
-  STORES,
-  TLS,
-  compliance,
-  TECHNIQUE_EDITOR,
-  RULES,
-  TECHNIQUES,
-  AUTHORITIES,
-  changes,
-  COLLECTIONS,
-  EVENTS_AS_SERVICE,
-  EVENTS,
-  explain,
-  exportCommand,
-  exposure,
-  GENERATIONS,
-  HISTORY,
-  HOOKS,
-  importCommand,
-  KEYS,
-  MASTERS,
-  MEMBERSHIPS,
-  MINIONS,
-  OVERVIEW,
-  pillarEdit,
-  PILLAR_ROTATION,
-  PILLAR_SEALING,
-  PILLAR_SECRETS,
-  PILLAR_VALUES,
-  PILLARS,
-  PROPOSALS,
-  PROTECTIONS,
-  usedByCommand,
-  REPOSITORIES,
-  SCHEMAS,
-  scopeRestore,
-  SERVICES,
-  TASKS,
-  TEMPLATES,
-  TOKENS,
-  UNDO,
-].flat();
+type Source = readonly [firstWords: string[], load: () => Promise<Command | readonly Command[]>];
+
+export const COMMAND_SOURCES: readonly Source[] = [
+  [['plan', 'apply'], async () => (await import('./files/plan-apply.ts')).PLAN_AND_APPLY],
+  [['pull'], async () => (await import('./files/pull.ts')).pullCommand],
+  [['adopt'], async () => (await import('./host/adopt.ts')).adoptCommand],
+  [['audit'], async () => (await import('./host/audit-import.ts')).auditImport],
+  [['audit'], async () => (await import('./host/audit-log.ts')).auditFind],
+  [['audit'], async () => (await import('./host/audit-log.ts')).auditTail],
+  [['audit'], async () => (await import('./host/audit-policy.ts')).AUDIT_POLICY],
+  [['audit'], async () => (await import('./host/audit-replay.ts')).auditReplay],
+  [['audit'], async () => (await import('./host/audit-verify.ts')).auditVerify],
+  [['bridge-key'], async () => (await import('./host/bridge-key.ts')).bridgeKey],
+  [['bus'], async () => (await import('./host/bus-creds.ts')).busCreds],
+  [['bus'], async () => (await import('./host/bus-exchange.ts')).busExchange],
+  [['audit', 'events'], async () => (await import('./host/dead-letters.ts')).DEAD_LETTERS],
+  [['deploy', 'doctor', 'backup'], async () => (await import('./host/deploy.ts')).DEPLOY],
+  [['login', 'logout', 'profile'], async () => (await import('./host/login.ts')).PROFILES],
+  [['master'], async () => (await import('./host/salt-module.ts')).saltModule],
+  [['start'], async () => (await import('./host/start.ts')).start],
+  [['status'], async () => (await import('./host/status.ts')).status],
+  [['store'], async () => (await import('./host/store.ts')).STORES],
+  [['tls'], async () => (await import('./host/tls.ts')).TLS],
+  [['minion'], async () => (await import('./policies/compliance.ts')).compliance],
+  [['technique'], async () => (await import('./policies/editor.ts')).TECHNIQUE_EDITOR],
+  [['directive', 'rule'], async () => (await import('./policies/rules.ts')).RULES],
+  [['technique'], async () => (await import('./policies/techniques.ts')).TECHNIQUES],
+  [['ca'], async () => (await import('./resources/authorities.ts')).AUTHORITIES],
+  [['changes'], async () => (await import('./resources/changes.ts')).changes],
+  [['collection'], async () => (await import('./resources/collections.ts')).COLLECTIONS],
+  [['events'], async () => (await import('./resources/events-as-service.ts')).EVENTS_AS_SERVICE],
+  [['events', 'subscription'], async () => (await import('./resources/events.ts')).EVENTS],
+  [['explain'], async () => (await import('./resources/explain.ts')).explain],
+  [['export'], async () => (await import('./resources/export.ts')).exportCommand],
+  [['exposure'], async () => (await import('./resources/exposure.ts')).exposure],
+  [['generation'], async () => (await import('./resources/generations.ts')).GENERATIONS],
+  [['diff', 'history', 'pillar', 'retention'], async () => (await import('./resources/history.ts')).HISTORY],
+  [['hooks'], async () => (await import('./resources/hooks.ts')).HOOKS],
+  [['import'], async () => (await import('./resources/import.ts')).importCommand],
+  [['key'], async () => (await import('./resources/keys.ts')).KEYS],
+  [['master'], async () => (await import('./resources/masters.ts')).MASTERS],
+  [['minion'], async () => (await import('./resources/memberships.ts')).MEMBERSHIPS],
+  [['inventory', 'minion'], async () => (await import('./resources/minions.ts')).MINIONS],
+  [['audit', 'health', 'minion', 'pillar'], async () => (await import('./resources/overview.ts')).OVERVIEW],
+  [['pillar'], async () => (await import('./resources/pillar-edit.ts')).pillarEdit],
+  [['pillar'], async () => (await import('./resources/pillar-rotate.ts')).PILLAR_ROTATION],
+  [['pillar'], async () => (await import('./resources/pillar-sealing.ts')).PILLAR_SEALING],
+  [['pillar'], async () => (await import('./resources/pillar-secrets.ts')).PILLAR_SECRETS],
+  [['pillar'], async () => (await import('./resources/pillar-values.ts')).PILLAR_VALUES],
+  [['pillar'], async () => (await import('./resources/pillars.ts')).PILLARS],
+  [['proposal'], async () => (await import('./resources/proposals.ts')).PROPOSALS],
+  [['protection'], async () => (await import('./resources/protections.ts')).PROTECTIONS],
+  [['pillar'], async () => (await import('./resources/references.ts')).usedByCommand],
+  [['review', 'repository'], async () => (await import('./resources/repositories.ts')).REPOSITORIES],
+  [['schema'], async () => (await import('./resources/schemas.ts')).SCHEMAS],
+  [['scope'], async () => (await import('./resources/scope-restore.ts')).scopeRestore],
+  [['service'], async () => (await import('./resources/services.ts')).SERVICES],
+  [['task'], async () => (await import('./resources/tasks.ts')).TASKS],
+  [['template'], async () => (await import('./resources/templates.ts')).TEMPLATES],
+  [['limits', 'revocation', 'token', 'whoami'], async () => (await import('./resources/tokens.ts')).TOKENS],
+  [['pillar'], async () => (await import('./resources/undo.ts')).UNDO],
+];

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Api } from '@colonnade/api-client';
 import { defineCommand } from './command.ts';
-import { COMMANDS } from './commands.ts';
+import { loadCommands } from './commands.ts';
 import { withForce } from './force.ts';
 import type { Session } from './session.ts';
+
+const COMMANDS = await loadCommands();
 
 test('the commands that change pillars take --force', () => {
   const forced = COMMANDS.filter(({ options }) => 'force' in options).map(({ path }) => path.join(' '));

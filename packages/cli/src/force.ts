@@ -1,23 +1,15 @@
-import type { Api } from '@colonnade/api-client';
-import { OPERATIONS } from '@colonnade/contracts';
-import { z } from 'zod';
+import { type Api, FORCEABLE } from '@colonnade/api-client';
 import type { Command } from './command.ts';
 
-/** The operations that check references before they write. */
-const CHECKED: ReadonlySet<string> = new Set(
-  OPERATIONS.filter(({ query }) => query instanceof z.ZodObject && 'force' in query.shape).map(
-    ({ name }) => name,
-  ),
-);
-/** Commands that may call these operations without naming one in `calls`. */
-const ALSO_CHECKED: ReadonlySet<string> = new Set([
+/** Commands that may call an operation of `FORCEABLE` without naming one in `calls`. */
+const ALSO_FORCEABLE: ReadonlySet<string> = new Set([
   ...['edit', 'replace', 'restore', 'seal', 'set', 'undo', 'unseal'].map((verb) => `pillar ${verb}`),
   'scope restore',
 ]);
 
 /** Gives `--force` to a command that changes pillars. Other commands stay as they are. */
 export function withForce(command: Command): Command {
-  if (!CHECKED.has(command.calls ?? '') && !ALSO_CHECKED.has(command.path.join(' '))) return command;
+  if (!FORCEABLE.has(command.calls ?? '') && !ALSO_FORCEABLE.has(command.path.join(' '))) return command;
   return {
     ...command,
     options: { ...command.options, force: { help: 'write although references break' } },
@@ -30,7 +22,7 @@ export function withForce(command: Command): Command {
 
 function forcing(api: Api): Api {
   const forced = <R extends { query?: unknown } | undefined>(name: string, request: R): R =>
-    CHECKED.has(name) ? { ...request, query: { force: 'true' } } : request;
+    FORCEABLE.has(name) ? { ...request, query: { force: 'true' } } : request;
   return {
     ...api,
     call: (name, request) => api.call(name, forced(name, request)),

@@ -1,6 +1,6 @@
 import { ProposalWaits } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
-import { COMMANDS } from './commands.ts';
+import { loadCommands } from './commands.ts';
 import { tellProposed } from './review.ts';
 import type { Session } from './session.ts';
 import { closest } from './terminal/closest.ts';
@@ -37,6 +37,7 @@ async function hintFor(
   { command, given }: Parsed,
   only?: string,
 ): Promise<string | undefined> {
+  const commands = await loadCommands();
   const fields = { ...given.options, ...given.args };
   const master = typeof fields.master === 'string' ? fields.master : undefined;
   for (const [field, value] of Object.entries(fields)) {
@@ -44,7 +45,7 @@ async function hintFor(
     if (only !== undefined && kind !== only) continue;
     const words = [value].flat().filter((one) => typeof one === 'string');
     for (const word of words.slice(0, 3)) {
-      const find = (start: string) => namesOf(session.api, COMMANDS, kind, { start, master });
+      const find = (start: string) => namesOf(session.api, commands, kind, { start, master });
       const longer = await find(word);
       if (longer.includes(word)) continue;
       const near = closest(word, longer) ?? closest(word, await find(word.slice(0, 1)));

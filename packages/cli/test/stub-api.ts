@@ -4,12 +4,14 @@ import type { AddressInfo } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import { canonicalText, parseValue } from '@colonnade/value';
-import { COMMANDS } from '../src/index.ts';
+import { loadCommands } from '../src/index.ts';
 import { runCommand } from '../src/run-command.ts';
 import { createSession } from '../src/session.ts';
 import { parse } from '../src/terminal/command-line.ts';
 import type { Output } from '../src/terminal/output.ts';
 import { createTable } from '../src/terminal/table.ts';
+
+const COMMANDS = await loadCommands();
 
 /** By method and path, such as `GET /masters`. */
 export type Answers = Readonly<Record<string, { status?: number; etag?: string; body: unknown }>>;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { DEPLOY } from '../src/host/deploy.ts';
-import { COMMANDS } from '../src/index.ts';
+import { loadCommands } from '../src/index.ts';
 import { GLOBAL_OPTIONS, parse } from '../src/terminal/command-line.ts';
 import { candidates } from '../src/terminal/completion.ts';
 import { splitWords } from './shell.ts';
@@ -16,6 +16,8 @@ import { PILLAR_STEPS } from './steps/pillars.ts';
 import { POLICY_STEPS } from './steps/policies.ts';
 import { TASK_STEPS } from './steps/tasks.ts';
 import { TLS_STEPS } from './steps/tls.ts';
+
+const COMMANDS = await loadCommands();
 
 const names = COMMANDS.map(({ path }) => path.join(' '));
 

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMMANDS } from '../commands.ts';
+import { loadCommands } from '../commands.ts';
 import { parse } from './command-line.ts';
 import { TASKS } from './tasks.ts';
+
+const COMMANDS = await loadCommands();
 
 const optionsOf = async (line: string) => (await parse(COMMANDS, '', line.split(' ')))?.given.options;
 
