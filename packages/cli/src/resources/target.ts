@@ -3,7 +3,7 @@ import type { Api, Item } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import type { OptionSpec } from '../command.ts';
 import { usageError } from '../errors.ts';
-import type { Pillar } from '../terminal/answers.ts';
+import type { Place } from '../terminal/answers.ts';
 
 /** Names the target of a pillar. */
 export const TARGET_OPTIONS = {
@@ -49,8 +49,6 @@ export const PILLAR_OR_DELETED = {
   ...PILLAR,
   find: (api: Api, given: Parameters<typeof resolvePid>[1]) => resolvePid(api, given, { orDeleted: true }),
 } as const;
-
-type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
 
 type Target =
   | { tgt_type: 'root' }

@@ -1,7 +1,7 @@
 import type { Answer, Item, Request } from '@colonnade/api-client';
 import { LIMITS, type OperationName } from '@colonnade/contracts';
 import { orderedText, type Value, type ValueObject } from '@colonnade/value';
-import { markersIn } from '@colonnade/value/outline';
+import { mayGiveSecret } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import type { Session } from '../session.ts';
 import { escapeLine } from './escape.ts';
@@ -69,7 +69,7 @@ export function valueText({
 
 function secretText({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outline'>): string {
   if (outline === undefined) return is_secret ? 'yes' : 'no';
-  return markersIn(outline).some(({ tag }) => /^!(?:sealed|generate|secret)/u.test(tag)) ? 'fields' : 'no';
+  return mayGiveSecret(outline) ? 'fields' : 'no';
 }
 
 export const SECRET_COLUMN = {
@@ -92,7 +92,7 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
   CHANGED: 'updated_at',
 };
 
-type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
+export type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
 
 function scriptTarget(place: Place): string {
   const text = targetText(place);

@@ -119,3 +119,8 @@ export function isInSecret(outline: Value, path: readonly Step[] = []): boolean 
   if (step === undefined || typeof outline !== 'object' || outline === null) return false;
   return isInSecret(memberOf(outline, step) ?? null, rest);
 }
+
+/** Whether an outline has a secret field, a generated value, or a reference that may name a secret. */
+export function mayGiveSecret(outline: Value): boolean {
+  return markersIn(outline).some(({ tag }) => /^!(?:sealed|generate|secret)/u.test(tag));
+}

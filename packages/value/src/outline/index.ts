@@ -6,6 +6,7 @@ export {
   isInSecret,
   mapMarkers,
   markersIn,
+  mayGiveSecret,
   memberOf,
   referencesOf,
   sealScalars,

@@ -6,6 +6,7 @@ import { asOutlineYaml, orderedText, outlineToYaml, parseValue, readTyped } from
 import {
   checkOutline,
   findField,
+  mayGiveSecret,
   outlineOf,
   parsePath,
   parseText,
@@ -112,4 +113,11 @@ test('a field is set in place, and sealing marks each scalar', () => {
   );
   assert.equal(orderedText(setField(read('[a]'), parsePath('1:name'), 'b')), '["a",{"name":"b"}]');
   assert.throws(() => setField(users, parsePath('users:0:host:x'), 'b'), /users:0:host is a !ref/u);
+});
+
+test('only the markers of secrets may give a secret', () => {
+  const gives = (tag: string) => mayGiveSecret({ a: [{ [tag]: 'x' }] });
+  for (const tag of ['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text'])
+    assert.ok(gives(tag), tag);
+  for (const tag of ['!ref', '!text', 'secret']) assert.ok(!gives(tag), tag);
 });

@@ -1,5 +1,4 @@
-import type { Value } from '@colonnade/value/json';
-import { isGeneratedName, markersIn, outlineOf, sealedIn } from '@colonnade/value/outline';
+import { isGeneratedName, mayGiveSecret, outlineOf, sealedIn } from '@colonnade/value/outline';
 import { mayOn } from '../../api/rights.ts';
 import { type CreateTask, openEditor, type Task } from '../../editor/task.ts';
 import { address, linkTo, setQuery } from '../../lib/address.ts';
@@ -112,8 +111,4 @@ function inheritedFrom(
       .map(({ pillarenv }) => pillarenv),
     hiddenBelow: hidden ? [] : below.filter((layer) => layer.hidden).map(({ pillarenv }) => pillarenv),
   };
-}
-
-function mayGiveSecret(outline: Value): boolean {
-  return markersIn(outline).some(({ tag }) => /^!(?:sealed|generate|secret)/u.test(tag));
 }
