@@ -14,12 +14,14 @@ export class ApiError extends Error {
   readonly status: number;
   readonly requestId: string | undefined;
   readonly field: string | undefined;
+  readonly code: Problem['code'] | undefined;
 
-  constructor(status: number, message: string, requestId?: string, field?: string) {
+  constructor(status: number, message: string, requestId?: string, field?: string, code?: Problem['code']) {
     super(message);
     this.status = status;
     this.requestId = requestId;
     this.field = field;
+    this.code = code;
   }
 }
 
@@ -90,12 +92,13 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
   );
   if (response.ok) return response;
   if (response.status === 401 && user.peek()) forgetUser('Your token has ended or was revoked.');
-  const { detail, instance, field }: Partial<Problem> = await response.json().catch(() => ({}));
+  const { detail, instance, field, code }: Partial<Problem> = await response.json().catch(() => ({}));
   throw new ApiError(
     response.status,
     withoutForce(detail ?? `HTTP status ${response.status}`),
     instance?.replace('urn:uuid:', ''),
     field,
+    code,
   );
 }
 

@@ -1,7 +1,7 @@
 import type { PillarView } from '@colonnade/contracts';
 import { showName, type Value } from '@colonnade/value/json';
 import { describeScope, targetOf } from '../lib/scopes.ts';
-import { ApiError, call, hasStatus, type Item, seesEstate } from './client.ts';
+import { ApiError, call, type Item, seesEstate } from './client.ts';
 import { useLoad } from './load.ts';
 import { type Subject, write } from './write.ts';
 
@@ -96,10 +96,9 @@ export async function relocate(
 }
 
 /** A handler for `catch` that names the pillar which holds a place. The API gives only its pid. */
-function ifTaken({ pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>): (thrown: unknown) => never {
+export function ifTaken({ pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>): (thrown: unknown) => never {
   return (thrown) => {
-    if (!hasStatus(thrown, 409) || !(thrown as Error).message.includes('has a pillar of this name'))
-      throw thrown;
+    if (!(thrown instanceof ApiError) || thrown.code !== 'already_exists') throw thrown;
     const scope = describeScope(pillarenv).name;
     throw new ApiError(409, `${scope} already has a pillar ${showName(name)}, which keeps its value`);
   };

@@ -1,9 +1,8 @@
 // Creates a pillar, and first lets its scope merge the name if the pillar holds only some fields.
 import type { PillarView } from '@colonnade/contracts';
 import { entriesOf, isMapping, objectOf, showName, type Value } from '@colonnade/value/json';
-import { ApiError, hasStatus } from '../api/client.ts';
 import { isPassing } from '../api/load.ts';
-import { restore, saveValue } from '../api/pillars.ts';
+import { ifTaken, restore, saveValue } from '../api/pillars.ts';
 import { Proposed, write } from '../api/write.ts';
 import { describeScope, targetOf } from '../lib/scopes.ts';
 import { announceProposed } from '../parts/toast.tsx';
@@ -69,18 +68,8 @@ async function startMerging(pillarenv: string, name: string, reason: string): Pr
   }
 }
 
-async function post(pillarenv: string, name: string, body: Body, reason: string): Promise<PillarView> {
-  try {
-    return await write(
-      'POST /pillars',
-      { body: { ...targetOf(pillarenv), name, ...body } },
-      { pillarenv, name },
-      reason,
-    );
-  } catch (thrown) {
-    if (!hasStatus(thrown, 409) || !/has a pillar of this name|exists/u.test((thrown as Error).message))
-      throw thrown;
-    const scope = describeScope(pillarenv).name;
-    throw new ApiError(409, `${scope} already has a pillar ${showName(name)}, which keeps its value`);
-  }
+function post(pillarenv: string, name: string, body: Body, reason: string): Promise<PillarView> {
+  const place = { pillarenv, name };
+  const request = { body: { ...targetOf(pillarenv), name, ...body } };
+  return write('POST /pillars', request, place, reason).catch(ifTaken(place));
 }
