@@ -6,6 +6,7 @@ import { contrast, showChange } from '../../lib/changes.ts';
 import { definitionOf } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { type Holder, isSame } from '../../lib/values.ts';
+import { indexLatest } from './latest.ts';
 import { describeChange } from './note.ts';
 
 type Key = Explained['keys'][number];
@@ -39,17 +40,15 @@ export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
   const changed = new Map<string, KeyRow>();
   const rankOf = (place: { pillarenv: string } | undefined) => now.scopes.indexOf(place?.pillarenv ?? '');
   const known = changes.filter(({ clock, name }) => clock <= now.clock && !isGeneratedName(name));
+  const isLatest = indexLatest(known);
   for (const change of known) {
     // A rename or a move also takes the key away from where it was.
     for (const place of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
       const row = rows.get(place.name) ?? missingRow(place.name);
       const lowest = row.isMerged ? 0 : Math.max(0, rankOf(row.layers[0]));
       if (changed.has(row.name) || rankOf(place) < lowest) continue;
-      const isLatest = !known.some(
-        (one) =>
-          one !== change && one.clock >= change.clock && [one.name, one.previous?.name].includes(row.name),
-      );
-      const note = describeChange(row, change, describeScope(change.pillarenv).short, isLatest);
+      const layer = describeScope(change.pillarenv).short;
+      const note = describeChange(row, change, layer, isLatest(change, row.name));
       changed.set(row.name, { ...row, change, tone: 'fresh', note });
     }
   }

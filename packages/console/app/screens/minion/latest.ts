@@ -1,0 +1,15 @@
+type Change = { clock: number; name: string; previous?: { name: string } };
+
+/** @returns a test of whether no other of the changes has touched a name with this change or since */
+export function indexLatest(changes: readonly Change[]): (change: Change, name: string) => boolean {
+  const byName = new Map<string, Change[]>();
+  for (const change of changes) {
+    // A rename touches two names.
+    for (const name of new Set([change.name, change.previous?.name ?? change.name])) {
+      const group = byName.get(name) ?? [];
+      group.push(change);
+      byName.set(name, group);
+    }
+  }
+  return (change, name) => !byName.get(name)?.some((one) => one !== change && one.clock >= change.clock);
+}

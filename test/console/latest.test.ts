@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { indexLatest } from '../../packages/console/app/screens/minion/latest.ts';
+
+const CHANGE = { clock: 10, name: 'workers', previous: { name: 'workers' } };
+
+const isLatestBeside = (...others: Parameters<typeof indexLatest>[0]) =>
+  indexLatest([CHANGE, ...others])(CHANGE, 'workers');
+
+test('a change is the latest despite earlier changes and those of other names', () => {
+  assert.equal(isLatestBeside(), true);
+  assert.equal(isLatestBeside({ clock: 9, name: 'workers' }, { clock: 11, name: 'threads' }), true);
+});
+
+test('a change is not the latest if its name changed with it or since, also by a rename', () => {
+  assert.equal(isLatestBeside({ clock: 10, name: 'workers' }), false);
+  assert.equal(isLatestBeside({ clock: 11, name: 'workers' }), false);
+  assert.equal(isLatestBeside({ clock: 11, name: 'threads', previous: { name: 'workers' } }), false);
+});
