@@ -7,6 +7,7 @@ import {
   keptFields,
   reorderedLists,
 } from '../../packages/console/app/editor/by-field.ts';
+import { describeClashes } from '../../packages/console/app/editor/clashes.ts';
 import { readEntry, readFile } from '../../packages/console/app/editor/entry.ts';
 import { hasDoubtfulTag } from '../../packages/console/app/editor/secrecy.ts';
 import { buildConsole } from '../../packages/console/src/build.ts';
@@ -74,9 +75,26 @@ const MERGES: Record<string, [string, string, string, string?, string[][]?]> = {
 for (const [name, [base, mine, theirs, both, clashes = []]] of Object.entries(MERGES)) {
   test(`keeping both ${both === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
     const kept = keepBoth(parseValue(base), parseValue(mine), parseValue(theirs));
-    assert.deepEqual([write(kept?.outline), kept?.clashes ?? []], [both, clashes]);
+    assert.deepEqual([write(kept?.outline), kept?.clashes.map(({ path }) => path) ?? []], [both, clashes]);
   });
 }
+
+test('a clash says whether it is about a value, an order or a deletion', () => {
+  const tell = (base: string, mine: string, theirs: string) =>
+    describeClashes('db', keepBoth(parseValue(base), parseValue(mine), parseValue(theirs))?.clashes ?? []);
+  assert.equal(
+    tell('{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'),
+    'You both changed the order of the fields in db. Your order wins.',
+  );
+  assert.equal(
+    tell('{"a":{"x":1,"y":1},"b":1}', '{"a":{"x":2,"y":1},"b":2}', '{"b":3}'),
+    'They deleted db:a. Saving brings back all that you have there. You both changed db:b. Yours wins there.',
+  );
+  assert.equal(
+    tell('{}', '{"a":1,"b":1,"c":1,"d":1}', '{"a":2,"b":2,"c":2,"d":2}'),
+    'You both changed db:a, db:b, db:c and 1 more. Yours wins there.',
+  );
+});
 
 type Side = 'mine' | 'theirs';
 /** A field, and who does what to it. */

@@ -376,6 +376,18 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
   });
 
+  test('a mapping that they deleted is named, also if nothing of their change can stay', async () => {
+    const { pid } = await write.pillar(SHOPS, 'cache', fromPlain({ disk: { size: 1, ttl: 1 }, on: true }));
+    await open('cache');
+    await field().fill('disk: {size: 2, ttl: 1}\n"on": true');
+    await write.update(pid, fromPlain({ on: true }));
+    await tab.button(/^Save for/u).click();
+    await tab.sees('They deleted cache:disk. Saving brings back all that you have there.');
+    await tab.button('Save mine over it').click();
+    await closed();
+    assert.equal(await gets('cache'), '{"disk":{"size":2,"ttl":1},"on":true}');
+  });
+
   const relocate = async (pid: string, how: 'move' | 'rename', body: ValueObject) => {
     const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
     await world.api.call('POST', `/pillars/${pid}/${how}`, body, { 'if-match': etag });

@@ -13,8 +13,9 @@ import { isMarker, sealedIn } from '@colonnade/value/outline';
 /** Undefined: the field is not set. */
 type Field = Value | undefined;
 
-/** `clashes`: the paths where both sides changed the value, or the order of the fields. */
-export type Combined = { outline: Value; clashes: string[][] };
+/** Both sides changed a value or the order of its fields, or they deleted what I changed. */
+export type Clash = { path: string[]; kind: 'value' | 'order' | 'deleted' };
+export type Combined = { outline: Value; clashes: Clash[] };
 
 /** Whether an outline is a mapping that a merge goes into. */
 export function hasFields(outline: Field): outline is ValueObject {
@@ -23,24 +24,24 @@ export function hasFields(outline: Field): outline is ValueObject {
 
 /** `base` with the changes of both sides. Mine wins a clash. Undefined: that needs a secret which they replaced. */
 export function keepBoth(base: Value, mine: Value, theirs: Value): Combined | undefined {
-  const clashes: string[][] = [];
+  const clashes: Clash[] = [];
   const outline = mergeField(base, mine, theirs, [], clashes) ?? null;
   // Only the secrets of the stored version can be kept.
   const stored = new Set(sealedIn(theirs).map(({ id }) => id));
   return sealedIn(outline).every(({ id }) => stored.has(id)) ? { outline, clashes } : undefined;
 }
 
-function mergeField(base: Field, mine: Field, theirs: Field, path: string[], clashes: string[][]): Field {
+function mergeField(base: Field, mine: Field, theirs: Field, path: string[], clashes: Clash[]): Field {
   if (isIdentical(mine, base) || isIdentical(mine, theirs)) return theirs;
   if (isIdentical(theirs, base)) return mine;
   // Two new mappings of one name may hold different fields.
   const old = base === undefined ? objectOf([]) : base;
   if (!hasFields(old) || !hasFields(mine) || !hasFields(theirs)) {
-    clashes.push(path);
+    clashes.push({ path, kind: theirs === undefined ? 'deleted' : 'value' });
     return mine;
   }
   const keys = [keysOf(old), keysOf(mine), keysOf(theirs)] as const;
-  if (hasTwoNewOrders(...keys)) clashes.push(path);
+  if (hasTwoNewOrders(...keys)) clashes.push({ path, kind: 'order' });
   const members = mergeOrder(...keys).flatMap((key) => {
     const member = mergeField(
       fieldOf(old, key),

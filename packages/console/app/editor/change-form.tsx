@@ -1,6 +1,6 @@
 import type { PillarView } from '@colonnade/contracts';
 import { describeValue, showName, type Value } from '@colonnade/value/json';
-import { outlineOf, plainOf, showPath, withoutState } from '@colonnade/value/outline';
+import { outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
 import { call, hasStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
@@ -14,6 +14,7 @@ import { Await } from '../parts/states.tsx';
 import { announce } from '../parts/toast.tsx';
 import { type Combined, keepBoth } from './by-field.ts';
 import { Check } from './choices.tsx';
+import { describeClashes } from './clashes.ts';
 import {
   DraftForm,
   endDraft,
@@ -34,8 +35,6 @@ import { ValueField } from './value-field.tsx';
 import { describeDraft } from './waiting.tsx';
 
 type Content = { outline: Value; hidden: boolean };
-
-const CLASHES_SHOWN = 3;
 
 /** Edits the value of a pillar, with the difference as one types. It never saves over a version that it has not shown. */
 export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
@@ -74,7 +73,10 @@ function Form({
   const move = describeMove(base, pillar);
   // Two secrets cannot be compared.
   const hasTheirValue = hasConflict && (isSecret || isResealed || !isSameContent(contentOf(base), stored));
-  const both = hasTheirValue && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
+  const combined = hasTheirValue && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
+  const clashes = combined?.clashes ?? [];
+  const keepsNothing = combined && mine && clashes.length > 0 && isSameContent(combined, mine);
+  const both = keepsNothing ? undefined : combined;
   const wanted = both && !overwrites ? both : mine;
   const isChanged =
     wanted !== undefined &&
@@ -106,7 +108,6 @@ function Form({
     closeEditor();
   };
   const offersPreview = minion !== undefined && !isSecret;
-  const clashes = both?.clashes.map((path) => showPath([pillar.name, ...path])) ?? [];
   const keepAction = clashes.length > 0 ? 'Keep their other changes' : 'Keep both';
   const conflictAction = both && !overwrites ? keepAction : 'Save mine over it';
   return (
@@ -133,7 +134,11 @@ function Form({
             <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
             {move && <Reach key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
             {isResealed && 'The pillar was sealed or unsealed, so discard this draft and begin again.'}
-            {both && describeClashes(clashes)}
+            {describeClashes(pillar.name, clashes)}
+            {both &&
+              (clashes.length > 0
+                ? ' Their other changes can stay.'
+                : 'You changed different fields, so both changes can stay.')}
             {both && (
               <Check isOn={overwrites} onChange={setOverwrites}>
                 Drop their change
@@ -181,12 +186,6 @@ function describeConflict(pillar: PillarView, move: string, hasTheirValue: boole
   return `the pillar was ${move}.${hasTheirValue ? value : ''} ${who} changed it last, ${when}.`;
 }
 
-function describeClashes(paths: string[]): string {
-  if (paths.length === 0) return 'You changed different fields, so both changes can stay.';
-  const more = paths.length > CLASHES_SHOWN ? ` and ${paths.length - CLASHES_SHOWN} more` : '';
-  return `You both changed ${paths.slice(0, CLASHES_SHOWN).join(', ')}${more}. Yours wins there, and their other changes can stay.`;
-}
-
 function beginDraft(task: ChangeTask, pillar: PillarView): Draft {
   const { outline, hidden } = contentOf(pillar);
   const { name, pillarenv } = pillar;
@@ -200,12 +199,10 @@ function contentOf({ outline, value, hidden = false }: PillarView): Content {
   return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
 }
 
-/** Undefined: nothing of their change can stay. */
+/** Undefined: as for `keepBoth`. */
 function combine(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
   const combined = keepBoth(base.outline, mine.outline, theirs.outline);
-  if (combined === undefined) return undefined;
-  const both = { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };
-  return both.clashes.length > 0 && isSameContent(both, mine) ? undefined : both;
+  return combined && { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };
 }
 
 function isSameContent(a: Content, b: Content): boolean {
