@@ -386,13 +386,9 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual(await buttons('collections/web-shop', 'Your role does not cover minions'), [
       'New…',
       'Rename or move…',
-      'Delete…',
       'New pillar',
     ]);
-    await activate('Delete…');
-    await activate('Delete');
-    await tab.sees('Not done: the collection has members.');
-    await press('Escape');
+    await tab.sees('An editor for the whole estate can delete it');
     await activate('New collection');
     assert.deepEqual(await field('Below').locator('option').allTextContents(), ['web', 'web-shop']);
     await type('cart');
@@ -401,9 +397,6 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.go('overview');
     await tab.sees('deleted uses in web-shop');
     await tab.go('collections/web');
-    await activate('Delete…');
-    await tab.sees('Your role does not cover its members');
-    await press('Escape');
     await activate('Rename or move…');
     await field('Display name').fill('Web');
     await press('Enter');
@@ -445,6 +438,9 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Add');
     await tab.sees('web-1 is added to db');
     assert.deepEqual(await collectionsOf('web-1'), ['web-shop', 'db']);
+    await tab.button('Delete…').click();
+    await tab.sees('It still has members');
+    await press('Escape');
   });
 
   test('a protection holds the change of a collection, and it becomes a proposal', async () => {

@@ -2,7 +2,6 @@ import { showName } from '@colonnade/value/json';
 import { call } from '../../api/client.ts';
 import { type Collection, deleteCollection } from '../../api/fleet.ts';
 import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
-import { mayOnMinions } from '../../api/rights.ts';
 import { go, linkTo } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { Confirm } from '../../parts/confirm.tsx';
@@ -17,7 +16,7 @@ type Props = { tree: Tree; collection: Collection; onClose: () => void };
 /** Something that keeps a collection from being deleted. */
 type Obstacle = { what: string; names: string[]; remedy: string };
 
-/** Deletes a collection, or says what keeps it. */
+/** Deletes a collection, or says what keeps it. The role must cover minions. */
 export function DeleteCollection({ tree, collection, onClose }: Props) {
   const { id, parent_id: parent } = collection;
   const { data: obstacles, error } = useLoad((signal) => findObstacles(tree, id, signal), [tree]);
@@ -36,9 +35,6 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
       {obstacles?.length === 0 ? (
         <Confirm title={title} action="Delete" onConfirm={remove} onCancel={onClose}>
           <p>Its membership rule and its schemas go with it. There is no Undo.</p>
-          {!mayOnMinions('estate:read') && (
-            <p class="faint">Your role does not cover its members. If it has any, it stays.</p>
-          )}
         </Confirm>
       ) : (
         <Notice title={`${showName(id)} cannot be deleted yet`} onClose={onClose}>
@@ -48,9 +44,6 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
               {names.length > NAMED && ' and more'}. {remedy}
             </p>
           ))}
-          {!mayOnMinions('estate:read') && (
-            <p class="faint">Your role does not cover its members. If it has any, they must go first too.</p>
-          )}
           <ActionError error={error} />
         </Notice>
       )}
@@ -61,9 +54,7 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
 async function findObstacles(tree: Tree, id: string, signal: AbortSignal): Promise<Obstacle[]> {
   const [{ pillars }, members, protections] = await Promise.all([
     call('GET /collections/:id', { params: { id }, signal }),
-    mayOnMinions('estate:read')
-      ? call('GET /minions', { query: { collection: id, limit: String(NAMED + 1) }, signal })
-      : { items: [] },
+    call('GET /minions', { query: { collection: id, limit: String(NAMED + 1) }, signal }),
     readPages((cursor) => call('GET /protections', { query: { cursor, limit: PAGE_ROWS }, signal })),
   ]);
   const idsOf = (records: readonly { id: string }[]) => records.map((one) => one.id);

@@ -2,7 +2,7 @@ import type { CollectionRule } from '@colonnade/contracts';
 import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import type { Collection } from '../../api/fleet.ts';
-import { mayEverywhere, mayOnCollection } from '../../api/rights.ts';
+import { mayEverywhere, mayOnCollection, mayOnMinions } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
@@ -28,6 +28,7 @@ export function Detail({ tree, collection, count }: Props) {
     pillarenv = 'base',
   } = collection ?? {};
   const [isRestoring, setRestoring] = useState(false);
+  const mayChange = collection !== undefined && mayOnCollection('collection:write', id);
   return (
     <div class="detail">
       <div class="title">
@@ -50,13 +51,17 @@ export function Detail({ tree, collection, count }: Props) {
           {owner && <span>owned by {showName(owner)}</span>}
         </p>
         <div class="tools spaced">
-          {collection && mayOnCollection('collection:write', id) && (
-            <Actions tree={tree} collection={collection} />
-          )}
+          {mayChange && <Actions tree={tree} collection={collection} />}
           {mayEverywhere('pillar:write') && (
             <Button onClick={() => setRestoring(true)}>Put all pillars back…</Button>
           )}
         </div>
+        {mayChange && !mayOnMinions('estate:read') && (
+          <p class="rule">
+            Only a collection without members can be deleted, and your role does not cover its members. An
+            editor for the whole estate can delete it.
+          </p>
+        )}
         {rule !== undefined && <p class="rule">Members by rule: {describeRule(rule as CollectionRule)}</p>}
         {isRestoring && <ScopeRestore pillarenv={pillarenv} onClose={() => setRestoring(false)} />}
       </div>
@@ -76,7 +81,7 @@ function Actions({ tree, collection }: { tree: Tree; collection: Collection }) {
       <Button onClick={() => setDialog('change')}>Rename or move…</Button>
       {/* A rule chooses among all minions. */}
       {mayEverywhere('minion:write') && <Button onClick={() => setDialog('rule')}>Membership rule…</Button>}
-      <Button onClick={() => setDialog('delete')}>Delete…</Button>
+      {mayOnMinions('estate:read') && <Button onClick={() => setDialog('delete')}>Delete…</Button>}
       {dialog === 'change' && <ChangeCollection {...props} />}
       {dialog === 'rule' && <EditRule {...props} />}
       {dialog === 'delete' && <DeleteCollection {...props} />}
