@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
+import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
 import { withoutForce } from '../../packages/console/app/lib/refusals.ts';
 import { describeDeed } from '../../packages/console/app/screens/activity/deeds.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
@@ -33,6 +34,18 @@ test('the note of a deleted layer says nothing of the fields that other layers g
     describeChange({ shown: whole, layers: [whole] }, change, 'shop-2', true),
     'shop-2 had {"port": 6000}',
   );
+});
+
+test('a reference whose target changes is told by its path', () => {
+  const resolved = (connections: bigint) => ({
+    outline: { user: 'shop', connections: { '!ref': 'nginx:workers' } },
+    fields: [
+      { path: 'user', value: 'shop', is_secret: false, from: [] },
+      { path: 'connections', value: connections, is_secret: false, from: [] },
+    ],
+  });
+  assert.equal(showChange(resolved(16n), resolved(2n)), 'connections: 16 → 2');
+  assert.equal(contrast(resolved(16n), 'is now', resolved(2n)), 'connections is now 2');
 });
 
 test('a refusal suggests no flag of the command', () => {

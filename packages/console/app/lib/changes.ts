@@ -1,11 +1,15 @@
 // What differs between two values, by path.
 import { type Difference, findDifferences } from '@colonnade/value/diff';
-import { isMapping, type Value } from '@colonnade/value/json';
+import { escapeInvisible, isMapping, type Value } from '@colonnade/value/json';
 import { isMarker, outlineOf, showPath } from '@colonnade/value/outline';
-import { type Holder, holderOf, isWholeSecret, showBriefly } from './values.ts';
+import { type Holder, holderOf, isWholeSecret, showBriefly, showField } from './values.ts';
 
 /** So many changes fit a line. */
 const CHANGES_IN_LINE = 3;
+const NOT_SET = 'not set';
+
+/** A change as texts. */
+type Shown = { path: string; before: string; after: string };
 
 /** The first changes below the top of two values. Undefined: the values can only be compared whole. */
 export function changesOf(before: Holder, after: Holder, limit: number): Difference[] | undefined {
@@ -25,18 +29,14 @@ export function isReordering({ before, after }: Difference): boolean {
 export function contrast(shown: Holder, verb: 'was' | 'is now', other: Holder): string {
   if (other.purged) return `${verb} a value that is purged`;
   if (isWholeSecret(other)) return `${verb} another secret`;
-  const told = tell(other, shown, (one) => `${showPath(one.steps)} ${verb} ${showSide(one.before)}`);
+  const told = tell(other, shown, (one) => `${one.path} ${verb} ${one.before}`);
   return told ?? `${verb} ${showBriefly(other)}`;
 }
 
 /** `16 → 32`, or `workers: 16 → 32` if one field differs. */
 export function showChange(before: Holder, after: Holder): string {
   if (isWholeSecret(before) && isWholeSecret(after)) return 'another secret';
-  const told = tell(
-    before,
-    after,
-    (one) => `${showPath(one.steps)}: ${showSide(one.before)} → ${showSide(one.after)}`,
-  );
+  const told = tell(before, after, (one) => `${one.path}: ${one.before} → ${one.after}`);
   return told ?? `${showBriefly(before)} → ${showBriefly(after)}`;
 }
 
@@ -44,21 +44,38 @@ export function showChange(before: Holder, after: Holder): string {
 export function showVersion(versions: readonly Holder[], index: number): string {
   const version = versions[index] ?? {};
   const neighbour = versions[index + 1] ?? versions[index - 1] ?? {};
-  const told = tell(neighbour, version, (one) => `${showPath(one.steps)}: ${showSide(one.after)}`);
+  const told = tell(neighbour, version, (one) => `${one.path}: ${one.after}`);
   return told ?? showBriefly(version);
 }
 
-function tell(before: Holder, after: Holder, say: (change: Difference) => string): string | undefined {
-  const changes = changesOf(before, after, CHANGES_IN_LINE + 1);
-  if (!changes?.length) return undefined;
-  const parts = changes
-    .slice(0, CHANGES_IN_LINE)
-    .map((one) => (isReordering(one) ? 'another order' : say(one)));
-  return [...parts, ...(changes.length > CHANGES_IN_LINE ? ['…'] : [])].join(', ');
+function tell(before: Holder, after: Holder, say: (change: Shown) => string): string | undefined {
+  const written = (changesOf(before, after, CHANGES_IN_LINE + 1) ?? []).map((one) =>
+    isReordering(one)
+      ? 'another order'
+      : say({ path: showPath(one.steps), before: showSide(one.before), after: showSide(one.after) }),
+  );
+  const parts = written.length > 0 ? written : resolvedChanges(before, after).map(say);
+  if (parts.length === 0) return undefined;
+  return [...parts.slice(0, CHANGES_IN_LINE), ...(parts.length > CHANGES_IN_LINE ? ['…'] : [])].join(', ');
+}
+
+/** The fields of which a minion gets another value. A reference changes with its target, though its text stays. */
+function resolvedChanges(before: Holder, after: Holder): Shown[] {
+  if (before.fields === undefined || after.fields === undefined) return [];
+  const old = new Map(before.fields.map((field) => [field.path, showField(field)]));
+  const fresh = new Map(after.fields.map((field) => [field.path, showField(field)]));
+  if (old.has('') || fresh.has('')) return [];
+  return [...new Set([...old.keys(), ...fresh.keys()])]
+    .filter((path) => old.get(path) !== fresh.get(path))
+    .map((path) => ({
+      path: escapeInvisible(path),
+      before: old.get(path) ?? NOT_SET,
+      after: fresh.get(path) ?? NOT_SET,
+    }));
 }
 
 export function showSide(side: Value | undefined): string {
-  return side === undefined ? 'not set' : showBriefly(holderOf(side));
+  return side === undefined ? NOT_SET : showBriefly(holderOf(side));
 }
 
 /** What can be compared of a value, as an outline. */
