@@ -169,6 +169,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await begin('pin');
     await tab.page.getByLabel('Generated').check();
     await tab.page.getByLabel('Length, 16').fill('20');
+    assert.match((await tab.page.getByLabel('Rotate every').getAttribute('title')) ?? '', /s, m, h or d/u);
     await tab.button('Save for 1 minion').click();
     await tab.sees('shop-1.example already has a pillar pin');
     await tab.page.getByLabel('Name', { exact: true }).fill('made');

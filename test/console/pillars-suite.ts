@@ -112,6 +112,14 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       assert.deepEqual(await newest(pid, 'op', 'value', 'reason'), ['restore', 'hello', 'used after all']);
     });
 
+    test('the message of a rotation names the pillar', async () => {
+      const outline = { '!generate': { type: 'password' } };
+      const { pid } = await ask('POST', '/pillars', { ...SITES, name: 'cookie_key', outline });
+      await tab.go(`pillars/${pid}`);
+      await tab.button('Rotate').click();
+      await confirm('Rotate for all its minions', '', 'cookie_key is rotated');
+    });
+
     test('a form does not act on a version that it has not shown', async () => {
       const { pid } = await write.pillar(SITES, 'raced', 'one');
       for (const action of ['Delete', 'Seal']) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
+import { markerOf, withState } from '@colonnade/value/outline';
 import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
 import { withoutForce } from '../../packages/console/app/lib/refusals.ts';
 import { describeDeed } from '../../packages/console/app/screens/activity/deeds.ts';
@@ -34,6 +35,19 @@ test('the note of a deleted layer says nothing of the fields that other layers g
     describeChange({ shown: whole, layers: [whole] }, change, 'shop-2', true),
     'shop-2 had {"port": 6000}',
   );
+});
+
+test('the note of a rotation leaves out the recipe, which stays', () => {
+  const made = (made_at: string) => ({
+    op: 'update',
+    name: 'pin',
+    outline: withState(markerOf('!generate', { type: 'password' }), { made_at }),
+  });
+  const [now, previous] = [made('2026-01-02T00:00:00.000Z'), made('2026-01-01T00:00:00.000Z')];
+  const note = (isLatest: boolean) =>
+    describeChange({ shown: now, layers: [now] }, { ...now, previous }, 'db', isLatest);
+  assert.equal(note(true), 'was another generated value');
+  assert.equal(note(false), 'in db, was another generated value');
 });
 
 test('a reference whose target changes is told by its path', () => {

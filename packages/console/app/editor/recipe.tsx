@@ -4,18 +4,21 @@ import { Check, Choice } from './choices.tsx';
 
 /** What the form holds, by the names of a recipe's options. */
 type Recipe = Record<string, string>;
-type Option = { id: string; label: string; hint?: string; pattern?: string };
+type Option = { id: string; label: string; hint?: string; form?: Form };
+/** The browser shows `title` when a text does not fit `pattern`. */
+type Form = { pattern: string; title: string };
 
 const TYPES = { password: 'Password', 'ssh-key': 'SSH key', certificate: 'Certificate' };
-const DURATION = '[1-9][0-9]*[smhd]';
-const EVERY: Option = { id: 'every', label: 'Rotate every', hint: 'never; such as 90d', pattern: DURATION };
+const DURATION: Form = { pattern: '[1-9][0-9]*[smhd]', title: 'A number with s, m, h or d, such as 90d' };
+const NUMBER: Form = { pattern: '[0-9]+', title: 'A whole number' };
+const EVERY: Option = { id: 'every', label: 'Rotate every', hint: 'never; such as 90d', form: DURATION };
 const OPTIONS: Record<string, Option[]> = {
-  password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', pattern: '[0-9]+' }, EVERY],
+  password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', form: NUMBER }, EVERY],
   'ssh-key': [EVERY],
   certificate: [
     { id: 'ca', label: 'Certificate authority' },
     { id: 'names', label: 'Names, with commas between them', hint: "the minion's id" },
-    { id: 'valid', label: 'Valid for', hint: '30d', pattern: DURATION },
+    { id: 'valid', label: 'Valid for', hint: '30d', form: DURATION },
     EVERY,
   ],
 };
@@ -43,13 +46,13 @@ export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (
   return (
     <div class="recipe">
       <Choice<string> label="Type" options={TYPES} chosen={type} onChoose={(chosen) => set('type', chosen)} />
-      {OPTIONS[type]?.map(({ id, label, hint, pattern }) => (
+      {OPTIONS[type]?.map(({ id, label, hint, form }) => (
         <label key={id} class="field">
           {label}
           <input
             autocomplete="off"
             placeholder={hint}
-            pattern={pattern}
+            {...form}
             required={hint === undefined}
             value={recipe[id] ?? ''}
             onInput={({ currentTarget }) => set(id, currentTarget.value)}

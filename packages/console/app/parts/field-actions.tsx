@@ -1,4 +1,4 @@
-import { escapeInvisible, type ValueObject } from '@colonnade/value/json';
+import { escapeInvisible, showName, type ValueObject } from '@colonnade/value/json';
 import { recipeOf } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
 import { call } from '../api/client.ts';
@@ -9,8 +9,6 @@ import { announce } from './toast.tsx';
 
 /** A marker in a stored pillar. `field` is its path. */
 export type FieldProps = { pid: string; field: string; marker: ValueObject; onClose: () => void };
-
-const nameOf = (field: string) => escapeInvisible(field) || 'the value';
 
 /** Gives one secret field a new value. */
 export function ReplaceField({ pid, field, marker, onClose }: FieldProps) {
@@ -25,20 +23,15 @@ export function RotateField({ pid, field, marker, minion, onClose }: FieldProps 
   const rotate = async (reason: string) => {
     const body = { field, drop_previous: dropsPrevious, ...(only !== undefined && { minion: only }) };
     const params = { pid };
-    await write(
-      'POST /pillars/:pid/rotate',
-      { params, body },
-      await call('GET /pillars/:pid', { params }),
-      reason,
-    );
-    announce(
-      `${nameOf(field)} ${per === 'minion' && only === undefined ? 'is being rotated' : 'is rotated'}.`,
-    );
+    const pillar = await call('GET /pillars/:pid', { params });
+    await write('POST /pillars/:pid/rotate', { params, body }, pillar, reason);
+    const name = escapeInvisible(field) || showName(pillar.name);
+    announce(`${name} ${per === 'minion' && only === undefined ? 'is being rotated' : 'is rotated'}.`);
     onClose();
   };
   return (
     <Confirm
-      title={`Rotate ${nameOf(field)}`}
+      title={`Rotate ${escapeInvisible(field) || 'the value'}`}
       action={`Rotate for ${only ? 'this minion' : 'all its minions'}`}
       onConfirm={rotate}
       onCancel={onClose}
