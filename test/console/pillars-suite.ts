@@ -112,6 +112,35 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       assert.deepEqual(await newest(pid, 'op', 'value', 'reason'), ['restore', 'hello', 'used after all']);
     });
 
+    test('a deletion shows no error while the versions are read again', async () => {
+      const { page } = tab;
+      await tab.go(`pillars/${(await write.pillar(SITES, 'brief', 1n)).pid}`);
+      await tab.button('Delete').click();
+      await page.locator('.reach').waitFor();
+      const checked = Promise.withResolvers<void>();
+      await page.route('**/versions?*', (route) => checked.promise.then(() => route.continue()));
+      try {
+        await confirm('Delete', '', 'brief is deleted from sites');
+        await page.locator('.reach').waitFor({ state: 'detached' });
+      } finally {
+        checked.resolve();
+        await page.unrouteAll({ behavior: 'wait' });
+      }
+    });
+
+    test('a pillar of a deleted collection is restored once the collection exists again', async () => {
+      await write.collection('fair');
+      const { pid } = await write.pillar({ tgt_type: 'collection', collection_id: 'fair' }, 'stand', 1n);
+      await write.remove(pid);
+      await ask('DELETE', '/collections/fair', undefined, { 'if-match': '*' });
+      await tab.go(`pillars/${pid}`);
+      await tab.button('Restore').click();
+      await tab.sees('Put stand back for fair');
+      await confirm('Save', '', 'fair no longer exists. Create it again first');
+      await write.collection('fair');
+      await confirm('Save', '', 'stand is put back');
+    });
+
     test('the message of a rotation names the pillar', async () => {
       const outline = { '!generate': { type: 'password' } };
       const { pid } = await ask('POST', '/pillars', { ...SITES, name: 'cookie_key', outline });

@@ -76,7 +76,18 @@ export async function restore(
   }
   const body = { tick: BigInt(wanted) };
   const restored = write('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason);
-  return (await restored.catch(ifTaken(pillar))).clock;
+  return (await restored.catch(ifTaken(pillar)).catch(ifScopeIsGone(pillar))).clock;
+}
+
+/** A handler for `catch` that names a deleted scope. The API names only its own field. */
+function ifScopeIsGone({ pillarenv }: Subject): (thrown: unknown) => never {
+  return (thrown) => {
+    if (!(thrown instanceof ApiError) || thrown.field !== 'tgt_id') throw thrown;
+    throw new ApiError(
+      thrown.status,
+      `${describeScope(pillarenv).name} no longer exists. Create it again first`,
+    );
+  };
 }
 
 type Seen = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;

@@ -32,18 +32,18 @@ export function canRestore(seen: Version, wanted: Version): boolean {
 export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (isSaved?: boolean) => void }) {
   const [{ pid, seen, wanted, inherited }] = useState(reversal);
   const [from, to] = [standingOf(seen), standingOf(wanted)];
+  const name = showName(seen.name);
   const scope = describeScope(seen.pillarenv).name;
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);
   const save = async (reason: string) => {
     const pillar = { pid, name: seen.name, pillarenv: seen.pillarenv };
     const now = await restore(pillar, from, to, reason);
-    announce(
-      `${showName(seen.name)} is ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`,
-      () => restore(pillar, now, from),
+    announce(`${name} is ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
+      restore(pillar, now, from),
     );
     onClose(true);
   };
-  const title = to === 'deleted' ? `Remove ${showName(seen.name)} from ${scope}` : `Put back for ${scope}`;
+  const title = to === 'deleted' ? `Remove ${name} from ${scope}` : `Put ${name} back for ${scope}`;
   return (
     <Confirm title={title} action={action} onConfirm={save} onCancel={onClose}>
       <Difference

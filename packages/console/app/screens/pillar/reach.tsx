@@ -1,4 +1,4 @@
-import { call, seesEstate } from '../../api/client.ts';
+import { call, hasStatus, seesEstate } from '../../api/client.ts';
 import { PAGE_ROWS, usePages } from '../../api/load.ts';
 import { useImpact } from '../../api/pillars.ts';
 import { go, linkTo } from '../../lib/address.ts';
@@ -15,6 +15,8 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
       call('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_ROWS }, signal }),
     [pid],
   );
+  // After a deletion, this answer may come before the versions that show it.
+  if (hasStatus(loaded.error, 404)) return null;
   const linkOf = (one: { master: string; minion_id: string }) =>
     linkTo(['minions', one.master, one.minion_id], { key: name });
   const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
