@@ -351,13 +351,18 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   test('all keys of a collection go back to a time', async () => {
     await write.update(pids.get('canary/kernel_reboot') ?? '', 'never');
     await tab.go('collections/canary');
-    await tab.button('Put all pillars back…').click();
-    await tab.page
-      .getByLabel('As they were at')
-      .fill(new Date(Date.now() - 86_400_000).toISOString().slice(0, 16));
+    const yesterday = new Date(Date.now() - 86_400_000).toISOString().slice(0, 16);
+    const choose = async () => {
+      await tab.button('Put all pillars back…').click();
+      await tab.page.getByLabel('As they were at').fill(yesterday);
+    };
+    await choose();
+    await tab.sees('There is no Undo');
     await tab.button('Save 1 change').click();
     await becomes('kernel_reboot', '"nightly"');
     await tab.sees('1 pillar put back');
+    await choose();
+    await tab.sees('The pillars are as they were at that time');
   });
 
   test('a change from the command line is announced, and what is being read stays in place', async () => {

@@ -56,6 +56,13 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
           <span class="mono">{plan?.[group].map(({ name }) => showName(name)).join(', ')}</span>
         </p>
       ))}
+      {plan && !isBlocked && (
+        <p class="faint">
+          {count === 0
+            ? 'The pillars are as they were at that time.'
+            : 'There is no Undo. The history keeps the present values.'}
+        </p>
+      )}
       {isBlocked && (
         <p class="alarm">
           This cannot be done in one step. Use <code>colonnade scope restore</code>.
