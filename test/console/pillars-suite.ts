@@ -320,6 +320,10 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       assert.deepEqual(await buttons(pid), ['Change', 'Delete']);
       assert.deepEqual(await buttons((await write.pillar(ROOT, 'others', 1n)).pid), []);
       assert.deepEqual(await buttons((await write.pillar(SITES, 'schedule', {})).pid), []);
+      await tab.go(`pillars/${(await write.pillar(SITES, 'movable', 1n)).pid}`);
+      await tab.button('Move').click();
+      await page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
+      await tab.sees('Your role covers no collection or minion of this name');
       page.off('response', note);
       assert.deepEqual(refused, []);
     });

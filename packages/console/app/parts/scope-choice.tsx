@@ -1,6 +1,6 @@
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
 import { useId, useState } from 'preact/hooks';
-import { call } from '../api/client.ts';
+import { call, seesEstate } from '../api/client.ts';
 import { PAGE_ROWS, readPages, useLoad } from '../api/load.ts';
 import { ActionError } from './states.tsx';
 
@@ -42,7 +42,9 @@ export function useScopeChoice(label: string) {
         <p class="faint">
           {offered[0]
             ? `Choose a whole name, such as ${offered[0].text}.`
-            : 'No collection or minion has this name.'}
+            : seesEstate()
+              ? 'No collection or minion has this name.'
+              : 'Your role covers no collection or minion of this name.'}
         </p>
       )}
       <ActionError error={shared.error ?? minions.error} />
