@@ -492,6 +492,10 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Save all').click();
     await tab.sees('somebody changed motd meanwhile');
     await tab.sees('1 change saved');
+    const [toast, tray] = await Promise.all(
+      ['.toast', '.tray'].map((part) => tab.page.locator(part).boundingBox()),
+    );
+    assert.ok(toast && tray && toast.y + toast.height <= tray.y, 'the message covers the tray');
     assert.match(orderedText(await ask('GET', `/pillars/${pids.get('ntp')}/versions`)), /Both at once/u);
     await tab.button('Discard').click();
   });
