@@ -169,6 +169,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await begin('pin');
     await tab.page.getByLabel('Generated').check();
     await tab.page.getByLabel('Length, 16').fill('20');
+    assert.match((await tab.page.getByLabel('Rotate every').getAttribute('title')) ?? '', /s, m, h or d/u);
     await tab.button('Save for 1 minion').click();
     await tab.sees('shop-1.example already has a pillar pin');
     await tab.page.getByLabel('Name', { exact: true }).fill('made');
@@ -376,6 +377,18 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
   });
 
+  test('a mapping that they deleted is named, also if nothing of their change can stay', async () => {
+    const { pid } = await write.pillar(SHOPS, 'cache', fromPlain({ disk: { size: 1, ttl: 1 }, on: true }));
+    await open('cache');
+    await field().fill('disk: {size: 2, ttl: 1}\n"on": true');
+    await write.update(pid, fromPlain({ on: true }));
+    await tab.button(/^Save for/u).click();
+    await tab.sees('They deleted cache:disk. Saving brings back all that you have there.');
+    await tab.button('Save mine over it').click();
+    await closed();
+    assert.equal(await gets('cache'), '{"disk":{"size":2,"ttl":1},"on":true}');
+  });
+
   const relocate = async (pid: string, how: 'move' | 'rename', body: ValueObject) => {
     const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
     await world.api.call('POST', `/pillars/${pid}/${how}`, body, { 'if-match': etag });
@@ -479,6 +492,10 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Save all').click();
     await tab.sees('somebody changed motd meanwhile');
     await tab.sees('1 change saved');
+    const [toast, tray] = await Promise.all(
+      ['.toast', '.tray'].map((part) => tab.page.locator(part).boundingBox()),
+    );
+    assert.ok(toast && tray && toast.y + toast.height <= tray.y, 'the message covers the tray');
     assert.match(orderedText(await ask('GET', `/pillars/${pids.get('ntp')}/versions`)), /Both at once/u);
     await tab.button('Discard').click();
   });

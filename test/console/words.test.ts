@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
+import { markerOf, withState } from '@colonnade/value/outline';
+import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
 import { withoutForce } from '../../packages/console/app/lib/refusals.ts';
 import { describeDeed } from '../../packages/console/app/screens/activity/deeds.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
@@ -33,6 +35,31 @@ test('the note of a deleted layer says nothing of the fields that other layers g
     describeChange({ shown: whole, layers: [whole] }, change, 'shop-2', true),
     'shop-2 had {"port": 6000}',
   );
+});
+
+test('the note of a rotation leaves out the recipe, which stays', () => {
+  const made = (made_at: string) => ({
+    op: 'update',
+    name: 'pin',
+    outline: withState(markerOf('!generate', { type: 'password' }), { made_at }),
+  });
+  const [now, previous] = [made('2026-01-02T00:00:00.000Z'), made('2026-01-01T00:00:00.000Z')];
+  const note = (isLatest: boolean) =>
+    describeChange({ shown: now, layers: [now] }, { ...now, previous }, 'db', isLatest);
+  assert.equal(note(true), 'was another generated value');
+  assert.equal(note(false), 'in db, was another generated value');
+});
+
+test('a reference whose target changes is told by its path', () => {
+  const resolved = (connections: bigint) => ({
+    outline: { user: 'shop', connections: { '!ref': 'nginx:workers' } },
+    fields: [
+      { path: 'user', value: 'shop', is_secret: false, from: [] },
+      { path: 'connections', value: connections, is_secret: false, from: [] },
+    ],
+  });
+  assert.equal(showChange(resolved(16n), resolved(2n)), 'connections: 16 → 2');
+  assert.equal(contrast(resolved(16n), 'is now', resolved(2n)), 'connections is now 2');
 });
 
 test('a refusal suggests no flag of the command', () => {
