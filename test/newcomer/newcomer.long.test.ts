@@ -66,7 +66,7 @@ describe("the newcomer's path", { timeout: 1_200_000 }, () => {
     for (const { code, stdout, stderr } of first) {
       assert.equal(code, 0, stderr);
       assert.match(stdout, /overrode/);
-      assert.match(stdout, /won {2,}/);
+      assert.match(stdout, /won {2,}base$/mu);
     }
     assert.match(first.map(({ stderr }) => stderr).join(''), /packages of the workspace: done in/);
 

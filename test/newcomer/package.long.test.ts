@@ -63,7 +63,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     assert.match(await run(folder, [command, 'pillar', 'list', '--help']), /Examples:/u);
     assert.match(
       await run(folder, ['npx', 'colonnade', 'start', '--once']),
-      /received it over Redis.*overrode/su,
+      /received it over Redis.*\n {4}overrode {2}base\n/su,
     );
     return command;
   };
