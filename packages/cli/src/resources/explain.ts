@@ -24,7 +24,7 @@ export const explain = defineCommand({
   options: {
     master: { value: 'ID', help: 'its logical master; needed only if several have this minion' },
     pillarenv: { value: 'ENVS', help: 'environments, separated by commas (default: auto)' },
-    name: { value: 'NAME', help: 'only this key' },
+    name: { value: 'NAME', help: 'only this pillar' },
     at: { value: 'WHEN', help: 'as it was at a clock, or a time: 8h, 2026-12-24 or RFC 3339' },
     with: { value: 'FILE', help: 'preview these changes, YAML or JSON; "-": standard input' },
     collection: {
@@ -34,7 +34,7 @@ export const explain = defineCommand({
     },
     layers: { help: 'also the value, user, time and reason of each scope' },
     'omit-values': {
-      help: 'leave out the values, so that a large pillar of up to about 20,000 keys fits the answer',
+      help: 'leave out the values, so that up to about 20,000 pillars fit the answer',
     },
   },
   examples: [

@@ -49,7 +49,7 @@ export const PILLAR_VALUES = [
   apiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
     details: `${VALUE_DETAILS} ${TAG_DETAILS}`,
-    args: { name: { help: 'its key in the minions’ pillar' } },
+    args: { name: { help: 'the name under which minions get it' } },
     options: {
       ...TARGET_OPTIONS,
       secret: { help: 'encrypt the value before it is stored' },

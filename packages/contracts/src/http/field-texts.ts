@@ -8,7 +8,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   minion_id: 'Minion of the target.',
   master: 'Logical master of the minion.',
   collection_id: 'Collection of the target.',
-  tgt_id: 'Id of the target, instead of `collection_id` or `minion_id`. `root` for a root pillar.',
+  tgt_id: 'Id of the target, instead of `collection_id` or `minion_id`. `root` for a pillar of all minions.',
   limit: 'Rows of one page, up to 500.',
   cursor: '`next_cursor` of the page before.',
   at: 'A clock, or a time such as `2026-01-31T12:00:00Z`.',
@@ -25,7 +25,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
   secrets: '`sealed`: export secrets encrypted (default). `omit`: leave them out.',
   id: 'Id of the new record. Default: a random one.',
   parent_id: 'Collection above this one. `null`: none.',
-  env: 'For a root pillar: its Salt environment, such as `dev`.',
+  env: 'For a pillar with the target `root`: its Salt environment, such as `dev`.',
   envs: 'Environments that the minions of the master may ask for besides `base`.',
   on_unknown_minion:
     '`register`: a new minion is registered by its first request (default). `refuse`: it gets an error.',

@@ -106,7 +106,7 @@ export const SEARCH_OPERATIONS = [
     answer: zPillarPage,
     fields: {
       user_sub: 'User of the environment, for collections and saved defaults.',
-      tgt_id: 'Id of the target. `root` for root pillars.',
+      tgt_id: 'Id of the target. `root` for the pillars of all minions.',
       pillarenv: 'The environment itself, instead of `user_sub`.',
     },
     example: { query: { tgt_type: 'task', tgt_id: '$task' } },

@@ -18,7 +18,7 @@ export function lineOf(format: LogFormat, payload: Uint8Array, text: string, eve
 
 type User = { username?: string; groups?: readonly string[] };
 
-/** The one-line textOf of Kubernetes' `--audit-log-format=legacy` (k8s.io/apiserver pkg/audit, EventString). */
+/** The one-line text of Kubernetes' `--audit-log-format=legacy` (k8s.io/apiserver pkg/audit, EventString). */
 export function legacyLine(event: ParsedEvent): string {
   const user = (event.user ?? {}) as User;
   const impersonated = event.impersonatedUser as User | undefined;
