@@ -117,7 +117,7 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   const findings = await Promise.all([
     ...hostsOf(site, 'redis').map((host) =>
       look(`Redis users on ${host}`, async () =>
-        checkRedisUsers(await masters, await listRedisUsers(site, host)),
+        checkRedisUsers(site, await masters, await listRedisUsers(site, host)),
       ),
     ),
     look('tokens', async () => {
@@ -131,12 +131,13 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   return [...findings, judgeTokenLives(tokens, maxDays, Date.now())];
 }
 
-function checkRedisUsers(masters: readonly Master[], users: readonly string[]): string {
+function checkRedisUsers(site: Installation, masters: readonly Master[], users: readonly string[]): string {
   const missing = masters.map(({ id }) => id).filter((id) => !users.includes(`master-${id}`));
   if (missing.length === 0) return 'every master has one';
-  throw new Error(
-    `no Redis user for ${missing.join(', ')}: put its users.acl into secrets/masters/ID, then run "colonnade deploy master ID"`,
-  );
+  const fix = site.description.kubernetes
+    ? 'run "colonnade deploy master ID" and "colonnade deploy files DIR", then "kubectl apply -k DIR"'
+    : 'put its users.acl into secrets/masters/ID, then run "colonnade deploy master ID"';
+  throw new Error(`no Redis user for ${missing.join(', ')}: ${fix}`);
 }
 
 /** The API does not know when a master's token ends, so only those in `secrets` count. A token that was made for a short time is meant to end. */
