@@ -131,6 +131,22 @@ test('a restore without hooks.d takes the deployed hooks of the backup, and foll
   assert.equal(statSync(at('hooks.d/a/deployed')).mode & 0o777, 0o700);
 });
 
+test('a restore reads a backup whose folder has a colon in its name', async (t) => {
+  const { site, told, at, lose } = await install(t);
+  lose('hooks.d');
+  backUp(at('localhost:1'), THREE_HOOKS);
+  const before = { cwd: process.cwd(), env: process.env };
+  t.after(() => {
+    process.chdir(before.cwd);
+    process.env = before.env;
+  });
+  process.chdir(site.dir);
+  // GNU tar takes such a name for one on another host. If it does, it must not connect.
+  process.env = { ...process.env, TAR_OPTIONS: '--rsh-command=/bin/false' };
+  await prepareOwnFiles(site, 'localhost:1');
+  assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
+});
+
 test('a restore leaves a hooks.d as it is, and names what is missing', async (t) => {
   const { site, told, at, lose } = await install(t);
   await prepareOwnFiles(site, backUp(at('empty'), 'true'));

@@ -18,7 +18,8 @@ export async function prepareOwnFiles(site: Installation, dir: string): Promise<
   const lacks = (service: Service, file: string) =>
     instancesOf(site, [service]).some((one) => !Object.hasOwn(filesOf(site, one), file));
   requireNamedFiles(site, lacks, 'No backup holds "files": bring your copy');
-  await takeHooksOf(site, path.join(dir, 'hook-runner.tar.gz'));
+  // To tar, a relative path with a colon names another host.
+  await takeHooksOf(site, path.resolve(dir, 'hook-runner.tar.gz'));
   if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET))
     site.say(
       `warning: ${site.secrets.path(CLIENT_SECRET)} is missing. Unless the issuer knows Colonnade as a public client, people cannot sign in until you bring the file and apply`,
