@@ -16,10 +16,13 @@ export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): 
   if (!isService(part)) return new Map();
   const hooks = hooksIn(files);
   // The operator's settings are quoted, and those that name a file of ours are not.
+  // So a file with the name of a credential, such as `exchange-key`, is theirs if they gave its setting.
+  const isGiven = (file: string) =>
+    files.start?.includes(`export ${file.toUpperCase().replaceAll('-', '_')}_FILE='`);
   const isOurs = (file: string) =>
     file === 'start' ||
     (part === 'hook-runner' && /^hook-\d+$/u.test(file)) ||
-    isCredentialOf(part, file) ||
+    (isCredentialOf(part, file) && !isGiven(file)) ||
     files.start?.includes(`=${configDir(part)}/${file}\n`);
   // An interrupted write leaves a draft whose name ends with a number.
   const others = Object.entries(files).filter(([file]) => !isOurs(file.replace(/\.\d+$/u, '')));

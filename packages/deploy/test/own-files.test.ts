@@ -18,12 +18,14 @@ import { writePrivate } from '../src/secrets.ts';
 
 const DESCRIPTION = `hosts: [a.example]
 settings:
+  pillar-api: {EXCHANGE_KEY_FILE: /etc/colonnade/pillar-api/exchange-key}
   crypto-kms: {PIN_FILE: /etc/colonnade/crypto-kms/pin, OUR_CA: /etc/colonnade/crypto-kms/nats-ca}
 sign_in: {people: {issuer: "https://id.example", client_id: colonnade, roles: [{group: a, role: admin}]}}`;
 
 const OWN = [
   { name: 'files/audit-sink/policy.1', text: 'rules: []\r\n\n', mode: '600' },
   { name: 'files/crypto-kms/pin', text: '1234', mode: '600' },
+  { name: 'files/pillar-api/exchange-key', text: 'of an exchange elsewhere', mode: '600' },
   { name: 'hooks.d/pillar-changed/10-note', text: '#!/bin/sh\n', mode: '700' },
   { name: "hooks.d/pillar-changed/it's $odd.txt", text: 'read me', mode: '600' },
 ];
@@ -97,7 +99,7 @@ test('apply names a hook that it removes, and refuses to remove a file that a se
   lose('files');
   assert.throws(() => checkOwnFilesKept(site, installed), {
     code: 'misconfigured',
-    message: /missing beside it: files\/crypto-kms\/pin\. .*deploy recover/u,
+    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. .*deploy recover/u,
   });
 });
 
@@ -161,6 +163,6 @@ test('a restore leaves a hooks.d as it is, and names what is missing', async (t)
   lose('files');
   await assert.rejects(prepareOwnFiles(site, at('backup')), {
     code: 'misconfigured',
-    message: /missing beside it: files\/crypto-kms\/pin\. No backup holds/u,
+    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. No backup holds/u,
   });
 });
