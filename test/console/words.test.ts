@@ -48,6 +48,8 @@ test('the note of a rotation leaves out the recipe, which stays', () => {
     describeChange({ shown: now, layers: [now] }, { ...now, previous }, 'db', isLatest);
   assert.equal(note(true), 'was another generated value');
   assert.equal(note(false), 'in db, was another generated value');
+  const same = describeChange({ shown: now, layers: [now] }, { ...now, previous: now }, 'db', true);
+  assert.doesNotMatch(same, /another/u);
 });
 
 test('a reference whose target changes is told by its path', () => {
@@ -60,6 +62,11 @@ test('a reference whose target changes is told by its path', () => {
   });
   assert.equal(showChange(resolved(16n), resolved(2n)), 'connections: 16 → 2');
   assert.equal(contrast(resolved(16n), 'is now', resolved(2n)), 'connections is now 2');
+  const whole = (value: bigint) => ({
+    outline: { '!ref': 'nginx:workers' },
+    fields: [{ path: '', value, is_secret: false, from: [] }],
+  });
+  assert.equal(showChange(whole(16n), whole(2n)), '16 → 2');
 });
 
 test('a refusal suggests no flag of the command', () => {

@@ -111,6 +111,8 @@ test('apply asks before it takes the client secret from the hosts', async (t) =>
     [changed, notes.map(({ name }) => name)],
     [['oidc-client-secret'], ['oidc-client-secret']],
   );
+  const withoutSignIn = { ...site, description: { ...site.description, sign_in: undefined } };
+  assert.deepEqual(compareSecrets(withoutSignIn, heldCredentials(site, installed)).changed, []);
 });
 
 /** Packs hook-runner's folder as a backup does, after `script` has run in it. */
