@@ -26,7 +26,7 @@ export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): 
     files.start?.includes(`=${configDir(part)}/${file}\n`);
   // An interrupted write leaves a draft whose name ends with a number.
   const others = Object.entries(files).filter(([file]) => !isOurs(file.replace(/\.\d+$/u, '')));
-  return new Map([
+  return new Map<string, OwnFile>([
     ...others.map(([file, text]) => [file, { name: ownPathOf(part, file), text, mode: '600' }] as const),
     ...[...hooks].map(([file, hook]) => [file, { ...hook, name: `${HOOKS}/${hook.name}` }] as const),
   ]);
