@@ -18,12 +18,14 @@ import { writePrivate } from '../src/secrets.ts';
 
 const DESCRIPTION = `hosts: [a.example]
 settings:
+  pillar-api: {EXCHANGE_KEY_FILE: /etc/colonnade/pillar-api/exchange-key}
   crypto-kms: {PIN_FILE: /etc/colonnade/crypto-kms/pin, OUR_CA: /etc/colonnade/crypto-kms/nats-ca}
 sign_in: {people: {issuer: "https://id.example", client_id: colonnade, roles: [{group: a, role: admin}]}}`;
 
 const OWN = [
   { name: 'files/audit-sink/policy.1', text: 'rules: []\r\n\n', mode: '600' },
   { name: 'files/crypto-kms/pin', text: '1234', mode: '600' },
+  { name: 'files/pillar-api/exchange-key', text: 'of an exchange elsewhere', mode: '600' },
   { name: 'hooks.d/pillar-changed/10-note', text: '#!/bin/sh\n', mode: '700' },
   { name: "hooks.d/pillar-changed/it's $odd.txt", text: 'read me', mode: '600' },
 ];
@@ -97,7 +99,7 @@ test('apply names a hook that it removes, and refuses to remove a file that a se
   lose('files');
   assert.throws(() => checkOwnFilesKept(site, installed), {
     code: 'misconfigured',
-    message: /missing beside it: files\/crypto-kms\/pin\. .*deploy recover/u,
+    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. .*deploy recover/u,
   });
 });
 
@@ -109,6 +111,8 @@ test('apply asks before it takes the client secret from the hosts', async (t) =>
     [changed, notes.map(({ name }) => name)],
     [['oidc-client-secret'], ['oidc-client-secret']],
   );
+  const withoutSignIn = { ...site, description: { ...site.description, sign_in: undefined } };
+  assert.deepEqual(compareSecrets(withoutSignIn, heldCredentials(site, installed)).changed, []);
 });
 
 /** Packs hook-runner's folder as a backup does, after `script` has run in it. */
@@ -131,6 +135,22 @@ test('a restore without hooks.d takes the deployed hooks of the backup, and foll
   assert.equal(statSync(at('hooks.d/a/deployed')).mode & 0o777, 0o700);
 });
 
+test('a restore reads a backup whose folder has a colon in its name', async (t) => {
+  const { site, told, at, lose } = await install(t);
+  lose('hooks.d');
+  backUp(at('localhost:1'), THREE_HOOKS);
+  const before = { cwd: process.cwd(), env: process.env };
+  t.after(() => {
+    process.chdir(before.cwd);
+    process.env = before.env;
+  });
+  process.chdir(site.dir);
+  // GNU tar takes such a name for one on another host. If it does, it must not connect.
+  process.env = { ...process.env, TAR_OPTIONS: '--rsh-command=/bin/false' };
+  await prepareOwnFiles(site, 'localhost:1');
+  assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
+});
+
 test('a restore leaves a hooks.d as it is, and names what is missing', async (t) => {
   const { site, told, at, lose } = await install(t);
   await prepareOwnFiles(site, backUp(at('empty'), 'true'));
@@ -145,6 +165,6 @@ test('a restore leaves a hooks.d as it is, and names what is missing', async (t)
   lose('files');
   await assert.rejects(prepareOwnFiles(site, at('backup')), {
     code: 'misconfigured',
-    message: /missing beside it: files\/crypto-kms\/pin\. No backup holds/u,
+    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. No backup holds/u,
   });
 });
