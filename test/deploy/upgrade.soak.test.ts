@@ -105,14 +105,17 @@ colonnade bridge-key secrets/bridge-key; colonnade deploy apply; colonnade deplo
 
   test('without any one file of secrets, apply names it, and the installation goes on', {
     timeout: 3_000_000,
-  }, async () => {
+  }, async (t) => {
     const names = await operator.run('cd secrets; find . -type f ! -name .gitignore | cut -c 3- | sort');
+    // One test for each, because the runner ends a file that is silent for long.
     for (const name of names.trim().split('\n')) {
-      await operator.run(`mv secrets/${name} kept`);
-      const { stdout, stderr } = await operator.attempt('colonnade deploy apply');
-      await operator.run(`[ -e secrets/${name} ] || mv kept secrets/${name}`);
-      assert.ok((stdout + stderr).includes(name), `${name}: ${stdout}${stderr}`);
-      await site.untilRuns('colonnade pillar reveal password --root');
+      await t.test(name, async () => {
+        await operator.run(`mv secrets/${name} kept`);
+        const { stdout, stderr } = await operator.attempt('colonnade deploy apply');
+        await operator.run(`[ -e secrets/${name} ] || mv kept secrets/${name}`);
+        assert.ok((stdout + stderr).includes(name), stdout + stderr);
+        await site.untilRuns('colonnade pillar reveal password --root');
+      });
     }
     await site.untilSaltGets('first');
   });
