@@ -1,15 +1,12 @@
 // What `files` and `hooks.d` beside the description lack, of what the hosts hold.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { ColonnadeError } from '@colonnade/contracts';
-import { HOOKS, hooksIn, type OwnFile } from './config/own-files.ts';
+import { HOOKS, hooksIn, type OwnFile, ownPathOf, settingOf } from './config/own-files.ts';
 import { isCredentialOf } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
-import { configDir, isService, SERVICES, type Service } from './parts.ts';
+import { configDir, isService } from './parts.ts';
 import { writePrivate } from './secrets.ts';
-
-const ownPathOf = (service: Service, file: string) => `files/${service}/${file}`;
 
 /** The operator's files of a process, by their names in its folder. Each `name` is the path beside the description. */
 export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): Map<string, OwnFile> {
@@ -17,8 +14,7 @@ export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): 
   const hooks = hooksIn(files);
   // The operator's settings are quoted, and those that name a file of ours are not.
   // So a file with the name of a credential, such as `exchange-key`, is theirs if they gave its setting.
-  const isGiven = (file: string) =>
-    files.start?.includes(`export ${file.toUpperCase().replaceAll('-', '_')}_FILE='`);
+  const isGiven = (file: string) => files.start?.includes(`export ${settingOf(file)}='`);
   const isOurs = (file: string) =>
     file === 'start' ||
     (part === 'hook-runner' && /^hook-\d+$/u.test(file)) ||
@@ -41,12 +37,9 @@ export function lostOwnFiles({ dir }: Installation, installed: readonly Installe
   );
 }
 
-/** Names what `apply` removes from the hosts. @throws ColonnadeError `misconfigured` if the description still names such a file */
-export function checkOwnFilesKept(site: Installation, installed: readonly Installed[]): void {
-  const lost = lostOwnFiles(site, installed).map(({ name }) => name);
-  const lacks = (service: Service, file: string) => lost.includes(ownPathOf(service, file));
-  requireNamedFiles(site, lacks, 'Bring them, or run "colonnade deploy recover"');
-  for (const name of lost)
+/** Names what `apply` removes from the hosts. */
+export function tellLostOwnFiles(site: Installation, installed: readonly Installed[]): void {
+  for (const { name } of lostOwnFiles(site, installed))
     site.say(`${path.join(site.dir, name)} is missing: apply removes it from the hosts`);
 }
 
@@ -54,24 +47,4 @@ export function checkOwnFilesKept(site: Installation, installed: readonly Instal
 export function writeOwnFiles({ dir }: Installation, files: readonly OwnFile[]): void {
   for (const { name, text, mode } of files)
     writePrivate(path.join(dir, name), text, mode === '700' ? 0o700 : 0o600);
-}
-
-/**
- * Checks the files in the services' folders that the description names, as in a setting.
- * @throws ColonnadeError `misconfigured` with the advice, if a service `lacks` one
- */
-export function requireNamedFiles(
-  { description }: Installation,
-  lacks: (service: Service, file: string) => boolean,
-  advice: string,
-): void {
-  const missing = SERVICES.flatMap((service) => {
-    const named = JSON.stringify(description).match(new RegExp(`(?<=${configDir(service)}/)[\\w.-]+`, 'gu'));
-    return [...new Set(named)].filter((file) => lacks(service, file)).map((file) => ownPathOf(service, file));
-  });
-  if (missing.length > 0)
-    throw new ColonnadeError(
-      'misconfigured',
-      `nothing was changed: the description names files that are missing beside it: ${missing.join(', ')}. ${advice}`,
-    );
 }

@@ -9,8 +9,9 @@ import { droppedHosts, findInstalled, type Installed, readInstalled } from './ho
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
-import { checkOwnFilesKept, ownFilesIn } from './lost-own-files.ts';
+import { ownFilesIn, tellLostOwnFiles } from './lost-own-files.ts';
 import { checkMastersKept } from './masters.ts';
+import { requireNamedFiles } from './named-files.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
 import { checkRetirement, retiredSecretsOf } from './retirement.ts';
 import { plainKeysOf } from './root-key/protect.ts';
@@ -41,7 +42,7 @@ export function requireHosts(site: Installation): void {
 /**
  * Looks at the hosts, and changes nothing.
  * @param renewed files of `secrets` to make anew
- * @throws ColonnadeError `misconfigured`, also if the folder lacks a credential of the hosts, or a file of theirs that the description names
+ * @throws ColonnadeError `misconfigured`, also if the folder lacks a credential of the hosts, or a file that the description names
  */
 export async function makePlan(site: Installation, renewed: readonly string[] = []): Promise<Plan> {
   requireHosts(site);
@@ -65,7 +66,11 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   }
   for (const { name, outcome } of notes)
     if (!renewed.includes(name)) site.say(`${site.secrets.path(name)} is missing: ${outcome}`);
-  checkOwnFilesKept(site, installed);
+  requireNamedFiles(
+    site,
+    'Bring them, or correct the names. "colonnade deploy recover" fetches those that the hosts hold',
+  );
+  tellLostOwnFiles(site, installed);
   await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
   return { release, installed, renewed, replaced, dropped: droppedHosts(site, installed) };

@@ -12,7 +12,9 @@ import { filesOf } from '../src/config/files.ts';
 import { wantedOf } from '../src/hosts/install.ts';
 import type { Installed } from '../src/hosts/installed.ts';
 import { instancesOf, openInstallation } from '../src/installation.ts';
-import { checkOwnFilesKept, lostOwnFiles, writeOwnFiles } from '../src/lost-own-files.ts';
+import { lostOwnFiles, tellLostOwnFiles, writeOwnFiles } from '../src/lost-own-files.ts';
+import { requireNamedFiles } from '../src/named-files.ts';
+import { configDir, isService } from '../src/parts.ts';
 import { changeOf } from '../src/plan.ts';
 import { writePrivate } from '../src/secrets.ts';
 
@@ -84,10 +86,10 @@ test('no name from a host leads out of the folder', async (t) => {
   assert.deepEqual(lostOwnFiles(site, changed), []);
 });
 
-test('apply names a hook that it removes, and refuses to remove a file that a setting names', async (t) => {
+test('apply names a hook that it removes', async (t) => {
   const { site, installed, told, at, lose } = await install(t);
   lose('hooks.d/pillar-changed/10-note');
-  checkOwnFilesKept(site, installed);
+  tellLostOwnFiles(site, installed);
   assert.deepEqual(told, [
     `${at('hooks.d/pillar-changed/10-note')} is missing: apply removes it from the hosts`,
   ]);
@@ -96,10 +98,28 @@ test('apply names a hook that it removes, and refuses to remove a file that a se
     changeOf(wantedOf(site, runner, { folder: '/opt' }), runner),
     'restart: start changed; hooks.d/pillar-changed/10-note removed',
   );
+});
+
+test('a file that a setting names must be there, unless deploy writes it', async (t) => {
+  const { site, installed, lose } = await install(t);
+  const naming = (...paths: string[]) => ({
+    ...site,
+    description: { ...site.description, settings: { all: { ANY: paths.join(' ') } } },
+  });
+  const ofServices = installed.filter(({ part }) => isService(part) && part !== 'hook-runner');
+  const all = ofServices.flatMap(({ part, files }) =>
+    Object.keys(files).map((file) => `${configDir(part)}/${file}`),
+  );
+  requireNamedFiles(site, '');
+  requireNamedFiles(naming(...all, '/etc/colonnade/crypto-kms/pin-$(hostname)'), '');
+  assert.throws(
+    () => requireNamedFiles(naming('/etc/colonnade/crypto-kms/pun'), ''),
+    /files\/crypto-kms\/pun\./u,
+  );
   lose('files');
-  assert.throws(() => checkOwnFilesKept(site, installed), {
+  assert.throws(() => requireNamedFiles(site, 'Do this'), {
     code: 'misconfigured',
-    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. .*deploy recover/u,
+    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. Do this$/u,
   });
 });
 
@@ -152,7 +172,7 @@ test('a restore reads a backup whose folder has a colon in its name', async (t) 
 });
 
 test('a restore leaves a hooks.d as it is, and names what is missing', async (t) => {
-  const { site, told, at, lose } = await install(t);
+  const { site, told, at } = await install(t);
   await prepareOwnFiles(site, backUp(at('empty'), 'true'));
   assert.deepEqual(told, []);
   site.secrets.remove('oidc-client-secret');
@@ -162,9 +182,4 @@ test('a restore leaves a hooks.d as it is, and names what is missing', async (t)
     /leaves out .*: hooks\.d\/a\/deployed\nwarning: .*oidc-client-secret is missing/u,
   );
   assert.equal(existsSync(at('hooks.d/a')), false);
-  lose('files');
-  await assert.rejects(prepareOwnFiles(site, at('backup')), {
-    code: 'misconfigured',
-    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. No backup holds/u,
-  });
 });

@@ -1,23 +1,18 @@
 // What a restore needs of the operator's folder, beside the secrets.
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
-import { filesOf } from '../config/files.ts';
 import { DEPLOYED_HOOKS, HOOKS, type OwnFile, readTexts } from '../config/own-files.ts';
 import { CLIENT_SECRET } from '../config/sign-in.ts';
-import { type Installation, instancesOf, stateDir } from '../installation.ts';
-import { requireNamedFiles, writeOwnFiles } from '../lost-own-files.ts';
-import type { Service } from '../parts.ts';
+import { type Installation, stateDir } from '../installation.ts';
+import { writeOwnFiles } from '../lost-own-files.ts';
 import { readOutput, startProgram } from '../program.ts';
 import { scratch } from '../scratch.ts';
 
 /**
- * Completes the operator's folder from a backup, and names what no backup holds. The secrets must exist.
- * @throws ColonnadeError `misconfigured` if a file that the description names is missing; `unavailable` if tar fails
+ * Completes the operator's folder from a backup, and names what no backup holds.
+ * @throws ColonnadeError `misconfigured`; `unavailable` if tar fails
  */
 export async function prepareOwnFiles(site: Installation, dir: string): Promise<void> {
-  const lacks = (service: Service, file: string) =>
-    instancesOf(site, [service]).some((one) => !Object.hasOwn(filesOf(site, one), file));
-  requireNamedFiles(site, lacks, 'No backup holds "files": bring your copy');
   // To tar, a relative path with a colon names another host.
   await takeHooksOf(site, path.resolve(dir, 'hook-runner.tar.gz'));
   if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET))

@@ -8,6 +8,7 @@ import { checkHosts, prepareHosts, prepareImages, prepareSecrets } from '../host
 import { runOn } from '../hosts/shell.ts';
 import { type Installation, isRetiring } from '../installation.ts';
 import { listMastersToRenew } from '../masters.ts';
+import { requireNamedFiles } from '../named-files.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
 import { checkStaysRetired, forgetAdminToken } from '../retirement.ts';
 import { finishRootKeys, proveRootKeys } from '../root-key/hosts.ts';
@@ -38,6 +39,7 @@ export async function restoreBackup(
 ): Promise<{ restored: string } & Partial<Proof>> {
   const manifest = await readManifest(dir);
   checkStaysRetired(site);
+  requireNamedFiles(site, 'No backup holds "files": bring your copy');
   await requireRootKey(site, dir, manifest);
   if (manifest.streams.some(isInbox) && !site.description.exchange)
     throw new ColonnadeError(

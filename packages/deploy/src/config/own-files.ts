@@ -15,6 +15,12 @@ export const DEPLOYED_HOOKS = 'deployed-hooks';
 /** `mode` is as `chmod` takes it. */
 export type OwnFile = { name: string; text: string; mode: string };
 
+/** Where the operator keeps a file of a service, seen from the description. */
+export const ownPathOf = (service: Service, file: string): string => `files/${service}/${file}`;
+
+/** The setting for which `deploy` would write a file of this name. */
+export const settingOf = (file: string): string => `${file.toUpperCase().replaceAll('-', '_')}_FILE`;
+
 /** The files of `files/SERVICE`, such as an audit policy. @throws ColonnadeError `misconfigured` */
 export function ownFiles(site: Installation, service: Service): Files {
   const files = readTexts(path.join(site.dir, 'files', service));
