@@ -103,6 +103,14 @@ colonnade bridge-key secrets/bridge-key; colonnade deploy apply; colonnade deplo
     await site.untilRuns('colonnade doctor');
   });
 
+  test('Redis gets no certificate of the new CA unasked, while its master has the old one', async () => {
+    await operator.run(`rm secrets/redis-${a.address}.crt`);
+    await operator.refused('colonnade deploy apply', /salt-east cannot check .*add --yes/u);
+    await site.untilSaltGets('first');
+    await operator.run('colonnade deploy master salt-east; colonnade deploy apply');
+    await site.untilSaltGets('first');
+  });
+
   test('without any one file of secrets, apply names it, and the installation goes on', {
     timeout: 3_000_000,
   }, async (t) => {

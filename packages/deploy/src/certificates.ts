@@ -44,11 +44,10 @@ function signAuthority(secrets: Secrets, name: string, title: string): string {
  */
 export function certificate(secrets: Secrets, name: string, hosts: readonly string[], ca: Authority = 'ca') {
   const caText = authority(secrets, ca);
-  const canSign = secrets.has(`${ca}.key`);
   const file = `${name}.crt`;
-  if (!secrets.has(file) || !fits(secrets.get(file), hosts, canSign ? RENEW_DAYS : 0)) {
+  if (isDue(secrets, name, hosts, ca)) {
     const names = [...new Set(hosts)].map((host) => `${isIP(host) ? 'IP' : 'DNS'}:${host}`).join(',');
-    if (!canSign) {
+    if (!secrets.has(`${ca}.key`)) {
       throw new ColonnadeError(
         'misconfigured',
         `${ca}.key is not there, so bring ${secrets.path(file)} and ${name}.key: valid now, for servers and clients, with the names ${names}`,
@@ -70,10 +69,18 @@ export function certificate(secrets: Secrets, name: string, hosts: readonly stri
   };
 }
 
-function fits(pem: string, hosts: readonly string[], days: number): boolean {
+/** Whether a certificate must be issued. Without the key of its CA, it serves until its last day. */
+export function isDue(
+  secrets: Secrets,
+  name: string,
+  hosts: readonly string[],
+  ca: Authority = 'ca',
+): boolean {
+  const pem = secrets.find(`${name}.crt`);
+  if (pem === undefined) return true;
   const found = new X509Certificate(pem);
   const names = (host: string) => (isIP(host) ? found.checkIP(host) : found.checkHost(host));
-  return hosts.every(names) && daysUntil(found.validToDate) >= days;
+  return !hosts.every(names) || daysUntil(found.validToDate) < (secrets.has(`${ca}.key`) ? RENEW_DAYS : 0);
 }
 
 function sign(

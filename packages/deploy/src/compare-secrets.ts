@@ -1,7 +1,7 @@
 // Compares the folder `secrets` with what the hosts hold.
-import { globSync } from 'node:fs';
 import { OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import { isOwnAuthority } from './certificates.ts';
+import { mastersIn } from './config/redis.ts';
 import { CLIENT_SECRET, DOCTOR_KEY } from './config/sign-in.ts';
 import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
@@ -49,9 +49,6 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   // Nothing says whether it was lost, or the client is public now. So a person is asked.
   const dropsClientSecret = missing.includes(CLIENT_SECRET) && site.description.sign_in?.people !== undefined;
   const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
-  const masters = globSync('masters/*/users.acl', { cwd: secrets.path('') }).map((file) =>
-    String(file.split('/')[1]),
-  );
   return {
     lost: [...missing.filter((name) => !mayGo(name)), ...(isKeyLost ? ['root-key'] : [])],
     changed: [
@@ -67,7 +64,7 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
       ...lostAuthorityKeys(site, held).flatMap((name) =>
         lacks(name, 'no certificate can be renewed. Bring the file, or run "colonnade deploy recover"'),
       ),
-      ...masters.flatMap((id) =>
+      ...mastersIn(secrets).flatMap((id) =>
         ['token', 'redis-password', 'ca.crt', 'colonnade.conf'].flatMap((file) =>
           lacks(
             `masters/${id}/${file}`,

@@ -10,6 +10,7 @@ import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
 import { ownFilesIn, tellLostOwnFiles } from './lost-own-files.ts';
+import { mastersCutOff, mastersWithOldCa } from './master-trust.ts';
 import { checkMastersKept } from './masters.ts';
 import { requireNamedFiles } from './named-files.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
@@ -28,6 +29,8 @@ export type Plan = {
   replaced: readonly string[];
   /** Hosts that the description no longer names. */
   dropped: readonly string[];
+  /** Masters that cannot check the certificates which Redis gets. */
+  cutOff: readonly string[];
 };
 
 /** @throws ColonnadeError `misconfigured` for a description of Kubernetes */
@@ -73,16 +76,24 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   tellLostOwnFiles(site, installed);
   await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
-  return { release, installed, renewed, replaced, dropped: droppedHosts(site, installed) };
+  for (const id of mastersWithOldCa(site))
+    site.say(
+      `warning: the master ${id} has an earlier CA, and gets no pillars once Redis' certificate is renewed. Run "colonnade deploy master ${id}", and give the master the new ca.crt`,
+    );
+  const dropped = droppedHosts(site, installed);
+  return { release, installed, renewed, replaced, dropped, cutOff: mastersCutOff(site, renewed) };
 }
 
-/** What a person must agree to. Undefined: the plan replaces no credential, and drops no host. */
-export function questionOf({ replaced, dropped }: Plan): string | undefined {
+/** What a person must agree to. Undefined: the plan replaces no credential, and loses no host or master. */
+export function questionOf({ replaced, dropped, cutOff }: Plan): string | undefined {
   const steps = [
     ...(replaced.length > 0
       ? [`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`]
       : []),
     ...(dropped.length > 0 ? [`stop ${dropped.join(', ')} and delete Colonnade there`] : []),
+    ...(cutOff.length > 0
+      ? [`give Redis a certificate that ${cutOff.join(', ')} cannot check without the new ca.crt`]
+      : []),
   ];
   return steps.length > 0 ? steps.join(', and ') : undefined;
 }
@@ -111,6 +122,11 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
     ...created.map((what) => ({ where: 'secrets', what, change: 'create' })),
     ...plan.replaced.map((what) => ({ where: 'secrets', what, change: 'replace on the hosts (asks first)' })),
     ...plan.dropped.map((where) => ({ where, what: 'all parts', change: 'stop and delete (asks first)' })),
+    ...plan.cutOff.map((where) => ({
+      where,
+      what: 'ca.crt',
+      change: 'cannot check the new certificate of Redis (asks first)',
+    })),
     ...(await hostsWithout(site, plan.release)).map((where) => ({
       where,
       what: plan.release.folder,

@@ -1,9 +1,11 @@
 import { globSync } from 'node:fs';
+import path from 'node:path';
 import { LIMITS, mergerAclRules } from '@colonnade/contracts';
 import { serverSettings } from '@colonnade/embedded/servers';
 import { certificate } from '../certificates.ts';
-import { hostsOf, type Installation, imageOf, stateDir } from '../installation.ts';
+import { hostsOf, type Installation, type Instance, imageOf, stateDir } from '../installation.ts';
 import { configDir } from '../parts.ts';
+import type { Secrets } from '../secrets.ts';
 import { type Files, sha256 } from '../text.ts';
 
 /** The name of the Redis at the Sentinels. Every certificate of both has it, since Salt checks one name. */
@@ -14,17 +16,33 @@ const FAILOVER =
 const ASK_SENTINEL =
   '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|sentinels +subscribe &+switch-master';
 
+/** The masters that have a user of Redis. */
+export const mastersIn = (secrets: Secrets): string[] =>
+  globSync('*/users.acl', { cwd: secrets.path('masters') })
+    .sort()
+    .map((file) => path.dirname(file));
+
+/** The certificate that a Redis or a Sentinel shows to the masters. */
+export const bridgeCertificateOf = ({ part, host }: Instance) => ({
+  name: `${part}-${host}`,
+  hosts: [host, BRIDGE],
+});
+
+function tlsFiles({ secrets }: Installation, instance: Instance): Files {
+  const { name, hosts } = bridgeCertificateOf(instance);
+  return certificate(secrets, name, hosts);
+}
+
 /** The lines of users.acl. Every Redis has the same, so that a failover locks no Salt master out. */
 export function redisUsers({ secrets }: Installation): string[] {
   const user = (name: string) => `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
-  const masters = globSync('*/users.acl', { cwd: secrets.path('masters') }).sort();
   return [
     'user default reset off',
     `${user('admin')} ~* &* +@all`,
     `${user('replica')} +psync +replconf +ping`,
     `${user('sentinel')} &__sentinel__:hello ${FAILOVER}`,
     `user pillar-merger ${mergerAclRules(secrets.get('redis-merger')).join(' ')}`,
-    ...masters.map((file) => secrets.get(`masters/${file}`)),
+    ...mastersIn(secrets).map((id) => secrets.get(`masters/${id}/users.acl`)),
   ];
 }
 
@@ -34,7 +52,7 @@ export function redisFiles(site: Installation, host: string): Files {
   const server = site.description.image ? imageOf(site, 'redis') : site.facts.get(host)?.redisVersion;
   const more = serverSettings(server ?? '');
   return {
-    ...certificate(site.secrets, `redis-${host}`, [host, BRIDGE]),
+    ...tlsFiles(site, { part: 'redis', host }),
     'users.acl': `${redisUsers(site).join('\n')}\n`,
     'redis.conf': `${listener(site, 'redis')}
 masteruser colonnade-replica
@@ -72,7 +90,7 @@ export function sentinelFiles(site: Installation, host: string): Files {
   const password = site.secrets.get('sentinel');
   const given = `${configDir('sentinel')}/sentinel.conf`;
   return {
-    ...certificate(site.secrets, `sentinel-${host}`, [host, BRIDGE]),
+    ...tlsFiles(site, { part: 'sentinel', host }),
     'users.acl': `user default reset on nopass ${ASK_SENTINEL}\nuser colonnade-sentinel on #${sha256(password)} &* +@all\n`,
     'sentinel.conf': `${listener(site, 'sentinel')}
 sentinel myid ${sha256(host).slice(0, 40)}

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { redisFiles, sentinelFiles } from '../src/config/redis.ts';
+import { openInstallation } from '../src/installation.ts';
+import { mastersCutOff, mastersWithOldCa } from '../src/master-trust.ts';
+import { renewSecrets } from '../src/renew.ts';
+
+/** Three hosts with their certificates, and the masters east and west with the CA. */
+async function install(t: TestContext) {
+  const dir = await tempDir('master-trust');
+  t.after(() => dir[Symbol.asyncDispose]());
+  const file = path.join(dir.path, 'colonnade.yaml');
+  writeFileSync(file, 'hosts: [a.example, b.example, c.example]');
+  const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  const { secrets } = site;
+  for (const host of site.hosts) for (const files of [redisFiles, sentinelFiles]) files(site, host);
+  const giveCa = (id: string) => secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
+  for (const id of ['east', 'west']) {
+    secrets.put(`masters/${id}/users.acl`, `user master-${id}`);
+    giveCa(id);
+  }
+  return { site, secrets, giveCa };
+}
+
+test('a master has an old CA until its files are written anew', async (t) => {
+  const { site, secrets, giveCa } = await install(t);
+  assert.deepEqual(mastersWithOldCa(site), []);
+  renewSecrets(secrets, ['ca.key']);
+  assert.deepEqual(mastersWithOldCa(site), ['east', 'west']);
+  giveCa('east');
+  assert.deepEqual(mastersWithOldCa(site), ['west']);
+});
+
+test('a master without a copy of the CA counts only after the CA has changed', async (t) => {
+  const { site, secrets, giveCa } = await install(t);
+  secrets.remove('masters/west/ca.crt');
+  assert.deepEqual(mastersWithOldCa(site), []);
+  renewSecrets(secrets, ['ca.key']);
+  giveCa('east');
+  assert.deepEqual(mastersWithOldCa(site), ['west']);
+});
+
+test('it is cut off only if a Redis or a Sentinel gets a new certificate', async (t) => {
+  const { site, secrets, giveCa } = await install(t);
+  assert.deepEqual(mastersCutOff(site, ['redis-a.example.key']), []);
+  assert.deepEqual(mastersCutOff(site, ['ca.key']), []);
+  assert.deepEqual(mastersCutOff(site, ['ca.key', 'redis-a.example.key']), ['east', 'west']);
+  renewSecrets(secrets, ['ca.key']);
+  giveCa('east');
+  assert.deepEqual(mastersCutOff(site, ['nats-a.example.crt']), []);
+  assert.deepEqual(mastersCutOff(site, ['redis-b.example.crt']), ['west']);
+  secrets.remove('sentinel-c.example.crt');
+  assert.deepEqual(mastersCutOff(site, []), ['west']);
+});
+
+test('a certificate in its last 60 days is new too', async (t) => {
+  const { site, secrets } = await install(t);
+  renewSecrets(secrets, ['ca.key']);
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
+  assert.deepEqual(mastersCutOff(site, []), ['east', 'west']);
+});
