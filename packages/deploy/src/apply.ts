@@ -20,7 +20,7 @@ import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
 import { provisionRedis } from './servers/redis.ts';
-import { messageOf } from './text.ts';
+import { briefLog, messageOf } from './text.ts';
 
 /** Processes with the old and the new text of such a secret cannot work together, so they all restart at once. */
 const SHARED_BY: Readonly<Record<string, Part>> = {
@@ -175,6 +175,6 @@ export async function untilReady(site: Installation, instance: Instance): Promis
     site,
     `${part} on ${host}`,
     () => probe(site, instance),
-    async () => `. Its log: ${(await log()).replaceAll('\n', ' | ')}`,
+    async () => `. Its log: ${briefLog(await log())}`,
   );
 }

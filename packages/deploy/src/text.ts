@@ -20,3 +20,7 @@ export const toYaml = (value: unknown): string =>
 /** The message of anything thrown. */
 export const messageOf = (thrown: unknown): string =>
   (thrown instanceof Error && thrown.message) || String(thrown);
+
+/** Lines of a log as one line. The stack traces of a service's errors would hide their messages. */
+export const briefLog = (log: string): string =>
+  log.replaceAll(/,"stack":"(?:[^"\\]|\\.)*"/gu, '').replaceAll('\n', ' | ');
