@@ -34,6 +34,10 @@ export function startProgram(
   return { input: child.stdin, output: child.stdout, ended };
 }
 
+/** Starts `tar`, which ends when the command is interrupted. */
+export const startTar = ({ signal }: { signal: AbortSignal }, ...args: string[]): Program =>
+  startProgram('tar', args, { signal });
+
 /** Gives a program its input, and returns its output. @throws what `ended` or the input throws */
 export async function readOutput(
   { input, output, ended }: Program,

@@ -6,7 +6,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { seedBridgeKey } from '../bridge-keys.ts';
 import { hostsOf, type Installation } from '../installation.ts';
 import { type Part, SERVERS, SERVICES } from '../parts.ts';
-import { type Program, readOutput, saveOutput, startProgram } from '../program.ts';
+import { type Program, readOutput, saveOutput, startProgram, startTar } from '../program.ts';
 import { retry } from '../retry.ts';
 import { rootKeyIdOf } from '../root-key/keys.ts';
 import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
@@ -51,7 +51,7 @@ export async function reachCluster(site: Installation): Promise<Source> {
     saveServers: (dir) =>
       pipe(
         pod.start(`node ${IN_POD} save ${STAGE} >&2; tar -czf - -C ${STAGE} .`),
-        tar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
+        startTar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
       ),
     async saveFolder(folder, file) {
       await using volume = await reachVolume(site, folder);
@@ -113,7 +113,7 @@ async function loadServers(
   await using pod = await startPod(site, 'backup', serversPod(site, []));
   const files = [ESTATE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
   await pipe(
-    tar(site, '-czf', '-', '-C', dir, ...files),
+    startTar(site, '-czf', '-', '-C', dir, ...files),
     pod.start(`mkdir ${STAGE}; tar -xzf - -C ${STAGE}; node ${IN_POD} load ${STAGE} ${verify}`),
   );
 }
@@ -133,8 +133,6 @@ function reachVolume(site: Installation, folder: Folder) {
   const { name } = claimOf(site, folder).metadata;
   return startPod(site, `backup-${name}`, volumePod(site, name));
 }
-
-const tar = ({ signal }: Installation, ...args: string[]) => startProgram('tar', args, { signal });
 
 /** Feeds one program with the output of another. @throws ColonnadeError `unavailable` with the faults of both */
 async function pipe(from: Program, to: Program): Promise<void> {

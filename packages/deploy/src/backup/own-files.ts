@@ -5,7 +5,7 @@ import { DEPLOYED_HOOKS, HOOKS, type OwnFile, readTexts } from '../config/own-fi
 import { CLIENT_SECRET } from '../config/sign-in.ts';
 import { type Installation, stateDir } from '../installation.ts';
 import { writeOwnFiles } from '../lost-own-files.ts';
-import { readOutput, startProgram } from '../program.ts';
+import { readOutput, startTar } from '../program.ts';
 import { scratch } from '../scratch.ts';
 
 /**
@@ -42,12 +42,11 @@ async function takeHooksOf(site: Installation, archive: string): Promise<void> {
 }
 
 async function readDeployedHooks(site: Installation, archive: string): Promise<OwnFile[]> {
-  const tar = (...args: string[]) => readOutput(startProgram('tar', args, { signal: site.signal }));
   const wanted = [`./${DEPLOYED_HOOKS}`, `./${HOOKS}/`];
-  const members = (await tar('-tzf', archive)).split('\n');
+  const members = (await readOutput(startTar(site, '-tzf', archive))).split('\n');
   if (!wanted.every((member) => members.includes(member))) return [];
   await using copy = await scratch();
-  await tar('-xzf', archive, '--no-same-owner', '-C', copy.dir, ...wanted);
+  await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', copy.dir, ...wanted));
   const root = realpathSync(copy.dir);
   const deployed = readFileSync(path.join(root, DEPLOYED_HOOKS), 'utf8').split('\n');
   // Hooks can write to that folder. A link of theirs must not send a file of this machine to a host.

@@ -20,7 +20,7 @@ import { openRestoredKeys } from '@colonnade/keyring';
 import { hasPackage } from '@colonnade/service-kit/programs';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
-import { readOutput, startProgram } from '../program.ts';
+import { readOutput, startTar } from '../program.ts';
 import { openRootKeys } from '../root-key/keys.ts';
 import { scratch } from '../scratch.ts';
 import { QUIET } from '../servers/nats.ts';
@@ -136,13 +136,12 @@ export async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typ
 }
 
 /** Reads an archive to its end, and follows the hash chain of an audit log. @returns the lines of that log */
-async function checkFolder({ signal }: Installation, bus: Bus, archive: string, work: string) {
-  const tar = (...args: string[]) => readOutput(startProgram('tar', args, { signal }));
+async function checkFolder(site: Installation, bus: Bus, archive: string, work: string) {
   const name = path.basename(archive, '.tar.gz');
-  if (!name.startsWith('audit-sink')) return await tar('-tzf', archive).then(() => 0);
+  if (!name.startsWith('audit-sink')) return await readOutput(startTar(site, '-tzf', archive)).then(() => 0);
   const dir = path.join(work, name);
   await mkdir(dir);
-  await tar('-xzf', archive, '--no-same-owner', '-C', dir);
+  await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', dir));
   // The second log has no anchors.
   const stored = name === 'audit-sink' ? await bus.readEntries(AUDIT_ANCHOR_STREAM, 0) : [];
   const anchors = stored.map(({ payload }) => decode(zAuditAnchor, payload));
