@@ -142,6 +142,11 @@ describe('the work of an operator', () => {
     assert.match(await run('explain web-1', 2), /add --master east or --master west/u);
   });
 
+  test('"help" before a command is its --help', async () => {
+    assert.equal(await run('help pillar create'), await run('pillar create --help'));
+    assert.match(await run('help'), /Options and examples: colonnade COMMAND --help/u);
+  });
+
   test('explain finds the master, and a terminal of the C locale gets ASCII', async () => {
     for (const words of [
       ['explain', '--help'],

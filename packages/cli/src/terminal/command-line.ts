@@ -37,7 +37,7 @@ export async function parse(
   words: readonly string[],
 ): Promise<Parsed | undefined> {
   let parsed: Parsed | undefined;
-  // Building every command takes longer than most requests.
+  // A file of commands can have several first words, and building a command takes time.
   const named = commands.filter(({ path }) => path[0] === words[0]);
   const program = buildProgram(named.length > 0 ? named : commands, version, (found) => {
     parsed = found;
