@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { briefLog } from './text.ts';
+import { briefLog } from '../src/text.ts';
 
 test('a brief log keeps the messages of an error and its cause, and drops their stack traces', () => {
   const stack = 'Error: no "disk"\n    at open (C:\\)';
