@@ -1,4 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
+import { useLastAddresses } from './last-addresses.ts';
 import { retryStart } from './retry-start.ts';
 import { createLogger, LOG_LEVELS, type Logger, type LogLevel, openLogDestination } from './telemetry.ts';
 import { startTracing } from './tracing.ts';
@@ -25,6 +26,7 @@ export async function runService(options: {
   });
   process.on('uncaughtException', (err) => leave(logger, err, 'uncaught exception'));
   process.on('unhandledRejection', (err) => leave(logger, err, 'unhandled rejection'));
+  useLastAddresses();
   try {
     const asked = stopSignal();
     const tracing = await startTracing(options.name, logger);
