@@ -147,6 +147,15 @@ describe('the work of an operator', () => {
     assert.match(await run('help'), /Options and examples: colonnade COMMAND --help/u);
   });
 
+  test('"help" runs no command, and names an unknown one', async () => {
+    const help = await run('pillar create --help');
+    for (const rest of ['unwanted --value', '-- unwanted'])
+      assert.equal(await run(`help pillar create ${rest}`), help);
+    assert.match(await run('help pilar', 2), /did you mean "pillar"/u);
+    assert.match(await run('help pillar creat', 2), /did you mean "create"/u);
+    assert.equal(await run('help help'), await run('help'));
+  });
+
   test('explain finds the master, and a terminal of the C locale gets ASCII', async () => {
     for (const words of [
       ['explain', '--help'],

@@ -43,7 +43,7 @@ export async function parse(
     parsed = found;
   });
   try {
-    await program.parseAsync([...words], { from: 'user' });
+    await program.parseAsync(words[0] === 'help' ? helpWords(program, words) : [...words], { from: 'user' });
   } catch (thrown) {
     if (!(thrown instanceof CommanderError)) throw thrown;
     if (thrown.exitCode === EXIT.ok) return undefined;
@@ -57,6 +57,15 @@ export async function parse(
     );
   }
   return parsed;
+}
+
+/** "help COMMAND" as "COMMAND --help". @throws ColonnadeError `misconfigured` if there is no such command */
+function helpWords(program: Commander, words: readonly string[]): string[] {
+  // An option could take "--help" for its value, and then the command would run.
+  const end = words.findIndex((word) => word.startsWith('-'));
+  const topic = words.slice(1, end < 0 ? undefined : end);
+  if (topic[0] !== 'help') refuseUnknownCommand(program, topic);
+  return [...topic, '--help'];
 }
 
 /** @throws ColonnadeError `misconfigured` if a word that should name a command of `group`, or of a group in it, names none */
