@@ -20,6 +20,14 @@ export function mastersWithOldCa({ secrets }: Installation): string[] {
   });
 }
 
+/** Tells the operator what each of those masters needs. */
+export function warnOfOldCa(site: Installation): void {
+  for (const id of mastersWithOldCa(site))
+    site.say(
+      `warning: the master ${id} has an earlier CA, and gets no pillars once Redis' certificate is renewed. Run "colonnade deploy master ${id}", and give the master the new ca.crt`,
+    );
+}
+
 /**
  * The masters that get no pillars after this `apply`, because it issues a certificate that they cannot check.
  * @param renewed files of `secrets` to make anew

@@ -10,11 +10,16 @@ import { configDir, SERVICES, type Service } from './parts.ts';
 /** What `deploy` writes into the folder of a service, beside its own credentials. */
 const WRITTEN = /^(?:nats-nkey-seed|(?:nats|store|redis|exchange)-ca|sign-in|start)$/u;
 
-/** @throws ColonnadeError `misconfigured` with the advice, if `files` lacks a file that the description names */
-export function requireNamedFiles(site: Installation, advice: string): void {
-  const missing = SERVICES.flatMap((service) =>
+/** The paths below `files` that the description names, and that are not there. */
+export function missingNamedFiles(site: Installation): string[] {
+  return SERVICES.flatMap((service) =>
     ownFilesNamed(site, service).filter((name) => !existsSync(path.join(site.dir, name))),
   );
+}
+
+/** @throws ColonnadeError `misconfigured` with the advice, if `files` lacks a file that the description names */
+export function requireNamedFiles(site: Installation, advice: string): void {
+  const missing = missingNamedFiles(site);
   if (missing.length > 0)
     throw new ColonnadeError(
       'misconfigured',

@@ -10,7 +10,7 @@ import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf } from './installation.ts';
 import { ownFilesIn, tellLostOwnFiles } from './lost-own-files.ts';
-import { mastersCutOff, mastersWithOldCa } from './master-trust.ts';
+import { mastersCutOff, warnOfOldCa } from './master-trust.ts';
 import { checkMastersKept } from './masters.ts';
 import { requireNamedFiles } from './named-files.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
@@ -76,10 +76,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   tellLostOwnFiles(site, installed);
   await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
-  for (const id of mastersWithOldCa(site))
-    site.say(
-      `warning: the master ${id} has an earlier CA, and gets no pillars once Redis' certificate is renewed. Run "colonnade deploy master ${id}", and give the master the new ca.crt`,
-    );
+  warnOfOldCa(site);
   const dropped = droppedHosts(site, installed);
   return { release, installed, renewed, replaced, dropped, cutOff: mastersCutOff(site, renewed) };
 }

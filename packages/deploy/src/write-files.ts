@@ -6,6 +6,8 @@ import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
 import { requireKeptRootKey, withKeptSecrets } from './kept-secrets.ts';
+import { warnOfOldCa } from './master-trust.ts';
+import { missingNamedFiles } from './named-files.ts';
 import { CONFIG_ROOT, configDir } from './parts.ts';
 import { rootKeyIdOf } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
@@ -48,6 +50,10 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   ];
   for (const name of globSync(credentials, { cwd: dir })) rmSync(path.join(dir, name));
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
+  warnOfOldCa(site);
+  // The operator's own tools may bring such a file.
+  for (const name of missingNamedFiles(site))
+    site.say(`warning: the description names ${name}, which is missing beside it`);
   return files.length;
 }
 

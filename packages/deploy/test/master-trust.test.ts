@@ -6,7 +6,9 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { redisFiles, sentinelFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
 import { mastersCutOff, mastersWithOldCa } from '../src/master-trust.ts';
+import { type Plan, questionOf } from '../src/plan.ts';
 import { renewSecrets } from '../src/renew.ts';
+import { writeFiles } from '../src/write-files.ts';
 
 /** Three hosts with their certificates, and the masters east and west with the CA. */
 async function install(t: TestContext) {
@@ -14,7 +16,9 @@ async function install(t: TestContext) {
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
   writeFileSync(file, 'hosts: [a.example, b.example, c.example]');
-  const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  const told: string[] = [];
+  const say = (text: string) => told.push(text);
+  const site = openInstallation(file, { version: '1', signal: t.signal, say, createSecrets: true });
   const { secrets } = site;
   for (const host of site.hosts) for (const files of [redisFiles, sentinelFiles]) files(site, host);
   const giveCa = (id: string) => secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
@@ -22,7 +26,7 @@ async function install(t: TestContext) {
     secrets.put(`masters/${id}/users.acl`, `user master-${id}`);
     giveCa(id);
   }
-  return { site, secrets, giveCa };
+  return { site, secrets, giveCa, told };
 }
 
 test('a master has an old CA until its files are written anew', async (t) => {
@@ -61,4 +65,23 @@ test('a certificate in its last 60 days is new too', async (t) => {
   renewSecrets(secrets, ['ca.key']);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
   assert.deepEqual(mastersCutOff(site, []), ['east', 'west']);
+});
+
+test('apply asks before it cuts a master off', () => {
+  const ask = (...cutOff: string[]) => questionOf({ replaced: [], dropped: [], cutOff } as unknown as Plan);
+  assert.equal(ask(), undefined);
+  assert.match(String(ask('east', 'west')), /east, west cannot check/u);
+});
+
+test('deploy files warns of each master with an old CA', async (t) => {
+  const { site, secrets, giveCa, told } = await install(t);
+  secrets.get('root-key');
+  const warned = (...renewed: string[]) => {
+    writeFiles(site, path.join(site.dir, 'out'), renewed);
+    return told.splice(0).flatMap((text) => /master (\w+) has an earlier CA/u.exec(text)?.[1] ?? []);
+  };
+  assert.deepEqual(warned(), []);
+  assert.deepEqual(warned('ca.key'), ['east', 'west']);
+  giveCa('east');
+  assert.deepEqual(warned(), ['west']);
 });

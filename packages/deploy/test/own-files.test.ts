@@ -17,6 +17,7 @@ import { requireNamedFiles } from '../src/named-files.ts';
 import { configDir, isService } from '../src/parts.ts';
 import { changeOf } from '../src/plan.ts';
 import { writePrivate } from '../src/secrets.ts';
+import { writeFiles } from '../src/write-files.ts';
 
 const DESCRIPTION = `hosts: [a.example]
 settings:
@@ -121,6 +122,16 @@ test('a file that a setting names must be there, unless deploy writes it', async
     code: 'misconfigured',
     message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. Do this$/u,
   });
+});
+
+test('deploy files warns of a named file that is missing', async (t) => {
+  const { site, told, at, lose } = await install(t);
+  lose('files/crypto-kms/pin');
+  writeFiles(site, at('out'));
+  assert.deepEqual(
+    told.filter((text) => text.includes('description names')),
+    ['warning: the description names files/crypto-kms/pin, which is missing beside it'],
+  );
 });
 
 test('apply asks before it takes the client secret from the hosts', async (t) => {

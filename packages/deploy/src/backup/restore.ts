@@ -7,6 +7,7 @@ import { droppedHosts, readInstalled } from '../hosts/installed.ts';
 import { checkHosts, prepareHosts, prepareImages, prepareSecrets } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
 import { type Installation, isRetiring } from '../installation.ts';
+import { warnOfOldCa } from '../master-trust.ts';
 import { listMastersToRenew } from '../masters.ts';
 import { requireNamedFiles } from '../named-files.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
@@ -56,6 +57,7 @@ export async function restoreBackup(
   if (isRetiring(site))
     site.say('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
   for (const step of listMastersToRenew(site, await mastersIn(dir))) site.say(step);
+  warnOfOldCa(site);
   return { restored: manifest.created_at, ...proof };
 }
 
